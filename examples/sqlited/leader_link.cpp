@@ -63,9 +63,19 @@ void leader_link::on_ready() {
             return connect_next(describe_error(done.why()));
         stage_ = stage::handshaking;
     }
+    if (stage_ == stage::handshaking && !request_.use_tls) {
+        channel_.emplace(std::move(socket_));
+        return start_probe();
+    }
     if (stage_ == stage::handshaking) return continue_handshake();
     send();
     if (stage_ == stage::probing || stage_ == stage::requesting) receive();
+}
+
+void leader_link::start_probe() {
+    start_exchange(
+        stage::probing,
+        serving::secret("GET /readyz HTTP/1.1\r\nHost: " + request_.address + "\r\n\r\n"));
 }
 
 #if defined(SERVING_TLS)
@@ -83,9 +93,7 @@ void leader_link::continue_handshake() {
             *this, raftkit::poll_in | (handshake_->unsent() ? raftkit::poll_out : 0));
     }
     channel_.emplace(std::move(socket_), std::move(handshake_));
-    start_exchange(
-        stage::probing,
-        serving::secret("GET /readyz HTTP/1.1\r\nHost: " + request_.address + "\r\n\r\n"));
+    start_probe();
 }
 
 #else
@@ -111,7 +119,7 @@ std::string leader_link::describe_error(const raftkit::error& why) const {
 // connection when that user is removed.
 bool leader_link::can_send(const forwarded_request& next) {
     if (!is_idle() || !channel_ || request_.address != next.address ||
-        request_.authorization != next.authorization)
+        request_.authorization != next.authorization || request_.use_tls != next.use_tls)
         return false;
     const raftkit::tcp_socket& socket = channel_->socket();
     if (serving::has_input(socket) || serving::is_closed_by_peer(socket) ||

@@ -1,5 +1,5 @@
 #pragma once
-// One HTTPS connection from a follower to the leader's client port. It carries one request at a
+// One connection from a follower to the leader's client port. It carries one request at a
 // time, for one user, and always knows whether a request may have been sent.
 //
 //   resolving ─▶ connecting ─▶ handshaking ─▶ probing ─▶ requesting ◀─▶ idle    any stage ─▶ closed
@@ -36,6 +36,7 @@ struct forwarded_request {
     serving::secret text;  ///< The complete HTTP request.
     raftkit::duration connect_timeout{}, response_timeout{};
     std::function<void(const forwarded_response&)> on_response;
+    bool use_tls = true;
 };
 
 class leader_link : serving::callback_watcher {
@@ -73,6 +74,7 @@ private:
     void connect_next(std::string last_error);
     void on_ready();
     void continue_handshake();
+    void start_probe();
     void start_exchange(stage next, serving::secret text);
     void send();
     void receive();

@@ -16,6 +16,15 @@ constexpr serving::option_row option_rows[] = {
          as_sqlited_options(o).refuse_inexact = t == "refuse";
          return {};
      }},
+    {"api", "native|rqlite",
+     "the dialect of the HTTP API; choose rqlite on all nodes to use rqlite's client libraries "
+     "(default: native)",
+     [](serving::options& o, const std::string& t) -> std::string {
+         if (t != "native" && t != "rqlite")
+             return "expected native or rqlite, " + serving::not_this(t);
+         as_sqlited_options(o).api = t == "rqlite" ? api_dialect::rqlite : api_dialect::native;
+         return {};
+     }},
 };
 
 std::string add_and_promote(const std::string& id, const std::string& address) {

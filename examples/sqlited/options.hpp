@@ -3,11 +3,14 @@
 
 #include <serving/options.hpp>
 
+#include "url_parameters.hpp"
+
 namespace sqlited {
 
 struct options : serving::options {
     /// Whether to reject new statements that call inexact functions (inexact_functions.hpp).
     bool refuse_inexact = false;
+    api_dialect api = api_dialect::native;
 };
 
 struct parsed : serving::parsed {

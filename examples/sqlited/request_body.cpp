@@ -108,6 +108,12 @@ std::string normalize_statements(std::string& body) {
     return (is_json ? why : describe_json_error(body)) + usage_hint;
 }
 
+std::string wrap_plain_sql(std::string& text) {
+    if (!is_valid_utf8(text)) return "the SQL is not valid UTF-8: encode it as UTF-8";
+    text = json_text(json::array({text}));
+    return {};
+}
+
 std::string explain_lookalikes(std::string answer) {
     if (!answer.starts_with("{\"error\"")) return answer;
     json response = json::parse(answer, nullptr, false);

@@ -1,6 +1,7 @@
 #include "requests.hpp"
 
 #include <charconv>
+#include <span>
 
 #include <nlohmann/json.hpp>
 
@@ -16,6 +17,7 @@
 #include "level_gate.hpp"
 #include "membership.hpp"
 #include "request_body.hpp"
+#include "rqlite_api.hpp"
 #include "statements.hpp"
 #include "to_leader.hpp"
 
@@ -31,10 +33,14 @@ namespace {
 constexpr std::size_t result_bytes_max = 16u << 20;
 constexpr raftkit::duration load_patience = raftkit::seconds(600);
 
-void answer_machine(session& to, std::string_view reply) {
-    if (!reply.starts_with("{\"error\"")) return to.answer(200, reply);
-    to.answer(400, explain_lookalikes(std::string(reply)));
+http_reply native_reply(std::string_view reply) {
+    if (!reply.starts_with("{\"error\"")) return {200, std::string(reply)};
+    return {400, explain_lookalikes(std::string(reply))};
 }
+
+void respond(session& to, const http_reply& reply) { to.answer(reply.status, reply.body); }
+
+void answer_machine(session& to, std::string_view reply) { respond(to, native_reply(reply)); }
 
 // Returns the continuation of work on a reader thread, which fails the request if the work threw.
 template <class Step>
@@ -46,63 +52,59 @@ server::after_work after_work(session& from, Step step) {
         });
 }
 
-// Turns a request's body into normalized statements. Returns the JSON error, or an empty string.
-std::string read_statements(request& asked, statement_use use) {
-    if (const std::string why = normalize_statements(asked.body); !why.empty())
-        return error_json(why);
-    return admit_statements(asked.body, use);
-}
-
 // ---- /db ----
 
-void log_statements(session& from, const request& asked) {
-    propose_statements(from.host(), asked.body, request_flags::none,
-                       from.continuation([asked](session& to, error why, const std::string& reply) {
-                           why ? answer_error(to, asked, why) : answer_machine(to, reply);
+// The rules of 0.2 bind only :name, and their message for @name does not show that cause.
+std::string explain_unbound_name(const std::string& reply) {
+    if (!reply.starts_with(R"({"error":"a value does not match any parameter)")) return reply;
+    const json failure = json::parse(reply);
+    return error_json(failure.value("error", "") + ". " +
+                          needs_raised_level("Binding @name or $name by its name in a write"),
+                      failure.value("statement", -1));
+}
+
+void log_statements(session& from, const request& asked, const statement_call& call) {
+    propose_statements(from.host(), call.statements,
+                       call.independent ? request_flags::independent : request_flags::none,
+                       from.continuation([asked, format = call.format](session& to, error why,
+                                                                       const std::string& reply) {
+                           why ? answer_error(to, asked, why)
+                               : respond(to, format(explain_unbound_name(reply)));
                        }));
 }
 
 // Its schema says what they call. A follower's may be old, so that only the leader's word counts.
-void execute_if_exact(session& from, const request& asked) {
+void execute_if_exact(session& from, const request& asked, const statement_call& call) {
     server& host = from.host();
     auto refused =
         std::make_shared<raftkit::result<std::string>>(error{errc::stopped, 0, "this node stops"});
     host.look_apart(
-        [=, &host, statements = asked.body] {
+        [=, &host, statements = call.statements] {
             const auto on = host.data().now()->reader();
             *refused = on ? check_inexact_calls(*on, statements) : on.why();
         },
-        after_work(from, [refused, asked](session& to) {
-            if (*refused && (*refused)->empty()) return log_statements(to, asked);
+        after_work(from, [refused, asked, call](session& to) {
+            if (*refused && (*refused)->empty()) return log_statements(to, asked, call);
             if (!to.host().leading())
                 return forward_or_redirect(to, asked, to.host().status().leader);
             if (!*refused) return to.answer(503, error_json(to_string(refused->why())));
-            to.answer(400, **refused);
+            respond(to, call.format(**refused));
         }));
 }
 
 void execute(session& from, request& asked) {
-    if (const std::string why = read_statements(asked, statement_use::write); !why.empty())
-        return from.answer(400, why);
-    if (from.who.current_role() != role::admin && names_addresses(asked.body)) {
-        return from.answer(
-            400,
-            error_json(
-                "fts3_tokenizer() can make the server run any code, so SQL that contains this name "
-                "requires the role admin. If the name is only data, send it as a parameter"));
-    }
-    from.host().values().refuse_inexact ? execute_if_exact(from, asked)
-                                        : log_statements(from, asked);
+    if (const std::string why = normalize_statements(asked.body); !why.empty())
+        return from.answer(400, error_json(why));
+    execute_statements(from, asked, {asked.body, false, native_reply});
 }
 
-struct found {
-    int status = 503;
-    std::string json = error_json("this node is shutting down");
-};
-found late_query() { return {504, error_json("the query did not finish within --request-ms")}; }
+http_reply node_stops_reply() { return {503, error_json("this node is shutting down")}; }
+http_reply late_query() {
+    return {504, error_json("the query did not finish within --request-ms")};
+}
 
 // In one read transaction, on a thread of readers.
-found look_up(const database& in, const std::string& statements, raftkit::instant deadline) {
+http_reply look_up(const database& in, const statement_call& call, raftkit::instant deadline) {
     const auto file = in.now();  // a load or an install may replace it meanwhile
     const auto on = file->reader();
     if (!on) return {503, error_json(to_string(on.why()))};
@@ -118,27 +120,32 @@ found look_up(const database& in, const std::string& statements, raftkit::instan
     };
     sqlite3_progress_handler(on->get(), 1'000, look,
                              const_cast<void*>(static_cast<const void*>(&too_late)));
-    answer made = run_statements(*on, statements, result_bytes_max);
-    if (made.failed != SQLITE_INTERRUPT)
-        return {made.failed == SQLITE_OK ? 200 : 400, explain_lookalikes(std::move(made.json))};
+    const answer made =
+        call.independent
+            ? run_independent_queries(*on, call.statements, result_bytes_max)
+            : run_statements(*on, call.statements, result_bytes_max, value_format::typed);
+    if (made.failed != SQLITE_INTERRUPT) return call.format(made.json);
     if (raftkit::monotonic_now() > deadline) return late_query();
-    return {};
+    return node_stops_reply();
 }
 
-void query_now(session& from, const std::string& statements) {
+void query_now(session& from, const statement_call& call) {
     server& host = from.host();
     if (host.removed()) return from.answer(503, error_json(host.removal_text()));
-    auto made = std::make_shared<found>();
+    auto made = std::make_shared<http_reply>(node_stops_reply());
     const raftkit::instant deadline = raftkit::monotonic_now() + host.values().request;
-    host.read_apart([=, &host] { *made = look_up(host.data(), statements, deadline); },
-                    after_work(from, [made](session& to) { to.answer(made->status, made->json); }));
+    host.read_apart([=, &host] { *made = look_up(host.data(), call, deadline); },
+                    after_work(from, [made](session& to) { respond(to, *made); }));
+}
+
+std::string level_or(const request& asked, const char* default_level) {
+    const std::string level = asked.parameter("level");
+    return level.empty() ? default_level : level;
 }
 
 // `then`, once this node's state is as new as the level wants it.
-void at_level(session& from, const request& asked, const char* unless_said,
+void at_level(session& from, const request& asked, const std::string& level,
               std::function<void(session&)> then) {
-    std::string level = asked.parameter("level");
-    if (level.empty()) level = unless_said;
     if (level == "none" && from.host().awaits_first_copy()) {
         return from.answer(503, error_json("this node started without data and has not caught up "
                                            "yet. Try again later, or use another node"));
@@ -152,18 +159,16 @@ void at_level(session& from, const request& asked, const char* unless_said,
         return from.answer(400, error_json("level must be none, weak or strong"));
     from.host().confirm_leader(from.continuation(
         [asked, then = std::move(then)](session& to, error why, const std::string&) {
-            if (why.code == errc::timed_out) return to.answer(504, late_query().json);
+            if (why.code == errc::timed_out) return respond(to, late_query());
             why ? answer_error(to, asked, why) : then(to);
         }));
 }
 
 void query(session& from, request& asked) {
-    if (const std::string text = asked.parameter("q"); !text.empty())
-        asked.body = json_text(json::array({text}));
-    if (const std::string why = read_statements(asked, statement_use::query); !why.empty())
-        return from.answer(400, why);
-    at_level(from, asked, "strong",
-             [statements = asked.body](session& to) { query_now(to, statements); });
+    std::string why = take_query_from_url(asked);
+    if (why.empty()) why = normalize_statements(asked.body);
+    if (!why.empty()) return from.answer(400, error_json(why));
+    query_statements(from, asked, level_or(asked, "strong"), {asked.body, false, native_reply});
 }
 
 // A snapshot that is sent as the file it is: its first page, and the others.
@@ -211,9 +216,7 @@ void send_backup(session& from, const request& asked) {
 }
 
 // Without a word any node gives what it has: the last one that is left must, too.
-void back_up(session& from, request& asked) {
-    at_level(from, asked, "none", [asked](session& to) { send_backup(to, asked); });
-}
+void back_up(session& from, request& asked) { back_up_at_level(from, asked, "none"); }
 
 void snapshot(session& from, request& asked) {
     const std::string trailing = asked.parameter("trailing");
@@ -317,34 +320,7 @@ void load(session& from, request& asked) {
 
 // ---- about the node ----
 
-void status(session& from, request&) {
-    const raftkit::node_status now = from.host().status();
-    const host_checksums& here = from.host().results();
-    const json results{{"math", here.math}, {"text", here.text}, {"build", here.build}};
-    from.answer(200, json_text({{"id", now.self.value},
-                                {"cluster_id", serving::cluster_id_text(now.cluster)},
-                                {"role", raftkit::name_of(now.role)},
-                                {"phase", raftkit::name_of(now.phase)},
-                                {"term", now.term.value},
-                                {"leader", now.leader.value},
-                                {"level", now.level},
-                                {"voters_away", now.voters_away},
-                                {"care_waits_for", name_of(now.care.waits_for)},
-                                {"commit_index", now.commit.value},
-                                {"applied_index", now.applied.value},
-                                {"first_log_index", now.first.value},
-                                {"last_log_index", now.last.value},
-                                {"log_bytes", now.log_bytes},
-                                {"snapshot_index", now.newest_snapshot.at.index.value},
-                                {"snapshot_bytes", now.snapshot_bytes},
-                                {"snapshots_saved", now.snapshots_saved},
-                                {"snapshots_installed", now.snapshots_installed},
-                                {"snapshots_failed", now.snapshots_failed},
-                                {"file", from.host().data().now()->path()},
-                                {"sqlite", sqlite3_libversion()},
-                                {"results", results},
-                                {"comparison", comparison_json(from.host().last_comparison())}}));
-}
+void status(session& from, request&) { from.answer(200, json_text(status_json(from.host()))); }
 
 void nodes(session& from, request&) {
     json all = json::array();
@@ -437,7 +413,91 @@ constexpr route routes[] = {
     {"GET", serving::overview_path, role::read, overview},
     {"GET", serving::overview_data_path, role::read, overview}};
 
+// Under --api rqlite, these routes take precedence. A path in both tables has the same rules.
+constexpr route rqlite_routes[] = {
+    {"POST", "/db/execute", role::write, rqlite::handle_execute, forwarding::of_change},
+    {"POST", "/db/query", role::read, rqlite::handle_query, forwarding::of_query},
+    {"GET", "/db/query", role::read, rqlite::handle_query, forwarding::of_query},
+    {"POST", "/db/request", role::read, rqlite::handle_request, forwarding::of_change},
+    {"POST", "/db/load", role::admin, rqlite::handle_load},
+    {"GET", "/db/backup", role::admin, rqlite::handle_backup},
+    {"GET", "/status", role::read, rqlite::handle_status},
+    {"GET", "/nodes", role::read, rqlite::handle_nodes},
+    {"GET", "/readyz", role::none, rqlite::handle_ready}};
+
+const route* find_route(std::span<const route> table, const request& asked) {
+    for (const route& each : table) {
+        if (asked.path() == each.path && asked.method == each.method) return &each;
+    }
+    return nullptr;
+}
+
 }  // namespace
+
+void execute_statements(session& from, const request& asked, statement_call call) {
+    std::string why = admit_statements(call.statements, statement_use::write);
+    if (why.empty() && from.who.current_role() != role::admin && names_addresses(call.statements)) {
+        why = error_json(
+            "fts3_tokenizer() can make the server run any code, so SQL that contains this name "
+            "requires the role admin. If the name is only data, send it as a parameter");
+    }
+    if (!why.empty()) return respond(from, call.format(why));
+    from.host().values().refuse_inexact ? execute_if_exact(from, asked, call)
+                                        : log_statements(from, asked, call);
+}
+
+void query_statements(session& from, const request& asked, const std::string& level,
+                      statement_call call) {
+    if (const std::string why = admit_statements(call.statements, statement_use::query);
+        !why.empty())
+        return respond(from, call.format(why));
+    at_level(from, asked, level, [call = std::move(call)](session& to) { query_now(to, call); });
+}
+
+std::string take_query_from_url(request& asked) {
+    std::string text = asked.parameter("q");
+    if (text.empty()) return {};
+    asked.body = std::move(text);
+    return wrap_plain_sql(asked.body);
+}
+
+void back_up_at_level(session& from, const request& asked, const char* default_level) {
+    at_level(from, asked, level_or(asked, default_level),
+             [asked](session& to) { send_backup(to, asked); });
+}
+
+void load_database(session& from, request& asked) { load(from, asked); }
+
+void report_readiness(session& from, request& asked) { ready(from, asked); }
+
+json status_json(const server& host) {
+    const raftkit::node_status now = host.status();
+    const host_checksums& here = host.results();
+    const json results{{"math", here.math}, {"text", here.text}, {"build", here.build}};
+    return {{"id", now.self.value},
+            {"cluster_id", serving::cluster_id_text(now.cluster)},
+            {"role", raftkit::name_of(now.role)},
+            {"phase", raftkit::name_of(now.phase)},
+            {"term", now.term.value},
+            {"leader", now.leader.value},
+            {"level", now.level},
+            {"voters_away", now.voters_away},
+            {"care_waits_for", name_of(now.care.waits_for)},
+            {"commit_index", now.commit.value},
+            {"applied_index", now.applied.value},
+            {"first_log_index", now.first.value},
+            {"last_log_index", now.last.value},
+            {"log_bytes", now.log_bytes},
+            {"snapshot_index", now.newest_snapshot.at.index.value},
+            {"snapshot_bytes", now.snapshot_bytes},
+            {"snapshots_saved", now.snapshots_saved},
+            {"snapshots_installed", now.snapshots_installed},
+            {"snapshots_failed", now.snapshots_failed},
+            {"file", host.data().now()->path()},
+            {"sqlite", sqlite3_libversion()},
+            {"results", results},
+            {"comparison", comparison_json(host.last_comparison())}};
+}
 
 // An end that does not fit makes every node forget the pieces.
 void give_up_load(server& host, const request& asked) {
@@ -446,19 +506,27 @@ void give_up_load(server& host, const request& asked) {
 }
 
 route_rules rules_of(const request& asked) {
-    for (const route& each : routes) {
-        if (asked.path() == each.path && asked.method == each.method) return each.rules;
-    }
+    if (const route* found = find_route(routes, asked)) return found->rules;
+    if (const route* found = find_route(rqlite_routes, asked)) return found->rules;
     return {role::read, forwarding::none};
 }
 
 bool takes_pieces(const request& asked) { return asked.path() == "/db/load"; }
 
 void carry_out(session& from, request& asked) {
+    const api_dialect dialect = from.host().values().api;
+    const route* found =
+        dialect == api_dialect::rqlite ? find_route(rqlite_routes, asked) : nullptr;
+    if (found == nullptr) found = find_route(routes, asked);
+    if (found != nullptr) {
+        const std::string why = check_url_parameters(asked.target, dialect);
+        if (why.empty()) return found->carry_out(from, asked);
+        if (!asked.whole) from.close_after_answer();  // the rest of the body is on its way
+        return from.answer(400, error_json(why));
+    }
     std::string methods, paths;
     for (const route& each : routes) {
         if (asked.path() != each.path) continue;
-        if (asked.method == each.method) return each.carry_out(from, asked);
         methods += (methods.empty() ? "" : " and ") + std::string(each.method);
     }
     if (!methods.empty())

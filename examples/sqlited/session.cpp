@@ -304,6 +304,9 @@ void session::release_buffers() {
 
 void session::answer(int status, std::string_view body, const char* type,
                      const std::string& more_headers) {
+    // pyrqlite does not read the body of an error. On the same connection, it would send its next
+    // request, fail to read the response, and send that request again.
+    if (status != 200 && server_->values().api == api_dialect::rqlite) close_after_answer();
     out_ += "HTTP/1.1 " + std::to_string(status) + " " +
             http_status_str(static_cast<http_status>(status)) + "\r\nContent-Type: " + type +
             "\r\nContent-Length: " + std::to_string(body.size() + 1) + "\r\n" + more_headers +

@@ -145,13 +145,10 @@ void append_tagged(std::string& out, const char* tag, std::string_view text) {
 }
 
 void append_text(std::string& out, std::string_view text, value_format format) {
-    const json value(text);
-    const std::string replaced = json_text(value);
-    // The serializer either replaces or drops invalid bytes. Both give the same text only if there
-    // are none.
+    const std::string replaced = json_text(text);
     const bool is_altered = format == value_format::typed &&
                             replaced.find("\xef\xbf\xbd") != std::string::npos &&
-                            replaced != value.dump(-1, ' ', false, json::error_handler_t::ignore);
+                            !is_valid_utf8(text);
     if (is_altered) return append_tagged(out, "text", to_hex(text));
     out += replaced;
 }

@@ -128,6 +128,20 @@ answer run_statement(const connection& on, const json& item, std::size_t bytes_m
     return made;
 }
 
+answer run_independent_queries(const connection& on, std::string_view text, std::size_t bytes_max) {
+    std::string results;
+    for (const json& each : json::parse(text, nullptr, false)) {
+        if (results.size() > bytes_max) {
+            const std::string why = words_for(on.get(), SQLITE_TOOBIG, value_format::typed);
+            return {error_json(why), SQLITE_TOOBIG, why};
+        }
+        answer made = run_statement(on, each, bytes_max - results.size(), value_format::typed);
+        if (made.failed == SQLITE_INTERRUPT) return made;
+        results.append(results.empty() ? "" : ",").append(made.json);
+    }
+    return {R"({"results":[)" + results + "]}", SQLITE_OK, {}};
+}
+
 answer run_statements(const connection& on, std::string_view text, std::size_t bytes_max,
                       value_format format) {
     answer made{R"({"results":[)", SQLITE_OK, {}};

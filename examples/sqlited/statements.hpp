@@ -33,6 +33,9 @@ answer run_statements(const connection& on, std::string_view json, std::size_t b
 /// statement's result object, or an object with the field `error`.
 answer run_statement(const connection& on, const nlohmann::json& item, std::size_t bytes_max,
                      value_format format);
+/// Runs every query in `json`, and lists an error in place of the result of each one that fails.
+/// Only an interruption or an answer above `bytes_max` fails the whole list.
+answer run_independent_queries(const connection& on, std::string_view json, std::size_t bytes_max);
 std::string error_json(std::string_view why, int number = -1);
 
 }  // namespace sqlited

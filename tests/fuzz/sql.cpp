@@ -9,7 +9,10 @@
 #include <sqlited/json_text.hpp>
 #include <sqlited/replay.hpp>
 #include <sqlited/request_body.hpp>
+#include <sqlited/rqlite_results.hpp>
+#include <sqlited/rqlite_statements.hpp>
 #include <sqlited/statements.hpp>
+#include <sqlited/url_parameters.hpp>
 #endif
 
 namespace {
@@ -100,9 +103,38 @@ void check_body(std::string body) {
     }
 }
 
+// Checks that a request in rqlite's dialect gets a JSON response with at most one result for each
+// of its statements.
+void check_rqlite_batch(sqlited::rqlite::batch request) {
+    if (!request.error.empty()) return;
+    FUZZ_PROPERTY(sqlited::check_statements(request.statements).empty());
+    std::string reply = admit_statements(request.statements, statement_use::query);
+    if (reply.empty()) {
+        const connection on = open_database();
+        sqlited::allow_reading_only(on);
+        const sqlited::replay entry(on, {.steps_max = 20'000});
+        reply = request.independent
+                    ? run_independent_queries(on, request.statements, 1u << 16).json
+                    : run_statements(on, request.statements, 1u << 16, sqlited::value_format::typed)
+                          .json;
+    }
+    // The JSON parser rejects the number that stands for infinity.
+    if (reply.find("Infinity") != reply.npos) return;
+    for (const bool alternative : {false, true}) {
+        const json response = json::parse(sqlited::rqlite::translate_reply(
+            reply, {request.group_sizes, request.independent, alternative, alternative}));
+        FUZZ_PROPERTY(response.at("results").size() <= request.group_sizes.size());
+    }
+}
+
 void run_sql(fuzz::byte_span input) {
     const fuzz::exact_copy held(input);
     FUZZ_PROPERTY(sqlited::check_database_header(held.text()).size() < 300);
+    check_rqlite_batch(sqlited::rqlite::translate_request(std::string(held.text()), false));
+    check_rqlite_batch(sqlited::rqlite::translate_script(held.text()));
+    FUZZ_PROPERTY(
+        check_url_parameters("/db/query?" + std::string(held.text()), sqlited::api_dialect::rqlite)
+            .size() < 2'000);
     check_body(std::string(held.text()));
     check_body(sqlited::json_text(json::array({held.text()})));
 }
@@ -121,6 +153,7 @@ std::vector<fuzz::seed> sql_seeds() {
          bytes_of(R"([["INSERT INTO t VALUES(?, ?); -- x", -1.5e30, {"blob": "00ff"}]])")},
         {"named",
          bytes_of(R"([["SELECT :a, :b", {"a": "\u00e9", "b": null}], "SELECT * FROM t"])")},
+        {"rqlite", bytes_of(R"([["SELECT ?, ?", [1, 2], "x'00'"], "SELECT 1; SELECT 2"])")},
         {"huge-number", bytes_of(R"([["SELECT ?", 1e999]])")},
         {"nul", bytes_of(R"(["DELETE FROM t\u0000 WHERE a = 1"])")},
         {"pasted", bytes_of("\u00a0[\"SELECT \u2018a\u2019\"]\r\n")},
