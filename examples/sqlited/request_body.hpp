@@ -12,8 +12,8 @@ namespace sqlited {
 /// an error message and leaves `body` unchanged.
 std::string normalize_statements(std::string& body);
 
-/// Turns the SQL in `text` into a JSON list of one statement, and returns "" on success. On failure,
-/// returns an error message and leaves `text` unchanged.
+/// Turns the SQL in `text` into a JSON list of one statement, and returns "" on success. On
+/// failure, returns an error message and leaves `text` unchanged.
 std::string wrap_plain_sql(std::string& text);
 
 /// Returns `answer`. If it reports an error that was caused by Unicode characters that only look

@@ -69,8 +69,9 @@ bool is_query(std::string_view sql) {
     return true;
 }
 
-// Clients list sqlite_master to reflect or drop all tables, and fail on sqlited's own. A common table
-// expression of the same name hides those. It has no row ids, so a query that uses them is unchanged.
+// Clients list sqlite_master to reflect or drop all tables, and fail on sqlited's own. A common
+// table expression of the same name hides those. It has no row ids, so a query that uses row ids
+// stays unchanged.
 void hide_internal_tables(std::string& sql) {
     sql_tokens tokens(sql);
     if (!is_any_keyword(tokens.next(), {"SELECT"})) return;

@@ -80,7 +80,7 @@ std::string words_for(sqlite3* db, int why, value_format format) {
     return sqlite3_errmsg(db);
 }
 
-// Appends the statement's result to `into.json`, or records the failure in `into` and returns false.
+// Appends the result to `into.json`, or records the failure in `into` and returns false.
 bool append_result(answer& into, sqlite3* db, const json& item, std::size_t bytes_max,
                    value_format format) {
     const int code = run_one(db, item, into.json, bytes_max, format, into.why);
