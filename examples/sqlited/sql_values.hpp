@@ -1,5 +1,5 @@
 #pragma once
-// Converts values between JSON and SQLite: the parameters of a statement, and the cells of a result.
+// Converts the parameters of a statement and the cells of a result between JSON and SQLite.
 
 #include <sqlite3.h>
 
@@ -33,7 +33,7 @@ std::string to_hex(std::string_view bytes);
 /// Returns the bytes that `hex` spells, or nothing unless it is pairs of hexadecimal digits.
 std::optional<std::string> from_hex(std::string_view hex);
 
-/// Binds the values in `item`, which is a string of SQL, or a list of the SQL followed by positional
+/// Binds the values in `item`: a string of SQL, or a list of the SQL followed by positional
 /// values or by one object of named values. Returns SQLite's result code. In the typed format, a
 /// failure also sets `why` to a message that names the value.
 int bind_parameters(sqlite3_stmt* target, const nlohmann::json& item, value_format format,

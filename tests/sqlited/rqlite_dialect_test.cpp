@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace sqlited::rqlite {
+using namespace sqlited::rqlite;
 
 namespace {
 
@@ -75,5 +75,3 @@ TEST_CASE("an error appears at the position of the client's statement") {
     CHECK(translate_reply(failure, {.group_sizes = {1, 1, 1}, .independent = true}) ==
           request_error_json("no statement took effect: x"));
 }
-
-}  // namespace sqlited::rqlite

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace sqlited::value_tests {
+using namespace sqlited;
 
 namespace {
 
@@ -77,5 +77,3 @@ TEST_CASE("URL parameters that would change the result are rejected") {
     CHECK(check_url_parameters("/db/execute?&timings&transaction", api_dialect::native).empty());
     CHECK(check_url_parameters("/readyz?from=balancer", api_dialect::native).empty());
 }
-
-}  // namespace sqlited::value_tests
