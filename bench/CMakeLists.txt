@@ -33,6 +33,13 @@ foreach(source IN LISTS sources)
     endif()
 endforeach()
 
+# network.py starts these programs. They do not use the library.
+foreach(program IN ITEMS link_emulator write_load)
+    add_executable(${program} wan/${program}.cpp)
+    target_compile_features(${program} PRIVATE cxx_std_20)
+    add_dependencies(raftkit_benches ${program})
+endforeach()
+
 # A node over TLS is one more to compile, and the compiled part has none: not in a smoke run.
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND AND NOT RAFTKIT_BENCHES_SMOKE)

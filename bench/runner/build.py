@@ -29,7 +29,7 @@ def build(benches, smoke):
           *(SMOKE if smoke else RELEASE))
     # A program whose libraries are missing has no target; its bench is then named as not run.
     known = set(cmake("--build", tree, "--target", "help").replace(":", " ").split())
-    targets = sorted({each.program for each in benches} & known)
+    targets = sorted({name for each in benches for name in (each.program, *each.helpers)} & known)
     if targets:
         jobs = os.environ.get("JOBS", str(len(os.sched_getaffinity(0))))
         cmake("--build", tree, "--parallel", jobs, "--target", *targets)

@@ -16,6 +16,7 @@ class Bench:
     server: str = ""  # the example program that the script starts
     tools: tuple = ()  # that must be installed
     packages: str = ""  # without which it is not built or cannot run
+    helpers: tuple = ()  # further CMake targets that the script starts
 
     @property
     def program(self):
@@ -77,6 +78,12 @@ BENCHES = (
     Bench("availability", "Three kvd nodes: pauses after a crash and in restarts; reads at every member, and by lease.",
           ("--kills 20 --restarts 20" + EACH,), ("--kills 1 --restarts 1 --requests 300" + ONCE,),
           script="availability.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
+    Bench("network", "kvd on emulated links with delay and limited bandwidth, beside the limits of those links.",
+          ("--cases latency,throughput,large-write,overload" + EACH, "--cases catch-up --rtt 1,10,50" + EACH,
+           "--cases catch-up --rtt 150" + EACH, "--cases snapshots" + EACH),
+          ("--rtt 10 --seconds 0.1 --in-flight 50 --catch-up-mb 20 --snapshot-keys 1000 --real-time "
+           "--kvd-option snapshot-entries=10000 --kvd-option segment-bytes=8388608" + ONCE,),
+          script="network.py", server="kvd", helpers=("link_emulator", "write_load")),
     Bench("sqlited_snapshot", "Writes to sqlited while its database is saved, shipped and installed, beside writes "
           "while nothing else happens.",
           ("--mib 60 --seconds 1.5 --away {away}" + EACH,), ("--mib 10 --seconds 0.2" + ONCE,),

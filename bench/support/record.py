@@ -19,6 +19,15 @@ def record(name, metric, better, of, beside=None, wanted=None):
                           "wanted": wanted, "at": {}}), file=file)
 
 
+def record_not_run(system: str, why: str) -> None:
+    """Reports that a system was not measured, so that readers do not assume that it was slower."""
+    print("%s is not run: %s" % (system, why))
+    path = os.environ.get("BENCH_RECORDS")
+    if path:
+        with open(path, "a", encoding="utf-8") as file:
+            print(json.dumps({"not_run": system, "why": why}), file=file)
+
+
 def main(words):
     if len(words) != 8:
         sys.exit(__doc__)

@@ -1,0 +1,1 @@
+"""The components of the network benchmark, bench/network.py."""
