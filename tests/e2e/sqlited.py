@@ -290,6 +290,9 @@ def test_log_of_0_2():
         cluster.start()
         assert cluster.leader().rows("SELECT a FROM t") == [
             ["parameter with NUL"], ["body with NUL"], ["temporary table"], ["statistics: x"], ["temporary trigger"]]
+        # Unlike a new cluster, this one stays at feature level 1, which has no pending voters.
+        status, said = cluster.leader().order("/nodes/add", "id=2&voter=true&address=127.0.0.1:%d" % SqlNode(cluster, 2).peer)
+        assert status == 409 and "Raise the feature level" in said, (status, said)
 
 
 def test_compare():
@@ -897,7 +900,6 @@ def test_refused_changes_of_members():
                 ("transfer", "id=9", 409, "not a voter"), ("transfer", "id=%d" % leader.id, 409, "already the leader"),
                 ("replace", "id=1", 400, "by: expected"), ("replace", "id=1&by=4", 400, "HOST:PORT"),
                 ("replace", "id=9&by=4&address=127.0.0.1:%d" % dead.peer, 409, "9"), ("level", "level=1", 400, "level: expected"),
-                ("add", "id=4&voter=true&address=127.0.0.1:%d" % dead.peer, 409, "Raise the feature level"),
                 ("client-peers", "list=1=nowhere", 400, "HOST:PORT")):
             status, said = leader.order("/nodes/" + path, form)
             assert status == wanted and words in said, (path, form[:50], status, said)
