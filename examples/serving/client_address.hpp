@@ -22,7 +22,8 @@ std::string tls_address_of(const options& opts, raftkit::node_id member);
 /// as "plain=10.0.0.1:6101 tls=10.0.0.1:6443". `bound` is the address of the client port.
 std::string client_address_announcement(const options& opts, const std::string& bound);
 /// Returns the plain or TLS client address in another member's `announcement`, or "" if it has no
-/// valid one. A wildcard host is replaced by the host of `peer_address`, that member's peer address.
+/// valid one. A wildcard host is replaced by the host of `peer_address`, that member's peer
+/// address.
 std::string announced_client_address(std::string_view announcement, bool tls,
                                      const std::string& peer_address);
 /// Returns the address on which this node listens for TLS clients.

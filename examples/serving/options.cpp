@@ -253,8 +253,7 @@ constexpr option_row first_start_rows[] = {
 constexpr option_row storage_rows[] = {
     {"snapshot-entries", "N",
      "take a snapshot after N applied entries, or earlier if the log is large or old; 0 takes "
-     "snapshots only on request (default: after 100000 entries, but only once the log is as "
-     "large as the last snapshot)",
+     "snapshots only on request (default: 100000, once the log is as large as the last snapshot)",
      [](options& o, const std::string& t) {
          o.snapshot_entries_given = true;
          return take_number(t, 0, no_limit, o.snapshot_entries);

@@ -26,7 +26,7 @@ constexpr u64 comparison_steps_max = 1'000'000;
 // Returns a log entry with one empty SQL statement, whose parameters are `numbers`. Its JSON body
 // is [["", number, ...]].
 template <class... Numbers>
-std::string encode(comparison_step step, Numbers... numbers) {
+std::string comparison_entry(comparison_step step, Numbers... numbers) {
     const json body = json::array({json::array({"", numbers...})});
     return entry_of(entry_kind::statements, {.steps_max = comparison_steps_max}, body.dump(), step);
 }
@@ -56,10 +56,10 @@ result<u64> scan(pinned_state&& state, const std::atomic<bool>& cancelled) {
 
 }  // namespace
 
-std::string mark_entry(u64 id) { return encode(comparison_step::mark, id); }
+std::string mark_entry(u64 id) { return comparison_entry(comparison_step::mark, id); }
 
 std::string claim_entry(raftkit::index_t at, u64 digest, raftkit::node_id leader) {
-    return encode(comparison_step::claim, at.value, digest, leader.value);
+    return comparison_entry(comparison_step::claim, at.value, digest, leader.value);
 }
 
 comparer::comparer(std::function<void(const comparison&)> on_change)

@@ -5,7 +5,8 @@
 //   body
 //
 // `step` marks the entries of a comparison (comparer.hpp), and has no influence on how an entry
-// executes. 0.2 ignores the bytes of `flags`, so only the kinds that 0.2 does not know may use them.
+// executes. 0.2 ignores the bytes of `flags`, so only the kinds that 0.2 does not know may use
+// them.
 //
 // Once a release has written a kind, the effect of that kind never changes. New behaviour needs a
 // new kind or flag, and a higher `database::commands`.

@@ -99,7 +99,7 @@ constexpr encoder_row encoder_rows[] = {
     {"transport/wire.hpp", 4, same_as_0_1, "declares those of wire 1"},
     {"transport/wire/encode.hpp", 25, same_as_0_1,
      "wire 1, which wire_test.cpp compares byte by byte"},
-    {"transport/wire/notes.hpp", 5, depends_on_peer,
+    {"transport/wire/notes.hpp", 10, depends_on_peer,
      "the marker is a frame of wire 1; notes go to who has sent one"},
     {"typed/binary.hpp", 1, application_data, "the application's commands, replies and state"},
     {"typed/detail/binary_encoder.hpp", 23, application_data,

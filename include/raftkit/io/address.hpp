@@ -141,8 +141,8 @@ inline bool may_be_address(std::string_view text) noexcept {
     return is_host_name(split_address(text)->host);
 }
 
-// Converts the result of a failed getaddrinfo() to an error. `os` is errno after that call. The code
-// is always `not_found`, as resolve_address() documents.
+// Converts the result of a failed getaddrinfo() to an error. `os` is errno after that call. The
+// code is always `not_found`, as resolve_address() documents.
 [[gnu::cold]] inline error lookup_error(int code, int os) noexcept {
     // glibc can report a lack of file descriptors as an unknown name.
     if (code == EAI_SYSTEM || os == EMFILE || os == ENFILE)

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
-#include <functional>
+#include <memory>
 #include <utility>
 
 #include <raftkit/testing/sim/scheduler.hpp>
@@ -34,18 +34,35 @@ struct link_limits {
 /// Transmits frames within `link_limits`. Not thread-safe.
 class limited_link {
 public:
+    /// Owns a function object of any type, which only needs to be movable.
+    template <class... Args>
+    class callback {
+    public:
+        template <class Function>
+        explicit callback(std::unique_ptr<Function> function)
+            : function_(function.release(),
+                        [](void* owned) { delete static_cast<Function*>(owned); }),
+              call_([](void* owned, Args... args) { (*static_cast<Function*>(owned))(args...); }) {}
+        void operator()(Args... args) const { call_(function_.get(), args...); }
+
+    private:
+        std::unique_ptr<void, void (*)(void*)> function_;
+        void (*call_)(void*, Args...);
+    };
+
     /// An encoded message that waits for transmission.
     struct frame {
         u64 unsent_bytes = 0;
         duration delay;        ///< A delay that is added to the link's latency.
         bool lingers = false;  ///< Later frames may overtake this one.
-        std::function<void()> deliver;
+        callback<> deliver;
     };
 
     /// `on_progress` is called with the size of each slice of the control lane that arrives and
     /// does not complete its frame.
-    limited_link(scheduler& time, std::function<void(u64)> on_progress)
-        : time_(&time), on_progress_(std::move(on_progress)) {}
+    template <class OnProgress>
+    limited_link(scheduler& time, OnProgress on_progress)
+        : time_(&time), on_progress_(std::make_unique<OnProgress>(std::move(on_progress))) {}
     limited_link(limited_link&&) = delete;
 
     link_limits limits;
@@ -111,7 +128,7 @@ private:
     }
 
     scheduler* time_;
-    std::function<void(u64)> on_progress_;
+    callback<u64> on_progress_;
     std::array<queue, 2> lanes_;
     i64 control_lead_ = 0;  // The control lane's bytes minus the bulk lane's, while both are busy.
     bool busy_ = false;

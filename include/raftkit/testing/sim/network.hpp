@@ -268,10 +268,9 @@ private:
         const duration delay = draw_delay(from, to);
         const auto* link = links_.find({from, to});
         if (link == nullptr) return time_->after(delay, 0, std::move(deliver));
-        // std::function needs a copyable target, and a parcel can only be moved.
-        const auto shared = std::make_shared<Deliver>(std::move(deliver));
+        limited_link::callback<> on_arrival(std::make_unique<Deliver>(std::move(deliver)));
         const bool lingers = delay > faults.delay_max;
-        if ((*link)->send(lane, {bytes, delay, lingers, [shared] { (*shared)(); }})) return;
+        if ((*link)->send(lane, {bytes, delay, lingers, std::move(on_arrival)})) return;
         ++overflowed;
         ++lost;
     }
