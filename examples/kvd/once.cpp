@@ -188,7 +188,7 @@ session::flow session::dispatch_once(words args) {
     if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
     if (!commands.empty()) req.slot = slot_of(*commands[0].row, views(commands[0].args));
     req.bytes = op->entry.size();
-    server_->bytes_under_way += req.bytes;
+    server_->writes.add(req.bytes);
     op->client_request = &req;
     op->command = raftkit::as_bytes(op->entry);
     op->deadline = server_->deadline();

@@ -41,6 +41,8 @@ std::string error_text(const request& of, raftkit::error why) {
         case errc::busy:
             if (write && static_cast<errc>(why.detail) == errc::no_space)
                 return "ERR no space for the log";
+            if (write && static_cast<errc>(why.detail) == errc::timed_out)
+                return "CLUSTERDOWN the leader is too busy to commit the write in time, try again";
             return write ? "CLUSTERDOWN the leader is busy or transferring leadership, try again"
                          : "ERR " + to_string(why);
         default: return "ERR " + to_string(why);
@@ -84,7 +86,7 @@ session::flow session::start_write(request::what_for use, std::vector<queued_com
     }
     made.bytes = entry_.bytes().size();
     made.deadline = server_->deadline();
-    server_->bytes_under_way += made.bytes;
+    server_->writes.add(made.bytes);
     server_->propose(entry_.bytes(), made);
     if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
     return flow::on;
@@ -133,7 +135,7 @@ request& session::add_request(request::what_for use) {
                       raftkit::byte_span reply) noexcept {
         auto& one = static_cast<request&>(self);
         server& host = *one.host;
-        host.bytes_under_way -= std::min(host.bytes_under_way, one.bytes);
+        host.writes.remove(one.bytes);
         one.appends.end();
         if (one.owner == nullptr) {
             delete &one;

@@ -16,6 +16,7 @@
 #include <serving/client_auth.hpp>
 #include <serving/overview.hpp>
 #include <serving/readiness.hpp>
+#include <serving/write_window.hpp>
 
 #include "growth.hpp"
 #include "keyspace.hpp"
@@ -108,13 +109,12 @@ public:
     void flush_later(session& who);
     void forget(session& who);
 
-    // Requests that are under way; above it sessions read no more.
-    raftkit::u64 bytes_under_way = 0;
+    serving::write_window writes;
     // For work that may take long, before each piece of it. Whoever has some left says so, and
     // whether anything was done for him: the others come first then.
     bool has_time();
     void next_turn(session& who, bool served);
-    bool busy() const { return bytes_under_way > bytes_under_way_max; }
+    bool busy() const { return writes.is_full(); }
     // All clients together hold too much: what is large waits until some have read.
     bool crowded() const;
     void park(session& who);  // until there is room
@@ -123,7 +123,6 @@ public:
     growing_values growing;
 
 private:
-    static constexpr raftkit::u64 bytes_under_way_max = 16u << 20;
     struct host;
 
     options options_;

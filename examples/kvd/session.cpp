@@ -231,7 +231,7 @@ std::string session::growth_refusal(const command_row& row, words args, bool any
         return "ERR string exceeds maximum allowed size (--value-bytes-max " +
                std::to_string(value_max) + ")";
     const raftkit::u64 memory_max = server_->values().max_memory;
-    const raftkit::u64 held = server_->data().values().bytes() + server_->bytes_under_way;
+    const raftkit::u64 held = server_->data().values().bytes() + server_->writes.bytes();
     if (memory_max != 0 && held + added > memory_max)
         return "OOM command not allowed when used memory > 'maxmemory'.";
     return {};

@@ -124,7 +124,7 @@ struct server::proposed : raftkit::proposal {
             proposed& mine = static_cast<proposed&>(self);
             mine.host->on_loop([&mine, why, text = std::string(raftkit::as_text(reply))] {
                 const std::unique_ptr<proposed> ended(&mine);
-                ended->host->bytes_under_way_ -= ended->bytes;
+                ended->host->writes_.remove(ended->bytes);
                 if (!ended->then) return;  // it was late
                 ended->host->waiting_.erase(ended->place);
                 ended->then(why, text);
@@ -141,7 +141,7 @@ struct server::proposed : raftkit::proposal {
 
 void server::propose(const std::string& entry, raftkit::duration patience, answered then) {
     auto* asked = new proposed(*this, entry.size(), std::move(then));
-    bytes_under_way_ += entry.size();
+    writes_.add(entry.size());
     asked->late = {errc::outcome_unknown, 0, "", static_cast<u64>(errc::timed_out)};
     wait_for(*asked, patience);
     if (!leading() || is_level_raised())
@@ -409,9 +409,7 @@ bool server::stopping() const { return data().broken_off_at() != raftkit::never;
 bool server::leading() const { return host_->leading; }
 
 serving::auth_state& server::door() { return host_->guard.auth; }
-bool server::busy() const {
-    return bytes_under_way_ > bytes_under_way_max || host_->memory().over_limit();
-}
+bool server::busy() const { return writes_.is_full() || host_->memory().over_limit(); }
 bool server::has_time() { return host_->has_time(); }
 void server::park(session& who) { host_->park(who); }
 void server::count_bytes(session& who) { host_->count_bytes(who); }

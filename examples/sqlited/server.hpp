@@ -20,6 +20,7 @@
 #include <serving/client_auth.hpp>
 #include <serving/overview.hpp>
 #include <serving/readiness.hpp>
+#include <serving/write_window.hpp>
 
 #include "database.hpp"
 #include "host_checksums.hpp"
@@ -114,7 +115,6 @@ public:
     void count_bytes(session& who);
 
 private:
-    static constexpr raftkit::u64 bytes_under_way_max = 16u << 20;
     struct host;
     struct back_on_loop;
     struct proposed;
@@ -133,7 +133,8 @@ private:
     options options_;
     host_checksums results_;
     std::future<std::string> own_name_;  // invalid: it is among the names
-    raftkit::u64 bytes_under_way_ = 0, next_reader_ = 0;
+    serving::write_window writes_;
+    raftkit::u64 next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
     bool alarm_set_ = false, level_raised_ = false;
     comparison comparison_;

@@ -46,6 +46,9 @@ public:
     void date(instant now) noexcept { now_ = std::max(now_, now); }
     void slept() noexcept;  // the machine did, perhaps unseen by its clock: leases are void
     void receive(const envelope& mail) noexcept;  // hostile input is counted and dropped
+    /// Reports that `bytes` have arrived from a peer outside a complete Raft message, which may be
+    /// waiting behind them. Returns true if they count as a sign of life from this node's leader.
+    bool receive_progress(node_id from, u64 bytes) noexcept;
     // Copied and checksummed into the open block; unix_ns 0: not stamped. Errors: not_leader, busy,
     // too_large.
     result<log_id> propose(entry_kind kind, byte_span command, i64 unix_ns = 0) noexcept;
@@ -140,6 +143,8 @@ public:
     index_t leaders_commit() const noexcept {
         return leads() ? std::min(leaders_commit_, commit_) : leaders_commit_;
     }
+    /// Returns the size of a leader's entries that have not been passed to the state machine yet.
+    u64 uncommitted_bytes() const noexcept { return uncommitted_bytes_; }
     u64 rejected() const noexcept { return rejected_; }
     bool leads() const noexcept { return role_.template is<leader_state>(); }
     const peer_book& peers() const noexcept { return book_; }
@@ -156,6 +161,10 @@ private:
     static constexpr std::size_t book_entries_max = 2 * peers_max;
     // A campaign's request, a vote, an introduction and its answer for each peer.
     static constexpr std::size_t held_messages_max = 4 * peers_max;
+
+    // A probe is repeated with every heartbeat until it is answered, so copies of a large one would
+    // fill a slow link.
+    static constexpr u32 probe_bytes_max = 16U << 10;
 
     // What a message that is held back waits for: versions of what must be durable.
     struct stamp {
@@ -326,6 +335,7 @@ private:
     void flush_leader() noexcept;
     void flush_peer(leader_state& office, progress& peer, bool round_begins) noexcept;
     void send_append(leader_state& office, progress& peer, const run_view& entries) noexcept;
+    void send_empty_probe(leader_state& office, progress& each) noexcept;
     void send_heartbeat(leader_state& office, progress& peer, index_t asked_for = {}) noexcept;
     void request_load(progress& peer) noexcept;
     void try_commit() noexcept;
@@ -419,6 +429,8 @@ private:
     index_t verified_;  // equal to the leader's log up to here, in this term
     instant heard_at_{};
     bool heard_ = false;
+    detail::link_activity leader_activity_;
+    instant keepalive_at_{};  // When this node last replied without having received a request.
     owed_reply reply_;
 
     election_timer timer_;

@@ -10,6 +10,7 @@
 // 25).
 
 #include <raftkit/base/detail/one_of.hpp>
+#include <raftkit/core/detail/link_activity.hpp>
 #include <raftkit/core/log_tail.hpp>
 #include <raftkit/core/status.hpp>
 
@@ -81,7 +82,10 @@ public:
     bool awaits_commit = false;   // for a read
     log_cursor cursor;
     u32 failed_loads = 0;  // Consecutive failures to read this peer's entries from the log.
+    detail::link_activity activity;
 
+    /// Returns when the peer last showed that it is alive, possibly with an unfinished message.
+    instant alive_at() const noexcept { return activity.alive_at(heard_at); }
     index_t match() const noexcept { return match_; }
     index_t next() const noexcept { return next_; }
     const inflight_window& window() const noexcept { return window_; }

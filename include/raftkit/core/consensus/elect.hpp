@@ -95,7 +95,7 @@ template <class Unused>
 inline bool basic_consensus<Unused>::sticky() const noexcept {
     if (leads()) return options_.check_quorum;
     if (now_ < refuse_votes_until_) return true;
-    return heard_ && leader() && now_ < heard_at_ + promised();
+    return heard_ && leader() && now_ < leader_activity_.alive_at(heard_at_) + promised();
 }
 
 // Raft §5.4.1.
@@ -260,7 +260,7 @@ inline void basic_consensus<Unused>::check_quorum() noexcept {
     office->quorum_at = now_ + options_.election_timeout_min;
     const instant since = now_ - options_.election_timeout_min;
     const u64 alive = office->voters.agreed(
-        1, [&](u8 at) -> u64 { return office->peers[at].heard_at > since ? 1 : 0; });
+        1, [&](u8 at) -> u64 { return office->peers[at].alive_at() > since ? 1 : 0; });
     if (alive == 0) become_follower(hard_.term, {});
 }
 

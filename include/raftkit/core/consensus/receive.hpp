@@ -38,6 +38,27 @@ template <class Unused>
     detail::dispatch(body, handlers);
 }
 
+// The leader's heartbeats are queued behind the message that is arriving, so a follower replies
+// unprompted, which satisfies CheckQuorum on a leader of any version. The reply repeats the last
+// ReadIndex round that the follower has received, and therefore confirms nothing new.
+template <class Unused>
+inline bool basic_consensus<Unused>::receive_progress(node_id from, u64 bytes) noexcept {
+    if (!running() || is_superseded()) return false;
+    if (progress* each = peer(from)) {
+        status_stale_ |= each->activity.add(bytes, now_, each->heard_at, options_);
+        return false;
+    }
+    if (!heard_ || from != leader()) return false;
+    if (!leader_activity_.add(bytes, now_, heard_at_, options_)) return false;
+    timer_.put_off(now_);
+    if (now_ >= std::max(heard_at_, keepalive_at_) + options_.heartbeat_interval) {
+        keepalive_at_ = now_;
+        reply_.due = true;
+        stir();
+    }
+    return true;
+}
+
 // Whether the message comes from a candidate or leader whose log is ahead of this node's log.
 template <class Unused>
 inline bool basic_consensus<Unused>::sender_is_ahead(const message& body) const noexcept {

@@ -245,9 +245,7 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
         if (each.next() <= base || !each.reachable) break;
         if (!each.may_send(options_.inflight_messages_max, options_.inflight_bytes_max)) break;
         if (!entries) {
-            run_view nothing;
-            nothing.first = each.next();
-            send_append(office, each, nothing);
+            send_empty_probe(office, each);
             sent = true;
             break;
         }
@@ -275,11 +273,22 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
 template <class Unused>
 inline void basic_consensus<Unused>::send_append(leader_state& office, progress& each,
                                                  const run_view& entries) noexcept {
+    if (entries.bytes > probe_bytes_max && each.is_probing()) [[unlikely]]
+        return send_empty_probe(office, each);
     const index_t before = entries.first.previous();
     send_now<append_request>(each.id, hard_.term, log_id{before, log_.term_at(before)}, commit_,
                              log_.last_index(), office.reads.round(), entries);
     each.told_commit = std::min(commit_, entries.empty() ? before : entries.last());
     each.sent(entries);
+}
+
+// Asks whether the peer's log matches up to the entry before `next`.
+template <class Unused>
+[[gnu::noinline]] inline void basic_consensus<Unused>::send_empty_probe(leader_state& office,
+                                                                        progress& each) noexcept {
+    run_view nothing;
+    nothing.first = each.next();
+    send_append(office, each, nothing);
 }
 
 // An empty append: keeps followers, carries commit index and read round, and shows a lost message

@@ -249,7 +249,7 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
                                    known != nullptr ? known->role : member_role::none,
                                    each.mode(),
                                    each.reachable,
-                                   each.heard_at + options_.election_timeout_min > now_,
+                                   each.alive_at() + options_.election_timeout_min > now_,
                                    each.match(),
                                    each.next(),
                                    lag,

@@ -156,6 +156,8 @@ public:
     }
     // The last read had room for more than it got, and ended with a frame: the socket is empty.
     bool read_all() const noexcept { return parsed_ == filled_ && filled_ < input_room(); }
+    /// Returns true if the input ends with a frame that has arrived only in part.
+    bool has_unfinished_frame() const noexcept { return parsed_ != filled_; }
     // Gives every whole frame to `take(wire_frame&)` or `take_note(const core::note&)`, as long as
     // that leaves the connection open. An error: close it.
     template <class Take, class TakeNote = void (*)(const core::note&)>

@@ -85,6 +85,10 @@ inline constexpr struct request_error_group : error_group {
     message no_space{"propose: no space for the log",
         "the node's disk has no space left for the log, and nothing was executed",
         "Free some disk space. No acknowledged write is lost"};
+    message overloaded{"propose: overloaded",
+        "the leader has too many uncommitted commands to commit this one before its deadline, and "
+        "nothing was executed",
+        "Try again later, and send less. If this persists, check the links between the members"};
     message timed_out{"propose: too late",
         "the request timed out before it entered the log, and nothing was executed",
         "Try again, or use a longer timeout"};

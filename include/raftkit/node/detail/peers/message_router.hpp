@@ -59,6 +59,9 @@ public:
         void take_note(const core::note_envelope& message) noexcept {
             router->on_extension_message(message);
         }
+        void message_arriving(node_id peer, u64 bytes) noexcept {
+            router->on_progress(peer, bytes);
+        }
         void process_ended(node_id peer, u64 process) noexcept {
             router->peers_.on_process_exit(peer, process);
         }
@@ -119,9 +122,11 @@ public:
                 },
                 [&](const core::read_tell& reply) { reads.on_read_index_reply(from, reply); },
                 [&](const core::pass_ask& request) {
+                    if (known) on_progress(from, request.entry.size);
                     idempotent.on_forwarded_request(from, known, request);
                 },
                 [&](const core::pass_tell& reply) {
+                    on_progress(from, reply.reply.size);
                     if (state_.core) idempotent.on_forwarded_reply(from, reply);
                 }});
     }
@@ -144,6 +149,12 @@ public:
     }
 
 private:
+    // Handles bytes behind which a heartbeat or its reply may be waiting: a part of a large
+    // message, or a forwarded request or its reply.
+    void on_progress(node_id from, u64 bytes) noexcept {
+        if (state_.core && state_.core->receive_progress(from, bytes)) status_.on_leader_heard();
+    }
+
     void pass_to_core(const envelope& message) noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         const u64 dropped = state_.core->rejected();

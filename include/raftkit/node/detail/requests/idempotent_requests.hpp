@@ -13,6 +13,7 @@
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
+#include <raftkit/node/detail/requests/response_timer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -63,6 +64,8 @@ public:
             leader_ = state_.leader();
             term_ = state_.core->term();
             disabled_since_ = never;
+            responses_ = {};
+            last_answered_ = ~u64{0};
             for (u64 number = open_.first(); number != open_.end(); ++number) {
                 open_request& request = open_[number];
                 forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
@@ -84,6 +87,7 @@ public:
         if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
         forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
         if (at && is_table_decision(status)) {
+            if (from == leader_ && request.timeout.ns != 0) record_response(number, request);
             if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
             if (inside_apply) {
                 proposal& submitted = release(request);
@@ -107,7 +111,11 @@ public:
         // This result is from an earlier leader. The retry with the new leader is already
         // scheduled.
         if (from != leader_) return;
-        const bool permanent = status.code == errc::too_large || status.code == errc::not_member ||
+        // After a rejection for overload, a retry would have even less time to commit.
+        const bool too_late = status.code == errc::busy && status.detail == u64(errc::timed_out) &&
+                              !request.may_have_executed;
+        const bool permanent = too_late || status.code == errc::too_large ||
+                               status.code == errc::not_member ||
                                status.code == errc::invalid_option ||
                                (status.code == errc::incompatible && from == state_.self.self) ||
                                (status.code == errc::busy && !has_own_id(request));
@@ -147,6 +155,7 @@ private:
         // clock lags, and `expiry` could be set to a time in the past.
         index_t must_apply;
         instant retry_at{};
+        instant forwarded_at{};  // The time of the first attempt with the current leader.
         duration timeout{};  // The wait for the leader's reply, which doubles with each attempt.
         u32 forwarded_bytes = 0;
         bool may_have_executed = false;  // An attempt was forwarded, or had an unknown outcome.
@@ -173,6 +182,19 @@ private:
     proposal& release(open_request& request) noexcept {
         forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
         return *std::exchange(request.submitted, nullptr);
+    }
+
+    void record_response(u64 number, const open_request& request) noexcept {
+        responses_.add_sample(state_.now - request.forwarded_at, state_.options);
+        last_answered_ = number;
+        last_answered_at_ = state_.now;
+    }
+    // The leader answers in order. While earlier requests are still being answered, a later one is
+    // waiting in a queue and is not lost, so its timeout starts again with each response.
+    void postpone_retry(u64 number, open_request& request) const noexcept {
+        if (request.forwarded_bytes == 0 || number <= last_answered_) return;
+        const duration timeout = std::max(request.timeout, responses_.timeout(state_.options));
+        request.retry_at = std::max(request.retry_at, last_answered_at_ + timeout);
     }
 
     void advance_all() {
@@ -204,6 +226,7 @@ private:
             members.find(state_.self.self) == nullptr)
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
+        if (request.retry_at <= state_.now) postpone_retry(number, request);
         if (request.decided_at) {
             awaited_index_ = std::min(awaited_index_, request.decided_at);
         } else if (enabled && request.must_apply > state_.core->applied()) {
@@ -272,7 +295,8 @@ private:
             if (forwarded_bytes_ + bytes > forwarded_bytes_max) return;
             forwarded_bytes_ += request.forwarded_bytes = static_cast<u32>(bytes);
             request.may_have_executed = true;
-            request.timeout = std::clamp(request.timeout * 2, state_.options.heartbeat_interval * 2,
+            if (request.timeout.ns == 0) request.forwarded_at = state_.now;
+            request.timeout = std::clamp(request.timeout * 2, responses_.timeout(state_.options),
                                          state_.options.election_timeout_max);
             request.retry_at = state_.now + request.timeout;
         }
@@ -312,6 +336,9 @@ private:
     // make it more unique.
     std::byte session_[8]{};
     u64 next_sequence_ = 1, forwarded_bytes_ = 0;
+    response_timer responses_;  // Measures the responses of `leader_` to forwarded requests.
+    u64 last_answered_ = ~u64{0};
+    instant last_answered_at_{};
     node_id leader_;
     term_t term_;
     instant due_ = never, disabled_since_ = never;

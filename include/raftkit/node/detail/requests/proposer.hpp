@@ -8,6 +8,7 @@
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/detail/requests/clock_writer.hpp>
+#include <raftkit/node/detail/requests/overload_detector.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/node/requests.hpp>
 #include <raftkit/snapshot/replacement.hpp>
@@ -21,7 +22,7 @@ template <class Admission, bool MayFrame>
 class proposer {
 public:
     proposer(node_state& state, Admission& admission, requests& waiting) noexcept
-        : state_(state), admission_(admission), waiting_(waiting) {}
+        : state_(state), admission_(admission), waiting_(waiting), overload_(state) {}
 
     pending& in_flight() noexcept { return in_flight_; }
     instant deadline() const noexcept { return in_flight_.deadline(); }
@@ -142,6 +143,7 @@ public:
     /// Those operations are removed from `in_flight_` here, so the thread that applies entries
     /// never has to access `in_flight_`.
     void pass_to_applier(const run_view& entries, auto& applier) noexcept {
+        if (state_.leads()) overload_.on_committed(entries.bytes);
         const bool has_proposals = in_flight_.concerns(entries.last(), entries.term);
         const bool digests = state_.options.digest_interval.ns != 0;
         operation** slots = applier.range(entries, has_proposals, digests);
@@ -172,7 +174,10 @@ private:
         const bool fast = admission_.is_reserved(bytes) && request.deadline > state_.now &&
                           state_.operations <= state_.options.operations_max && !state_.closing &&
                           !state_.failure && !request.cancel_asked.load(std::memory_order_relaxed);
-        return fast || admit_slowly(request, bytes, over_limit_allowed);
+        if (!fast && !admit_slowly(request, bytes, over_limit_allowed)) return false;
+        if (overload_.admits(bytes, request.deadline)) return true;
+        state_.reject(request, overload_error);
+        return false;
     }
     [[gnu::noinline]] bool admit_slowly(operation& request, u64 bytes, bool over_limit) noexcept {
         const error why = validate(request, bytes, over_limit);
@@ -223,6 +228,7 @@ private:
     node_state& state_;
     Admission& admission_;
     requests& waiting_;
+    overload_detector overload_;
     pending in_flight_;
     instant cached_at_ = never;
     i64 cached_timestamp_ = 0;

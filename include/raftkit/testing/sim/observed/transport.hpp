@@ -64,9 +64,10 @@ public:
         // differs from the one known for its node id.
         const bool checks = witness_->in->plan.checks_directories || witness_->in->plan.heals;
         witness_->in->net.attach(
-            witness_->id, {witness_.get(), &on_message, incarnation, capabilities_,
-                           &on_extension_message, &on_connection_refused,
-                           checks ? &accepts_incarnation : nullptr, &on_incarnation_rejected});
+            witness_->id,
+            {witness_.get(), &on_message, incarnation, capabilities_, &on_extension_message,
+             &on_connection_refused, checks ? &accepts_incarnation : nullptr,
+             &on_incarnation_rejected, &on_progress});
     }
     void know(node_id peer, u64 incarnation) noexcept { witness_->known[peer] = incarnation; }
     void send(const envelope& mail) noexcept {
@@ -113,6 +114,10 @@ public:
             } else {
                 sink(*mail.bulk());
             }
+        }
+        if constexpr (requires { sink.message_arriving(node_id{}, u64{}); }) {
+            for (const auto& [peer, bytes] : std::exchange(witness_->arriving_bytes, {}))
+                sink.message_arriving(peer, bytes);
         }
         if constexpr (core::note_sink<Sink>) {
             for (const node_id peer : std::exchange(witness_->refused_by, {})) {
@@ -177,6 +182,12 @@ private:
             by->in->say(by->id, "<- " + words(mail.peer) + " " + note_words(mail.body));
         queue_peer_capabilities(*by, mail.peer, mail.incarnation);
         by->notes_arrived.emplace_back(mail);
+        by->wake(by->seat);
+    }
+    static void on_progress(void* who, node_id peer, u64 bytes) {
+        auto* by = static_cast<sim_witness*>(who);
+        if (by->speaks_1) return;  // Versions 0.1 and 0.2 see only complete messages.
+        by->arriving_bytes[peer] += bytes;
         by->wake(by->seat);
     }
     static void on_connection_refused(void* who, node_id peer) {

@@ -34,6 +34,7 @@ struct sim_witness {
     flat_map<node_id, core::about> programs;  // the latest capabilities that each peer announced
     std::vector<kept_note> notes_arrived, notes_leaving;
     std::vector<node_id> refused_by;
+    flat_map<node_id, u64> arriving_bytes;  // of unfinished messages, since the last poll
     // Points to a flag that is set once any process of this node has stored a configuration of
     // feature level 2.
     bool* stored_level_2 = nullptr;

@@ -53,6 +53,10 @@ void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
             return reject(from, from.peer, refusal_reason::other_version);
         if (!valid) return disconnect_for_invalid_data(from);
         if (from.is_closed()) return;
+        if constexpr (requires { sink.message_arriving(from.peer, *taken); }) {
+            if (from.has_unfinished_frame() && from.is_open() && from.lane == wire_lane::control)
+                sink.message_arriving(from.peer, *taken);
+        }
         if ((*taken >= left || from.read_all()) && !from.stream.unread()) return;
         left -= std::min(left, *taken);
     }

@@ -1,0 +1,172 @@
+// Liveness while heartbeats wait behind large messages, and the safety of reads meanwhile.
+
+#include <support/network_cluster.hpp>
+
+using namespace network_tests;
+
+namespace {
+
+constexpr u32 mebibyte = 1U << 20;
+
+bool all_peers_active(const node_status& leader) {
+    return leader.peer_count == 2 && leader.peers[0].active && leader.peers[1].active;
+}
+
+void with_leases(node_options& options) { options.lease_reads = true; }
+
+}  // namespace
+
+TEST_CASE("a write of 4 MiB at 10 Mbit/s is acknowledged without a campaign") {
+    network_cluster nodes;
+    nodes.net().limit(nodes.all, ten_megabits);
+    const node_id leader = nodes.leader();
+    const u64 campaigns = nodes.campaigns();
+    const request& large = nodes.write(leader, 4 * mebibyte);
+    bool stayed_active = true;
+    REQUIRE(nodes.run_until([&] {
+        stayed_active &= all_peers_active(nodes.status(leader));
+        return large.done;
+    }));
+    CHECK(large.succeeded());
+    CHECK(large.ended - large.began > seconds(3));
+    CHECK(stayed_active);
+    CHECK(nodes.campaigns() == campaigns);
+    CHECK(nodes.net().link(leader, nodes.other_than(leader, 0))->transmitted_bytes() <
+          4 * mebibyte + 20'000);
+}
+
+TEST_CASE("a follower that is receiving a large message denies its vote to a disconnected one") {
+    network_cluster nodes;
+    nodes.net().limit(nodes.all, one_megabit);
+    const node_id leader = nodes.leader();
+    const node_id disconnected = nodes.other_than(leader, 0);
+    const term_t term = nodes.status(leader).term;
+    const u64 campaigns = nodes.campaigns();
+    nodes.net().cut(leader, disconnected);
+    CHECK(nodes.succeeds(nodes.write(leader, mebibyte / 2)));
+    CHECK(nodes.campaigns() > campaigns);
+    CHECK(nodes.status(disconnected).term == term);
+}
+
+TEST_CASE("a follower that returns receives a large entry once") {
+    network_cluster nodes;
+    const node_id leader = nodes.leader();
+    const node_id returning = nodes.other_than(leader, 0);
+    nodes.seat(returning).kill(death::process, sim_seat::for_good);
+    REQUIRE(nodes.succeeds(nodes.write(leader, mebibyte / 2)));
+    nodes.net().limit(nodes.all, one_megabit);
+    nodes.seat(returning).start();
+    REQUIRE(nodes.run_until(
+        [&] { return nodes.status(returning).commit == nodes.status(leader).commit; }));
+    const limited_link& link = *nodes.net().link(leader, returning);
+    CHECK(link.transmitted_bytes() + link.queued_bytes() < mebibyte / 2 + 20'000);
+    CHECK(nodes.campaigns() ==
+          nodes.status(leader).elections + nodes.status(nodes.other_than(leader, 1)).elections);
+}
+
+TEST_CASE("snapshot chunks that share a slow link with a large write cause no campaign") {
+    network_cluster nodes;
+    nodes.net().limit(nodes.all, one_megabit);
+    const node_id leader = nodes.leader();
+    const u64 campaigns = nodes.campaigns();
+    const std::vector<std::byte> data(256U << 10);
+    for (int chunk = 0; chunk < 2; ++chunk) {
+        for (const u64 which : {0U, 1U}) {
+            const snapshot_piece piece{{}, {}, 0, 0, bytes_view::of(data)};
+            nodes.net().send(leader, bulk_envelope{nodes.other_than(leader, which), 0, piece});
+        }
+    }
+    CHECK(nodes.succeeds(nodes.write(leader, 200'000)));
+    CHECK(nodes.net().link(leader, nodes.other_than(leader, 0))->queued_bytes() != 0);
+    CHECK(nodes.campaigns() == campaigns);
+}
+
+TEST_CASE("forwarded requests that delay a follower's replies do not depose the leader") {
+    network_cluster nodes;
+    nodes.enable_forwarding();
+    const node_id leader = nodes.leader();
+    const node_id follower = nodes.other_than(leader, 0);
+    nodes.seat(nodes.other_than(leader, 1)).kill(death::process, sim_seat::for_good);
+    nodes.net().limit(follower, leader, one_megabit);
+    const u64 campaigns = nodes.campaigns();
+    u32 bytes = 0;
+    SUBCASE("large requests") { bytes = 50'000; }
+    SUBCASE("requests that fit into one packet") { bytes = 1000; }
+    for (u32 sent = 0; sent < 400'000; sent += bytes)
+        nodes.write_once(follower, bytes, seconds(30));
+    CHECK(nodes.succeeds(nodes.requests().back()));
+    CHECK(nodes.campaigns() == campaigns);
+}
+
+TEST_CASE("a leader that stops or trickles in the middle of a message is replaced") {
+    network_cluster nodes;
+    nodes.net().limit(nodes.all, one_megabit);
+    const node_id old_leader = nodes.leader();
+    nodes.write(old_leader, mebibyte);
+    nodes.run(milliseconds(500));
+    u64 bytes_per_second = 0;
+    duration at_least, at_most = seconds(5);
+    SUBCASE("the link is cut") { nodes.net().partition(nodes.all, {old_leader}); }
+    SUBCASE("the link is too slow to count") { bytes_per_second = 4000; }
+    SUBCASE("the message takes more than 30 election timeouts") {
+        bytes_per_second = 20'000;
+        at_least = seconds(28);
+        at_most = seconds(35);
+    }
+    for (const u64 which : {0U, 1U}) {
+        if (bytes_per_second != 0)
+            nodes.net().limit(old_leader, nodes.other_than(old_leader, which), {bytes_per_second});
+    }
+    const instant began = nodes.now();
+    const auto replaced = [&] { return nodes.leader() && nodes.leader() != old_leader; };
+    REQUIRE(nodes.run_until(replaced, at_most));
+    CHECK(nodes.now() - began > at_least);
+    CHECK(nodes.succeeds(nodes.write(nodes.leader(), 100)));
+}
+
+TEST_CASE("progress on the leader's message neither confirms a read nor extends a lease") {
+    for (const auto adjust : {static_cast<void (*)(node_options&)>(nullptr), &with_leases}) {
+        network_cluster nodes(adjust);
+        nodes.net().limit(nodes.all, one_megabit);
+        const node_id leader = nodes.leader();
+        const request& large = nodes.write(leader, mebibyte / 2);
+        nodes.run(milliseconds(10));
+        const request& early = nodes.read(leader);
+        nodes.run(milliseconds(1200));
+        CHECK(early.done == (adjust != nullptr));  // Only the earlier lease can have served it.
+        const request& late = nodes.read(leader);
+        REQUIRE(nodes.succeeds(large));
+        REQUIRE(nodes.succeeds(late));
+        CHECK(late.ended - large.began > seconds(4));
+    }
+}
+
+TEST_CASE("a deposed leader serves no read while old messages still arrive from a follower") {
+    network_cluster nodes(&with_leases);
+    nodes.enable_forwarding();
+    const node_id old_leader = nodes.leader();
+    const node_id follower = nodes.other_than(old_leader, 0);
+    nodes.net().limit(follower, old_leader, one_megabit);
+    for (int count = 0; count < 20; ++count) nodes.write_once(follower, 60'000);
+    nodes.run(milliseconds(10));
+    nodes.net().cut(nodes.other_than(old_leader, 1), old_leader);
+    for (const u64 which : {0U, 1U})
+        nodes.net().cut(old_leader, nodes.other_than(old_leader, which));
+    REQUIRE(nodes.run_until([&] { return nodes.leader() && nodes.leader() != old_leader; }));
+    REQUIRE(nodes.succeeds(nodes.write(nodes.leader(), 100)));
+    REQUIRE(nodes.seat(old_leader).leads());
+    CHECK_FALSE(nodes.succeeds(nodes.read(old_leader, seconds(2))));
+}
+
+TEST_CASE("a leader whose followers' replies are late stays the leader") {
+    network_cluster nodes;
+    const node_id leader = nodes.leader();
+    // At 400 bytes per second, a link carries fewer replies than the heartbeats cause.
+    for (const u64 which : {0U, 1U})
+        nodes.net().limit(nodes.other_than(leader, which), leader, {400});
+    nodes.run(seconds(20));
+    const request& write = nodes.write(leader, 100);
+    CHECK_FALSE(nodes.succeeds(write));
+    CHECK(write.result.code == errc::outcome_unknown);
+    CHECK(nodes.leader() == leader);
+}
