@@ -142,6 +142,13 @@ std::optional<run_totals> run_seeds(seed_range seeds, Draw draw) {
     return total;
 }
 
+// Returns the swarm of a regression seed that was found before links had limits.
+inline swarm with_unlimited_links(u64 seed) {
+    swarm drawn = draw_swarm(seed);
+    drawn.links = {};
+    return drawn;
+}
+
 // A seed that is kept as a regression test was found with fewer features. This takes the later ones
 // out again, so that the seed still reaches the situation in which it failed.
 inline swarm without_identity_features(swarm drawn) {
@@ -156,6 +163,7 @@ inline swarm without_identity_features(swarm drawn) {
     drawn.grow_every = drawn.wipe_in_turn_every = drawn.old_disk_every = drawn.outage_every = {};
     drawn.dead_at_rest = 0;
     drawn.time_scale = 1;
+    drawn.links = {};
     return drawn;
 }
 inline run_outcome run_kept_seed(const swarm& drawn) {

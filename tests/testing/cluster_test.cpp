@@ -87,6 +87,7 @@ swarm calm(u32 voters) {
     made.voters = voters;
     made.spares = made.dead_at_rest = 0;
     made.wire = {};
+    made.links = {};
     made.change_every = {};
     made.disk_max = milliseconds(1);
     made.run_for = seconds(8);

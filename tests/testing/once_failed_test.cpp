@@ -126,5 +126,5 @@ TEST_CASE("what the checks themselves had wrong") {
 }
 
 TEST_CASE("a start reports the corruption if its fallback snapshot was quarantined as well") {
-    CHECK(run_or_tell(draw_swarm(43'008'077)).ok);
+    CHECK(run_or_tell(with_unlimited_links(43'008'077)).ok);
 }

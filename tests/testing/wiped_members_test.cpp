@@ -18,13 +18,14 @@ TEST_CASE("a cluster whose members are wiped in turn loses no write and stays av
 }
 
 TEST_CASE("a voter can be retired after an offline voter has been removed") {
-    for (const u64 seed : {41'050'401U, 41'057'841U}) CHECK(run_or_tell(draw_swarm(seed)).ok);
+    for (const u64 seed : {41'050'401U, 41'057'841U})
+        CHECK(run_or_tell(with_unlimited_links(seed)).ok);
 }
 
 TEST_CASE("a single founder that was wiped before its first start remains the only voter") {
-    CHECK(run_or_tell(draw_swarm(42'015'948)).ok);
+    CHECK(run_or_tell(with_unlimited_links(42'015'948)).ok);
 }
 
 TEST_CASE("a voter whose disk returns just before the autopilot removes it is brought back") {
-    CHECK(run_or_tell(draw_swarm(43'091'554)).ok);
+    CHECK(run_or_tell(with_unlimited_links(43'091'554)).ok);
 }

@@ -44,6 +44,7 @@ public:
             all_.push_back({id});
             seats_.push_back(std::make_unique<sim_seat>(world_, node_id{id}, draw_seat(id)));
         }
+        if (plan.links.is_limited()) limit_links();
     }
     ~cluster() { seats_.clear(); }  // before the operations that they know
 
@@ -101,6 +102,7 @@ private:
     sim_seat& seat(node_id id) { return *seats_[id.value - 1]; }
     bool runs() const noexcept { return world_.ok() && !world_.second_founder; }
     seat_plan draw_seat(u64 id) const;
+    void limit_links();
     void run_until(instant until);
     sim_seat* somebody(prng& dice);
     void write(sim_seat& at, prng& dice, bool once = false);
@@ -279,6 +281,12 @@ inline seat_plan cluster::draw_seat(u64 id) const {
     options.who.cluster = cluster_id_of("sim", list);
     if (id <= world_.plan.voters) options.bootstrap = list;
     return made;
+}
+
+inline void cluster::limit_links() {
+    const node_id only = world_.plan.limited_node;
+    if (!only) return world_.net.limit(all_, world_.plan.links);
+    for (const node_id other : all_) world_.net.limit({only, other}, world_.plan.links);
 }
 
 inline void cluster::run_until(instant until) {

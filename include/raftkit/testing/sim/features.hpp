@@ -47,7 +47,9 @@ namespace testing::coverage {
     X(clock_drift, 0)            \
     X(leadership_transfer, 0)    \
     X(disk_error, 0)             \
-    X(corruption, 0)
+    X(corruption, 0)             \
+    X(limited_bandwidth, 0)      \
+    X(long_round_trip, 0)
 
 #define RAFTKIT_SIM_FEATURE(name, group) name,
 /// A feature of the product or a kind of fault that a simulated run can exercise.

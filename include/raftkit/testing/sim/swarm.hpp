@@ -89,6 +89,10 @@ struct swarm {
     // Multiplies the length of the fault phase and the intervals of faults and clients, so that
     // several replacements fit into a run without making it much more expensive.
     u32 time_scale = 1;
+    // The bandwidth and latency of the links until the faults end. They apply to the links from and
+    // to `limited_node`, or to all links if that is 0.
+    link_limits links{};
+    node_id limited_node{};
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {
@@ -203,6 +207,16 @@ inline void draw_identities(swarm& made) noexcept {
     made.time_scale = one_of(dice, {1U, 1U, 3U, 8U});
 }
 
+inline void draw_links(swarm& made) noexcept {
+    prng dice(made.seed ^ 0x11c5);
+    const u64 bandwidth = one_of(dice, {32'000U, 125'000U, 1'250'000U});
+    const duration latency = one_of(dice, {milliseconds(5), milliseconds(25), milliseconds(75)});
+    if (dice.below(3) == 0) made.links.bytes_per_second = bandwidth;
+    if (dice.below(3) == 0) made.links.latency = latency;
+    made.links.queue_bytes_max = one_of(dice, {64U << 10, 8U << 20});
+    if (dice.below(3) == 0) made.limited_node = {1 + dice.below(made.voters)};
+}
+
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.
 inline void draw_hosts(swarm& made) noexcept {
     prng dice(made.seed ^ 0xb0a7);
@@ -218,6 +232,7 @@ inline void draw_hosts(swarm& made) noexcept {
     draw_imports(made);
     draw_programs(made);
     draw_identities(made);
+    draw_links(made);
 }
 
 inline swarm draw_swarm(u64 seed) noexcept {

@@ -207,6 +207,8 @@ inline void cluster::note_features() {
     seen.add(feature::pause, performed(fault::pause{}));
     seen.add(feature::clock_drift, performed(fault::clock{}));
     seen.add(feature::leadership_transfer, counted_.transfers != 0);
+    seen.add(feature::limited_bandwidth, plan.links.bytes_per_second != 0);
+    seen.add(feature::long_round_trip, plan.links.latency.ns != 0);
     counted_.exercised = seen;
 }
 

@@ -27,6 +27,7 @@ struct calmer {
 };
 inline constexpr calmer calmers[] = {
     {"a perfect network", [](swarm& of) { of.wire = link_faults{}; }},
+    {"no limits on links", [](swarm& of) { of.links = {}; }},
     {"no reads", [](swarm& of) { of.read_every = {}; }},
     {"short commands", [](swarm& of) { of.value_bytes_max = 0; }},
     {"fewer commands", [](swarm& of) { of.write_every = of.write_every * 4; }},
