@@ -84,11 +84,15 @@ TEST_CASE("rejections end with the overload") {
     const node_id leader = nodes.leader();
     write_steadily(nodes, leader, 5000, milliseconds(20), seconds(5));
     REQUIRE(rejected_since(nodes, {}) != 0);
-    nodes.net().heal();
-    SUBCASE("the load continues") {
+    SUBCASE("the link recovers while the load continues") {
+        nodes.net().heal();
         write_steadily(nodes, leader, 5000, milliseconds(20), milliseconds(1200));
     }
-    SUBCASE("the cluster is idle") { nodes.run(milliseconds(1200)); }
+    SUBCASE("the link recovers while the cluster is idle") {
+        // The backlog drains on the slow link, so no commit reveals the recovery.
+        nodes.run(seconds(6));
+        nodes.net().heal();
+    }
     const instant recovered = nodes.now();
     write_burst(nodes);
     CHECK(rejected_since(nodes, recovered) == 0);
