@@ -166,7 +166,7 @@ TEST_CASE(
     runner.flush();
     wait_until_committed(engine);
     CHECK(engine.committed_by != here);
-    engine.sync = microseconds(10);
+    engine.sync = microseconds(700);
     for (int i = 0; i < 60; ++i) {
         engine.pending = true;
         runner.flush();

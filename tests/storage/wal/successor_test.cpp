@@ -376,3 +376,30 @@ TEST_CASE("a busy log rotates in the background with every threaded runner") {
     run_with_threads<thread_runner>();
     run_with_threads<adaptive_runner>();
 }
+
+TEST_CASE("a log leaves its sparse first segment for a spare, but not for the reserve") {
+    constexpr std::size_t payload_bytes = 100'000;
+    for (const u32 spares : {1U, 2U}) {
+        CAPTURE(spares);
+        sim_disk disk(1);
+        disk.direct_writes(4096);
+        wal_options options = small_options();
+        options.segment_bytes = 4U << 20;
+        options.spare_segments = spares;
+        process node(disk, options);
+        REQUIRE(node.open());
+        node.settle();
+        for (u64 index = 1; index <= 20; ++index) {
+            REQUIRE_FALSE(node.run(append(index, 1, 1, payload_bytes)).status);
+            const bool outgrown =
+                index * payload_bytes > wal_disk::zero_ahead_bytes + 2 * payload_bytes;
+            if (index <= 5 || outgrown)
+                CHECK(disk.exists(wal_path(2)) == (outgrown && spares == 2));
+        }
+        disk.power_cut({0, 0});
+        process restarted(disk, options);
+        const auto found = restarted.open();
+        REQUIRE(found);
+        CHECK(restarted.read_back(*found).value_or(log_model{}).entries == node.model.entries);
+    }
+}

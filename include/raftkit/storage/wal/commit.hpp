@@ -348,9 +348,24 @@ bool wal_engine<Files, Clock>::begins_segment(u64 frame_bytes) noexcept {
     return !free || *free >= wanted + (draft_.has_entries() ? kept_bytes() : 0);
 }
 
+// Commits into a segment that was not zero-filled in advance are slower and cannot use direct
+// writes. Once the log has used up the part that it filled itself, it continues in a spare, unless
+// that spare is the reserve.
+template <files Files, class Clock>
+bool wal_engine<Files, Clock>::should_leave_sparse_segment(u64 frame_bytes) const noexcept {
+    return writer_.has_holes() && frame_bytes > writer_.room_allocated() &&
+           writer_.end().offset >= wal_disk::zero_ahead_bytes / 2 && spares_.ready() > 1;
+}
+
 // Ensures: the frame fits into the current segment, on blocks that the file has.
 template <files Files, class Clock>
 result<void> wal_engine<Files, Clock>::make_room(u64 frame_bytes) noexcept {
+    if (writer_.fits(frame_bytes) && should_leave_sparse_segment(frame_bytes)) {
+        const result<void> done = rotate(frame_bytes);
+        // This rotation is optional, so the commit does not wait for a file descriptor.
+        if (!done && (!detail::lacks_descriptor(done.why()) || writer_.next_is_named()))
+            return done;
+    }
     if (writer_.fits(frame_bytes)) {
         const auto secured = writer_.secure(frame_bytes);
         if (secured) return {};

@@ -169,6 +169,7 @@ private:
         return std::min<u64>(256u << 10, options_->segment_bytes / 4);
     }
     bool begins_segment(u64 frame_bytes) noexcept;
+    bool should_leave_sparse_segment(u64 frame_bytes) const noexcept;
     result<void> make_room(u64 frame_bytes) noexcept;
     result<void> rotate(u64 frame_bytes) noexcept;
     result<void> write_draft() noexcept;

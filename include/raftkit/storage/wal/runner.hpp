@@ -149,7 +149,9 @@ public:
         if (sync.ns == 0) return;  // nothing was synced
         average_ = {average_.ns + (sync.ns - average_.ns) / 8};
         const bool slow = average_ > work_.sync_inline_max;
-        const bool fast = average_ < work_.sync_inline_max / 2;
+        // The gap between the two limits is small, because changing the mode costs nothing, and a
+        // disk whose syncs lie within the gap would stay on the thread after a single stall.
+        const bool fast = average_ < work_.sync_inline_max - work_.sync_inline_max / 8;
         if (adapts_ && (slow || fast)) commits_here(slow);
     }
     void adapt() noexcept { adapts_ = true; }
