@@ -40,12 +40,12 @@ def wait_for(condition, what):
 
 
 class Cluster:
-    def __init__(self, directory, *options):
+    def __init__(self, directory, *options, program=KVD):
         with contextlib.ExitStack() as held:
             ports = [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(6)]
         self.peers, self.clients, self.options = ports[:3], ports[3:], options
         self.place = tempfile.mkdtemp(prefix="availability-", dir=directory)
-        self.processes = [None] * 3
+        self.program, self.processes = program, [None] * 3
 
     def __enter__(self):
         for node in range(3):
@@ -63,9 +63,9 @@ class Cluster:
         def listed(ports):
             return ",".join("%d=127.0.0.1:%d" % (at + 1, port) for at, port in enumerate(ports))
         self.processes[node] = subprocess.Popen(
-            [KVD, "--id", str(node + 1), "--cluster", listed(self.peers), "--client-peers", listed(self.clients), "--client",
-             "127.0.0.1:%d" % self.clients[node], "--data", os.path.join(self.place, str(node)), "--log", "nothing",
-             *self.options], stdout=subprocess.DEVNULL)
+            [self.program, "--id", str(node + 1), "--cluster", listed(self.peers), "--client-peers", listed(self.clients),
+             "--client", "127.0.0.1:%d" % self.clients[node], "--data", os.path.join(self.place, str(node)),
+             "--log", "nothing", *self.options], stdout=subprocess.DEVNULL)
 
     def leader(self):
         found = []

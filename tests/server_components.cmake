@@ -12,7 +12,8 @@ function(raftkit_example_library name) # source files below examples/, without .
 endfunction()
 
 raftkit_example_library(raftkit_server_components
-    kvd/commands kvd/data_commands kvd/help kvd/keyspace kvd/once_args kvd/options kvd/resp load/options
+    kvd/commands kvd/data_commands kvd/database kvd/expiry_commands kvd/help kvd/keyspace kvd/once_args
+    kvd/options kvd/resp kvd/snapshot_format load/options
     serving/client_address serving/client_auth serving/overview serving/overview_page serving/password_checker
     serving/periodic_yield serving/users)
 include("${PROJECT_SOURCE_DIR}/examples/serving/options.cmake")

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include <raftkit/session/table.hpp>
+#include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 
@@ -128,7 +129,13 @@ private:
             plain &= each == '-' || each == '_' || each == '.' || (each >= '0' && each <= '9') ||
                      (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z');
         }
-        return plain ? of.name : "section-" + std::to_string(section_);
+        if (!plain) return "section-" + std::to_string(section_);
+        // The snapshots of a chain repeat their section names.
+        const auto first = whole_.sections.begin();
+        const bool repeated = std::any_of(first, first + section_, [&](const section_meta& each) {
+            return each.name == of.name;
+        });
+        return repeated ? of.name + "." + std::to_string(section_) : of.name;
     }
 
     std::string folder_;
@@ -166,6 +173,11 @@ public:
             const section_meta& each = from.manifest().sections[at];
             if (each.name == any_member::once::section_name && (keyed || holds_table(at))) continue;
             if (each.name == core::clock_section_name) continue;
+            if (starts_kvd_extension(at)) {
+                drops_expiries |= each.bytes > map_delta_header_bytes;
+                ++at;
+                continue;
+            }
             manifest_.sections.push_back(each);
             kept_.push_back(at);
         }
@@ -181,7 +193,15 @@ public:
         return got;
     }
 
+    bool drops_expiries = false;
+
 private:
+    // kvd's expiry times and watches follow its keys (kvd/snapshot_format.hpp).
+    bool starts_kvd_extension(u32 section) const {
+        const auto& all = from_->manifest().sections;
+        return section + 1 < all.size() && all[section].name == "expiries" &&
+               all[section + 1].name == "watches";
+    }
     // A cluster that began with a backup has that one's table in its first snapshot.
     bool holds_table(u32 section) {
         const result<chunk> head = from_->read(section, 0, any_member::once::table_magic.size());
@@ -204,6 +224,8 @@ error write_as_it_is(Reader& from, std::FILE* to) {
 error write_stream(snapshot_reader_t& from, std::FILE* to, const request& asked) {
     if (!asked.level_1) return write_as_it_is(from, to);
     at_level_1 lowered(from);
+    if (lowered.drops_expiries)
+        remark("feature level 1 has no expiry times, so the exported keys will never expire");
     return write_as_it_is(lowered, to);
 }
 

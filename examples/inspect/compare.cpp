@@ -20,22 +20,48 @@ struct half {
     const section_meta& meta() const { return from.manifest().sections[section]; }
 };
 
-result<bool> holds_map(half& of) {
-    if (of.meta().bytes < map_stream_header_bytes) return false;
-    const auto head = of.from.read(of.section, 0, map_stream_header_bytes);
+// The magic number of a map's stream, or 0 if the section is too short for one.
+result<u32> magic_of(snapshot_reader_t& from, u32 section) {
+    if (from.manifest().sections[section].bytes < map_stream_header_bytes) return 0u;
+    const auto head = from.read(section, 0, map_stream_header_bytes);
     if (!head) return head.why();
-    return load_le<u32>(head->bytes.bytes().data()) == map_stream_magic;
+    return load_le<u32>(head->bytes.bytes().data());
 }
 
+result<bool> holds_map(half& of) {
+    const result<u32> magic = magic_of(of.from, of.section);
+    if (!magic) return magic.why();
+    return *magic == map_stream_magic;
+}
+
+// The later snapshots of a chain repeat a section under its name, or as "changes" for "state".
+std::string_view base_name(const section_meta& of) {
+    return of.name == "changes" ? std::string_view("state") : of.name;
+}
+
+bool is_continued(const half& of) {
+    const auto& all = of.from.manifest().sections;
+    return std::any_of(all.begin() + of.section + 1, all.end(),
+                       [&](const auto& each) { return base_name(each) == of.meta().name; });
+}
+
+// The map in that section, after the changes that later snapshots of its chain have made.
 result<persistent_map> map_of(half& of) {
     map_stream_reader made(0);
     progress bar("reading");
-    for (u64 at = 0; at < of.meta().bytes;) {
-        const auto read = of.from.read(of.section, at, of.from.manifest().chunk_bytes);
-        if (!read) return read.why();
-        if (const auto fed = made.feed(read->bytes.bytes()); !fed) return fed.why();
-        at += read->bytes.size();
-        bar(at, of.meta().bytes);
+    const auto& all = of.from.manifest().sections;
+    for (u32 section = of.section; section < all.size(); ++section) {
+        if (base_name(all[section]) != base_name(of.meta())) continue;
+        const result<u32> magic = magic_of(of.from, section);
+        if (!magic) return magic.why();
+        if (*magic == map_stream_magic) made = map_stream_reader(0);
+        for (u64 at = 0; at < all[section].bytes;) {
+            const auto read = of.from.read(section, at, of.from.manifest().chunk_bytes);
+            if (!read) return read.why();
+            if (const auto fed = made.feed(read->bytes.bytes()); !fed) return fed.why();
+            at += read->bytes.size();
+            bar(at, all[section].bytes);
+        }
     }
     if (const auto whole = made.finish(); !whole) return whole.why();
     return std::move(made.map());
@@ -89,7 +115,8 @@ error compare_chunks(half& before, half& after) {
 error compare(half& before, half& after) {
     std::printf("  section %s: %llu -> %llu bytes", printable(after.meta().name).c_str(),
                 n(before.meta().bytes), n(after.meta().bytes));
-    if (before.meta().bytes == after.meta().bytes && before.meta().digest == after.meta().digest) {
+    if (before.meta().bytes == after.meta().bytes && before.meta().digest == after.meta().digest &&
+        !is_continued(before) && !is_continued(after)) {
         std::printf(", unchanged\n");
         return {};
     }
@@ -107,10 +134,11 @@ void print_place(const char* which, const snapshot_reader_t& of) {
                 time_of(what.created_at_unix_ms).c_str(), n(what.meta.bytes));
 }
 
-u32 find_section(const snapshot_reader_t& in, const std::string& name) {
+u32 find_section(const snapshot_reader_t& in, std::string_view name) {
     const auto& all = in.manifest().sections;
     return static_cast<u32>(
-        std::find_if(all.begin(), all.end(), [&](const auto& each) { return each.name == name; }) -
+        std::find_if(all.begin(), all.end(),
+                     [&](const auto& each) { return base_name(each) == name; }) -
         all.begin());
 }
 
@@ -126,7 +154,9 @@ error diff(const request& asked) {
     half old_half{std::move(*before)}, new_half{std::move(*after)};
     const auto& all = new_half.from.manifest().sections;
     for (; new_half.section < all.size(); ++new_half.section) {
-        old_half.section = find_section(old_half.from, all[new_half.section].name);
+        const std::string_view name = base_name(all[new_half.section]);
+        if (find_section(new_half.from, name) != new_half.section) continue;
+        old_half.section = find_section(old_half.from, name);
         if (old_half.section == old_half.from.manifest().sections.size()) {
             std::printf("  section %s: new, %llu bytes\n",
                         printable(all[new_half.section].name).c_str(),
@@ -136,7 +166,7 @@ error diff(const request& asked) {
         if (const error why = compare(old_half, new_half)) return why;
     }
     for (const section_meta& each : old_half.from.manifest().sections) {
-        if (find_section(new_half.from, each.name) == all.size())
+        if (find_section(new_half.from, base_name(each)) == all.size())
             std::printf("  section %s: removed\n", printable(each.name).c_str());
     }
     return {};

@@ -11,6 +11,7 @@
 #include <serving/snapshot_client.hpp>
 
 #include "archive.hpp"
+#include "chain_reader.hpp"
 #include "commands.hpp"
 
 namespace inspect {
@@ -32,13 +33,35 @@ result<snapshot_reader_t> open_pinned(const std::string& path) {
     return open_directory(files.list(fixed) ? fixed : path);
 }
 
+// If `newest`, which is stored in `path`, is a delta, combines it with the snapshots that it builds
+// on. A delta alone is not a usable state.
+result<snapshot_reader_t> with_bases(result<snapshot_reader_t> newest, const std::string& path) {
+    if (!newest || !is_delta(newest->manifest())) return newest;
+    std::vector<snapshot_reader_t> links;
+    links.push_back(std::move(*newest));
+    while (is_delta(links.front().manifest())) {
+        const snapshot_manifest& delta = links.front().manifest();
+        const std::string name =
+            std::string(snapshot_disk::published_prefix) + snapshot_disk::name_of(delta.made_from);
+        auto base = open_pinned(path + "/../" + name);
+        if (!base && base.why().code != errc::not_found) return base;
+        if (!base || !older(base->manifest().meta.id, delta.meta.id)) {
+            return refuse(path + " is an incremental snapshot that needs " + name +
+                          " in the same directory: copy that snapshot too, or name another one");
+        }
+        links.insert(links.begin(), std::move(*base));
+    }
+    return snapshot_reader_t::wrap(result<chain_reader>(chain_reader(std::move(links))));
+}
+
 result<snapshot_reader_t> open_newest(const std::string& store) {
     posix_files files;
     const auto all = published_in(files, store);
     if (!all) return all.why();
     for (const std::string& each : *all) {
         auto opened = open_directory(each);
-        if (!opened || !is_partial_install(opened->manifest())) return opened;
+        if (!opened || !is_partial_install(opened->manifest()))
+            return with_bases(std::move(opened), each);
     }
     return refuse(store + " has no snapshot");
 }
@@ -98,7 +121,8 @@ result<snapshot_reader_t> open_current_state(const std::string& node) {
                 ". To use an older snapshot, name that snapshot's directory (inspect list " + node +
                 ")");
         }
-        auto opened = open_pinned(store_of(node) + "/" + state.text);
+        const std::string path = store_of(node) + "/" + state.text;
+        auto opened = with_bases(open_pinned(path), path);
         // The server may have renamed the snapshot's directory just before this program opened it.
         // Request a snapshot again in that case.
         if (!opened && opened.why().code == errc::not_found && attempt < 3) continue;
@@ -125,7 +149,7 @@ result<snapshot_reader_t> open_directory(const std::string& path) {
 result<snapshot_reader_t> open_snapshot(const std::string& location) {
     posix_files files;
     if (files.open(location + "/" + snapshot_disk::manifest_name, {}))
-        return open_directory(location);
+        return with_bases(open_directory(location), location);
     const auto names = files.list(location);
     const bool is_data_directory = names && std::any_of(names->begin(), names->end(), is_of_log);
     if (is_data_directory) return open_current_state(location);

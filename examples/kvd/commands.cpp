@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "data_commands.hpp"
+#include "expiry_commands.hpp"
 #include "local_commands.hpp"
 
 namespace kvd {
@@ -14,6 +15,7 @@ namespace {
 using serving::role;
 
 constexpr unsigned rf = read_flag | fast_flag, wm = write_flag | denyoom_flag;
+constexpr unsigned wf = write_flag | fast_flag;
 constexpr unsigned any = stale_flag | loading_flag;  // every node, always
 constexpr unsigned con = any | no_multi_flag;
 
@@ -38,6 +40,24 @@ constexpr command_row table[] = {
     {17, "ping", -1, any | fast_flag, 0, 0, 0, "connection", do_ping, nullptr, role::read},
     {18, "echo", 2, any | fast_flag, 0, 0, 0, "connection", do_echo, nullptr, role::read},
     {19, "select", 2, any | fast_flag, 0, 0, 0, "connection", do_select, nullptr, role::read},
+
+    // Command version 1. Code 20 is `extended_set`.
+    {21, "setex", 4, wm, 1, 1, 1, "string", do_setex, nullptr, role::write},
+    {22, "psetex", 4, wm, 1, 1, 1, "string", do_psetex, nullptr, role::write},
+    {23, "delifeq", 3, wf, 1, 1, 1, "string", do_delifeq, nullptr, role::write},
+    {24, "expire", -3, wf, 1, 1, 1, "generic", do_expire, nullptr, role::write},
+    {25, "pexpire", -3, wf, 1, 1, 1, "generic", do_pexpire, nullptr, role::write},
+    {26, "expireat", -3, wf, 1, 1, 1, "generic", do_expireat, nullptr, role::write},
+    {27, "pexpireat", -3, wf, 1, 1, 1, "generic", do_pexpireat, nullptr, role::write},
+    {28, "persist", 2, wf, 1, 1, 1, "generic", do_persist, nullptr, role::write},
+    {29, "ttl", 2, rf | clock_flag, 1, 1, 1, "generic", do_ttl, nullptr, role::read},
+    {30, "pttl", 2, rf | clock_flag, 1, 1, 1, "generic", do_pttl, nullptr, role::read},
+    {31, "expiretime", 2, rf, 1, 1, 1, "generic", do_expiretime, nullptr, role::read},
+    {32, "pexpiretime", 2, rf, 1, 1, 1, "generic", do_pexpiretime, nullptr, role::read},
+    {33, "type", 2, rf, 1, 1, 1, "generic", do_type, nullptr, role::read},
+    {34, "unlink", -2, wf, 1, -1, 1, "generic", do_del, nullptr, role::write},
+    {35, "watch", -2, fast_flag, 1, -1, 1, "transactions", do_watch, nullptr, role::write},
+    {36, "unwatch", 1, any | fast_flag, 0, 0, 0, "transactions", do_unwatch, nullptr, role::read},
 
     {0, "quit", -1, con | fast_flag, 0, 0, 0, "connection", nullptr, do_quit, role::none},
     {0, "reset", 1, con | fast_flag, 0, 0, 0, "connection", nullptr, do_reset, role::none},
@@ -66,6 +86,25 @@ constexpr command_row table[] = {
     {0, "snapshot", 1, con | admin_flag, 0, 0, 0, "raft", nullptr, do_snapshot, role::admin},
 };
 
+// SET with an expiry option or IFEQ has its own code. Logs of earlier versions can contain such
+// arguments under code 2, inside a transaction, and those commands must keep failing on replay.
+constexpr command_row extended_set{extended_set_code, "set",           -3,      wm,         1, 1, 1,
+                                   "string",          do_extended_set, nullptr, role::write};
+
+constexpr std::array<const command_row*, 256> rows_by_code = [] {
+    std::array<const command_row*, 256> rows{};
+    for (const command_row& row : table) rows[row.code] = &row;
+    rows[0] = nullptr;
+    rows[extended_set_code] = &extended_set;
+    return rows;
+}();
+
+constexpr std::array<std::string_view, std::size(table)> row_names = [] {
+    std::array<std::string_view, std::size(table)> names;
+    for (std::size_t k = 0; k < names.size(); ++k) names[k] = table[k].name;
+    return names;
+}();
+
 constexpr std::array<std::uint16_t, 256> make_crc16() {
     std::array<std::uint16_t, 256> made{};
     for (unsigned byte = 0; byte < 256; ++byte) {
@@ -84,17 +123,17 @@ std::span<const command_row> command_table() { return table; }
 const command_row* find_command(std::string_view name) {
     // SET and GET are most of all traffic, and the rows are few: a scan that looks at the length
     // first is enough.
-    for (const command_row& row : table) {
-        if (same_text(row.name, name)) return &row;
+    for (std::size_t k = 0; k < row_names.size(); ++k) {
+        if (same_text(row_names[k], name)) return &table[k];
     }
     return nullptr;
 }
 
-const command_row* find_command(std::uint8_t code) {
-    for (const command_row& row : table) {
-        if (row.code == code && code != 0) return &row;
-    }
-    return nullptr;
+const command_row* find_command(std::uint8_t code) { return rows_by_code[code]; }
+
+const command_row& variant_for(const command_row& row, words args) {
+    const bool extended = row.code == set_code && args.size() > 3 && has_extended_set_option(args);
+    return extended ? extended_set : row;
 }
 
 bool arity_fits(int arity, std::size_t count) {
@@ -156,14 +195,6 @@ std::string lower(std::string_view text) {
         if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     }
     return made;
-}
-
-bool same_text(std::string_view a, std::string_view b) {
-    const auto fold = [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    };
-    return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(),
-                                              [&](char x, char y) { return fold(x) == fold(y); });
 }
 
 // Redis's rule: the whole text, no sign '+', no leading zeros, no spaces.

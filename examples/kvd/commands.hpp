@@ -3,6 +3,7 @@
 // where a command runs (through the log, as a linearizable read, or on this node at once) and what
 // a log entry calls it.
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -14,7 +15,7 @@
 
 namespace kvd {
 
-class keyspace;
+class database;
 class session;
 
 using words = std::span<const std::string_view>;
@@ -22,7 +23,7 @@ using words = std::span<const std::string_view>;
 // A data command runs inside apply (writes) or after a read barrier (reads): on entry and state
 // alone.
 struct data_call {
-    keyspace& data;
+    database& data;
     words args;
     reply_writer& reply;
 };
@@ -35,7 +36,8 @@ enum command_flag : unsigned {
     admin_flag = 16,
     stale_flag = 32,    // answered by every node at once
     loading_flag = 64,  // also before the node serves
-    no_multi_flag = 128
+    no_multi_flag = 128,
+    clock_flag = 256  // a read whose reply depends on the current time
 };
 
 struct command_row {
@@ -49,6 +51,16 @@ struct command_row {
     void (*local)(session&, words);
     serving::role needs;  // a subcommand has its own
 };
+
+// The codes that need special treatment. `watch_check_code` has no row (see keyspace.hpp).
+inline constexpr std::uint8_t set_code = 2, append_code = 12, extended_set_code = 20,
+                              watch_code = 35, unwatch_code = 36, watch_check_code = 37;
+
+/// Returns true if the command belongs to command version 1, which older nodes cannot execute.
+inline bool needs_agreement(const command_row& row) { return row.code >= extended_set_code; }
+/// Returns the row that executes `args`, which must have a valid arity. This is `row` itself,
+/// except for a SET with an option that command version 0 lacks.
+const command_row& variant_for(const command_row& row, words args);
 
 std::span<const command_row> command_table();
 const command_row* find_command(std::string_view name);
@@ -79,7 +91,14 @@ void describe(const command_row& row, reply_writer& reply);
 unsigned key_slot(std::string_view key);               // CRC16 of the key or its {tag}, mod 16384
 unsigned slot_of(const command_row& row, words args);  // of the first key; 0 without one
 std::string lower(std::string_view text);
-bool same_text(std::string_view a, std::string_view b);  // ignoring case, as Redis compares words
+// Ignoring case, as Redis compares words.
+inline bool same_text(std::string_view a, std::string_view b) {
+    const auto fold = [](char c) {
+        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    };
+    return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(),
+                                              [&](char x, char y) { return fold(x) == fold(y); });
+}
 bool parse_integer(std::string_view text, std::int64_t& value);
 bool glob_matches(std::string_view pattern, std::string_view text);
 

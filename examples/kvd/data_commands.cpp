@@ -5,23 +5,11 @@
 #include <optional>
 #include <vector>
 
-#include "keyspace.hpp"
+#include "database.hpp"
 
 namespace kvd {
 
 namespace {
-
-using raftkit::as_bytes;
-using raftkit::as_text;
-
-constexpr const char* not_an_integer = "ERR value is not an integer or out of range";
-constexpr const char* syntax = "ERR syntax error";
-
-std::optional<std::string_view> value_of(data_call& call, std::string_view key) {
-    const auto found = call.data.values().find(key);
-    if (!found) return std::nullopt;
-    return as_text(*found);
-}
 
 void bulk_or_null(reply_writer& reply, const std::optional<std::string_view>& value) {
     if (value) {
@@ -35,8 +23,7 @@ struct set_options {
     bool only_new = false, only_old = false, get = false;
 };
 
-// NX, XX and GET; everything else that Redis knows needs clocks, and is refused before it is
-// logged.
+// Accepts only NX, XX and GET, as the versions that wrote the stored entries of this code did.
 bool parse(words args, set_options& options) {
     for (std::size_t k = 3; k < args.size(); ++k) {
         if (same_text(args[k], "nx") && !options.only_old) {
@@ -53,13 +40,13 @@ bool parse(words args, set_options& options) {
 }
 
 void add(data_call& call, std::int64_t by) {
-    const auto before = value_of(call, call.args[1]);
+    const auto before = call.data.find(call.args[1]);
     std::int64_t value = 0;
     if (before && !parse_integer(*before, value)) return call.reply.error(not_an_integer);
     if (__builtin_add_overflow(value, by, &value)) {
         return call.reply.error("ERR increment or decrement would overflow");
     }
-    call.data.values().insert(call.args[1], as_bytes(std::to_string(value)));
+    call.data.update(call.args[1], std::to_string(value));
     call.reply.integer(value);
 }
 
@@ -81,27 +68,19 @@ const char* parse(words args, scan_options& options) {
     }
     options.cursor = cursor;
     for (std::size_t k = 2; k < args.size(); k += 2) {
-        if (k + 1 == args.size()) return syntax;
+        if (k + 1 == args.size()) return invalid_syntax;
         if (same_text(args[k], "count")) {
             if (!parse_integer(args[k + 1], options.count)) return not_an_integer;
-            if (options.count < 1) return syntax;
+            if (options.count < 1) return invalid_syntax;
         } else if (same_text(args[k], "match")) {
             options.pattern = args[k + 1];
         } else if (same_text(args[k], "type")) {
             options.strings = same_text(args[k + 1], "string");
         } else {
-            return syntax;
+            return invalid_syntax;
         }
     }
     return nullptr;
-}
-
-// Redis's options for the end of a key's life, which caches use a lot.
-bool asks_for_expiry(words args) {
-    return std::any_of(args.begin() + 3, args.end(), [](std::string_view each) {
-        return same_text(each, "ex") || same_text(each, "px") || same_text(each, "exat") ||
-               same_text(each, "pxat") || same_text(each, "keepttl");
-    });
 }
 
 bool flushall_fits(words args) {
@@ -112,15 +91,12 @@ bool flushall_fits(words args) {
 }  // namespace
 
 std::string syntax_error(const command_row& row, words args) {
+    if (row.code == set_code) {
+        set_options options;
+        return parse(args, options) ? std::string() : invalid_syntax;
+    }
     const std::string_view name = row.name;
     std::int64_t number = 0;
-    if (name == "set") {
-        set_options options;
-        if (parse(args, options)) return "";
-        return asks_for_expiry(args) ? "ERR syntax error: kvd does not support key expiry; SET "
-                                       "accepts only NX, XX and GET"
-                                     : syntax;
-    }
     if (name == "mset" && args.size() % 2 == 0) return wrong_arity(name);
     if ((name == "incrby" || name == "decrby") && !parse_integer(args[2], number))
         return not_an_integer;
@@ -132,16 +108,16 @@ std::string syntax_error(const command_row& row, words args) {
         const char* why = parse(args, options);
         return why != nullptr ? why : "";
     }
-    if (name == "flushall" && !flushall_fits(args)) return syntax;
+    if (name == "flushall" && !flushall_fits(args)) return invalid_syntax;
     return "";
 }
 
-void do_get(data_call& call) { bulk_or_null(call.reply, value_of(call, call.args[1])); }
+void do_get(data_call& call) { bulk_or_null(call.reply, call.data.find(call.args[1])); }
 
 void do_set(data_call& call) {
     set_options options;
-    if (!parse(call.args, options)) return call.reply.error(syntax);
-    const auto before = value_of(call, call.args[1]);
+    if (!parse(call.args, options)) return call.reply.error(invalid_syntax);
+    const auto before = call.args.size() > 3 ? call.data.find(call.args[1]) : std::nullopt;
     const bool refused = (options.only_new && before) || (options.only_old && !before);
     if (options.get) {
         bulk_or_null(call.reply, before);
@@ -150,40 +126,38 @@ void do_set(data_call& call) {
     } else {
         call.reply.status("OK");
     }
-    if (!refused) call.data.values().insert(call.args[1], as_bytes(call.args[2]));
+    if (!refused) call.data.set(call.args[1], call.args[2]);
 }
 
 void do_setnx(data_call& call) {
-    const bool fresh = !call.data.values().contains(call.args[1]);
-    if (fresh) call.data.values().insert(call.args[1], as_bytes(call.args[2]));
+    const bool fresh = !call.data.find(call.args[1]);
+    if (fresh) call.data.set(call.args[1], call.args[2]);
     call.reply.integer(fresh ? 1 : 0);
 }
 
 void do_mget(data_call& call) {
     call.reply.array(call.args.size() - 1);
     for (const std::string_view key : call.args.subspan(1))
-        bulk_or_null(call.reply, value_of(call, key));
+        bulk_or_null(call.reply, call.data.find(key));
 }
 
 void do_mset(data_call& call) {
     if (call.args.size() % 2 == 0) return call.reply.error(wrong_arity("mset"));
     for (std::size_t k = 1; k + 1 < call.args.size(); k += 2) {
-        call.data.values().insert(call.args[k], as_bytes(call.args[k + 1]));
+        call.data.set(call.args[k], call.args[k + 1]);
     }
     call.reply.status("OK");
 }
 
 void do_del(data_call& call) {
     std::int64_t gone = 0;
-    for (const std::string_view key : call.args.subspan(1))
-        gone += call.data.values().erase(key) ? 1 : 0;
+    for (const std::string_view key : call.args.subspan(1)) gone += call.data.erase(key) ? 1 : 0;
     call.reply.integer(gone);
 }
 
 void do_exists(data_call& call) {
     std::int64_t found = 0;
-    for (const std::string_view key : call.args.subspan(1))
-        found += call.data.values().contains(key) ? 1 : 0;
+    for (const std::string_view key : call.args.subspan(1)) found += call.data.find(key) ? 1 : 0;
     call.reply.integer(found);
 }
 
@@ -205,14 +179,14 @@ void do_decrby(data_call& call) {
 }
 
 void do_append(data_call& call) {
-    std::string value(value_of(call, call.args[1]).value_or(""));
+    std::string value(call.data.find(call.args[1]).value_or(""));
     value += call.args[2];
-    call.data.values().insert(call.args[1], as_bytes(value));
+    call.data.update(call.args[1], value);
     call.reply.integer(static_cast<std::int64_t>(value.size()));
 }
 
 void do_strlen(data_call& call) {
-    const auto value = value_of(call, call.args[1]);
+    const auto value = call.data.find(call.args[1]);
     call.reply.integer(value ? static_cast<std::int64_t>(value->size()) : 0);
 }
 
@@ -223,7 +197,9 @@ void do_scan(data_call& call) {
     const auto count = static_cast<raftkit::u32>(std::min<std::int64_t>(options.count, 10'000));
     const std::uint64_t next = call.data.values().scan(
         options.cursor, count, [&](std::string_view key, raftkit::byte_span) {
-            if (options.strings && glob_matches(options.pattern, key)) keys.push_back(key);
+            if (options.strings && glob_matches(options.pattern, key) &&
+                !call.data.has_expired(key))
+                keys.push_back(key);
         });
     call.reply.array(2);
     call.reply.bulk(std::to_string(next));
@@ -232,11 +208,12 @@ void do_scan(data_call& call) {
 }
 
 void do_flushall(data_call& call) {
-    if (!flushall_fits(call.args)) return call.reply.error(syntax);
-    call.data.values().clear();
+    if (!flushall_fits(call.args)) return call.reply.error(invalid_syntax);
+    call.data.clear();
     call.reply.status("OK");
 }
 
+// As in Redis, the count includes expired keys until their memory is freed.
 void do_dbsize(data_call& call) {
     call.reply.integer(static_cast<std::int64_t>(call.data.values().size()));
 }

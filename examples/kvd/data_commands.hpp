@@ -6,6 +6,9 @@
 
 namespace kvd {
 
+inline constexpr const char* not_an_integer = "ERR value is not an integer or out of range";
+inline constexpr const char* invalid_syntax = "ERR syntax error";
+
 void do_get(data_call&);
 void do_set(data_call&);
 void do_setnx(data_call&);

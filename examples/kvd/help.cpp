@@ -93,9 +93,7 @@ struct unsupported_row {
     const char* alternative;
 };
 constexpr unsupported_row unsupported_commands[] = {
-    {" expire expireat expiretime getex persist pexpire pexpireat pexpiretime psetex pttl setex "
-     "ttl ",
-     "kvd does not support key expiry: remove keys with DEL"},
+    {" getex ", "use GET and EXPIRE between MULTI and EXEC"},
     {" hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hrandfield hscan hset "
      "hsetnx hstrlen hvals blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop "
      "lpop lpos lpush lpushx lrange lrem lset ltrim rpop rpoplpush rpush rpushx sadd scard sdiff "
@@ -107,19 +105,20 @@ constexpr unsupported_row unsupported_commands[] = {
      "zscore zunion zunionstore xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending "
      "xrange xread xreadgroup xrevrange xsetid xtrim geoadd geodist geohash geopos georadius "
      "geosearch geosearchstore pfadd pfcount pfmerge bitcount bitfield bitop bitpos getbit "
-     "setbit object sort type ",
+     "setbit object sort ",
      "kvd supports only string values: use SET and GET"},
     {" getrange setrange substr ", "use GET and SET on the whole value"},
     {" keys randomkey ", "use SCAN"},
     {" flushdb ", "use FLUSHALL"},
-    {" unlink ", "use DEL"},
     {" touch ", "use EXISTS"},
     {" getset ", "use SET key value GET"},
     {" getdel ", "use GET and DEL between MULTI and EXEC"},
     {" incrbyfloat ", "use INCRBY with integers"},
     {" copy move rename renamenx ", "GET the value, and SET it under the other key"},
-    {" eval eval_ro evalsha evalsha_ro fcall fcall_ro function script msetnx unwatch watch ",
-     "kvd supports neither scripts nor WATCH: use MULTI and EXEC, or SETNX"},
+    {" msetnx ", "use WATCH and EXISTS, then MSET between MULTI and EXEC"},
+    {" eval eval_ro evalsha evalsha_ro fcall fcall_ro function script ",
+     "kvd has no scripts: release a lock with DELIFEQ key token, extend it with SET key token IFEQ "
+     "token PX milliseconds, and use WATCH with MULTI and EXEC for other conditional writes"},
     {" bgrewriteaof bgsave lastsave save ",
      "every acknowledged write is already on disk; use SNAPSHOT to take a snapshot"},
     {" wait waitaof ", "every write is on the disks of a majority before it is acknowledged"},

@@ -91,6 +91,7 @@ void clients_section(server& of, lines& out) {
     out.add("connected_clients", of.connections());
     out.add("maxclients", of.clients_max());
     out.add("blocked_clients", 0);
+    out.add("total_watched_keys", of.data().contents().watches().records().size());
 }
 
 void memory_section(server& of, lines& out) {
@@ -123,7 +124,7 @@ void stats_section(server& of, lines& out) {
     out.add("total_commands_processed", of.commands_seen);
     out.add("instantaneous_ops_per_sec", of.commands_per_second());
     out.add("rejected_connections", of.connections_refused());
-    out.add("expired_keys", 0);
+    out.add("expired_keys", of.data().contents().expired_keys);
     out.add("evicted_keys", 0);
     out.add("evicted_clients", of.connections_evicted());
 }
@@ -181,7 +182,9 @@ void cluster_section(server& of, lines& out) {
 void keyspace_section(server& of, lines& out) {
     out.title("Keyspace");
     const raftkit::u64 keys = of.data().values().size();
-    if (keys != 0) out.add("db0", "keys=" + std::to_string(keys) + ",expires=0,avg_ttl=0");
+    const std::string expires = std::to_string(of.data().contents().expiries().records().size());
+    if (keys != 0)
+        out.add("db0", "keys=" + std::to_string(keys) + ",expires=" + expires + ",avg_ttl=0");
 }
 
 // As the files are now: recycled ones leave, and a node that only reads adds none.

@@ -79,7 +79,7 @@ std::string check_once_command(words command) {
     const command_row* row = find_command(command[0]);
     if (row == nullptr) return unknown_command(command);
     if (!arity_fits(*row, command.size())) return wrong_arity(row->name);
-    if ((row->flags & write_flag) != 0) return syntax_error(*row, command);
+    if ((row->flags & write_flag) != 0) return syntax_error(variant_for(*row, command), command);
     return "ERR ONCE accepts only a write command, EXEC or SETTLE: send '" + lower(command[0]) +
            "' without ONCE";
 }
@@ -126,12 +126,14 @@ void session::begin_once_session() {
 std::string session::write_once_entry(const std::vector<queued_command>& commands, bool transaction,
                                       growth& appends) {
     entry_.begin(protocol, transaction);
+    if (transaction) entry_.add_watches(watches_);
     for (const queued_command& each : commands) {
         const std::vector<std::string_view> args = views(each.args);
         if (std::string why = growth_refusal(*each.row, args, true); !why.empty()) return why;
         entry_.add(*each.row, args);
         will_append(appends, *each.row, args);
     }
+    if (transaction) watches_ = {};  // The entry releases them.
     return {};
 }
 
@@ -153,6 +155,16 @@ session::flow session::dispatch_once(words args) {
     if (why.empty() && !exec && !settles) why = check_once_command(line.command);
     const bool in_order = why.empty() && once_run_.record(line.key);
     if (why.empty() && !server_->serving()) why = loading;
+    const command_row* row = nullptr;  // of a single command
+    if (why.empty() && !exec && !settles)
+        row = &variant_for(*find_command(line.command[0]), line.command);
+    if (why.empty() && (row != nullptr ? needs_agreement(*row) : transaction_needs_agreement())) {
+        if (waits_for_agreement()) return flow::wait;
+        if (row != nullptr) why = agreement_error(*row, line.command);
+        for (const queued_command& each : transaction_commands_) {
+            if (why.empty()) why = agreement_error(*each.row, views(each.args));
+        }
+    }
     if (!why.empty()) {
         if (exec) drop_transaction();
         fail(why);
@@ -172,12 +184,11 @@ session::flow session::dispatch_once(words args) {
     std::vector<queued_command> commands = std::move(transaction_commands_);
     if (exec && !settles && transaction_failed_)
         op->rejection = "EXECABORT Transaction discarded because of previous errors.";
-    drop_transaction();
-    if (!exec && !settles)
-        commands.push_back(queue_of(*find_command(line.command[0]), line.command));
+    if (row != nullptr) commands.push_back(queue_of(*row, line.command));
     request& req = add_request(request::what_for::once);
     if (!settles && op->rejection.empty())
         op->rejection = write_once_entry(commands, exec, req.appends);
+    if (exec) drop_transaction();
     op->id = line.key;
     op->key = op->id.to_request_key();
     op->key.in_order = in_order;

@@ -18,6 +18,15 @@ constexpr serving::option_row rows[] = {
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 1, 60u << 20, of(o).value_bytes_max);
      }},
+    {"incremental-snapshots", "yes|no",
+     "save only the changes since the previous snapshot, between full snapshots. This writes less "
+     "to disk, but keeps overwritten and deleted values in memory until the next snapshot "
+     "(default: no)",
+     [](serving::options& o, const std::string& t) -> std::string {
+         if (t != "yes" && t != "no") return "expected yes or no, " + serving::not_this(t);
+         o.incremental_snapshots = t == "yes";
+         return {};
+     }},
     {"follower", "HOW",
      "how a follower handles reads: 'redirect' sends the client to the leader, 'stale' answers "
      "from local state, and 'linearizable' answers after catching up with the leader (default: "

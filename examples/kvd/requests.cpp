@@ -16,7 +16,7 @@ std::string error_text(const request& of, raftkit::error why) {
     using raftkit::errc;
     const bool write = of.in_log();
     const bool lost = raftkit::outcome_of(why.code) != raftkit::outcome::not_done;
-    if (of.use == request::what_for::logged_read && lost) {  // to repeat it does no harm
+    if (write && of.use != request::what_for::write && lost) {  // to repeat it does no harm
         const bool late = static_cast<errc>(why.detail) == errc::timed_out;
         return late ? "CLUSTERDOWN timed out" : "CLUSTERDOWN the reply was lost, try again";
     }
@@ -75,6 +75,7 @@ session::flow session::start_write(request::what_for use, std::vector<queued_com
     request& made = add_request(use);
     entry_.begin(protocol, commands != nullptr);
     if (commands != nullptr) {
+        entry_.add_watches(std::exchange(watches_, {}));
         for (const queued_command& each : *commands) {
             entry_.add(*each.row, views(each.args));
             will_append(made.appends, *each.row, views(each.args));
@@ -150,6 +151,7 @@ request& session::add_request(request::what_for use) {
         } else if (one.use != request::what_for::read) {
             one.reply.assign(raftkit::as_text(reply));
         }
+        if (one.use == request::what_for::watch) one.owner->complete_watch(one.reply);
         one.confirmed = !why && one.use == request::what_for::read;
         one.done = !one.confirmed;
         one.owner->reply_bytes_ += one.reply.size();
@@ -163,7 +165,7 @@ bool session::carry_out(request& read) {
     reply_writer reply(read.reply, read.protocol);
     if (read.transaction) reply.array(read.commands.size());
     for (const queued_command& each : read.commands) {
-        server_->data().run(*each.row, views(each.args), reply);
+        server_->run_read(*each.row, views(each.args), reply);
     }
     // How long a reply is shows when it is there. Short ones always leave.
     read.done = !server_->crowded() || read.reply.size() <= serving::idle_buffer_bytes_max;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/snapshot/store/chained.hpp>
+#include <raftkit/timers.hpp>
 #include <serving/host.hpp>
 #include <serving/member_changes.hpp>
 
@@ -13,7 +15,9 @@ namespace kvd {
 namespace {
 
 using serving_host =
-    serving::host<serving::node_of<raftkit::exactly_once<keyspace>>, server, session>;
+    serving::host<serving::node_of<raftkit::exactly_once<keyspace>, serving::policies,
+                                   raftkit::chained<raftkit::file_snapshots>>,
+                  server, session>;
 
 // All members share it, so that a SCAN may go on after a change of leader.
 raftkit::u64 map_seed(const options& of) {
@@ -111,6 +115,13 @@ raftkit::u64 server::commands_per_second() {
 }
 
 const keyspace& server::data() const { return host_->node.machine(); }
+void server::run_read(const command_row& row, words args, reply_writer& reply) const {
+    data().run(row, args, reply, host_->node.machine().timer_state().now);
+}
+bool server::has_agreed() const {
+    has_agreed_ = has_agreed_ || status().commands >= keyspace::commands;
+    return has_agreed_;
+}
 raftkit::instant server::deadline() const { return raftkit::monotonic_now() + options_.request; }
 void server::propose(raftkit::byte_span entry, raftkit::operation& done) {
     host_->node.propose(entry, done);

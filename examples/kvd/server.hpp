@@ -67,6 +67,10 @@ public:
     void reload(std::function<void(const std::string& why)> then);
     std::vector<std::pair<std::string, std::string>> protection() const;
     const keyspace& data() const;
+    /// Executes a command that changes nothing on this node's state, at the replicated time.
+    void run_read(const command_row& row, words args, reply_writer& reply) const;
+    /// Returns true if the cluster has agreed on the command version of this software.
+    bool has_agreed() const;
     raftkit::instant deadline() const;
     void propose(raftkit::byte_span entry, raftkit::operation& done);
     void propose_once(raftkit::any_member::write& done);
@@ -129,6 +133,7 @@ private:
     std::unique_ptr<host> host_;
     raftkit::instant rate_from_ = begun;
     raftkit::u64 rate_ = 0, rate_counted_ = 0, cluster_id_ = 0;
+    mutable bool has_agreed_ = false;  // An agreement is permanent, so has_agreed() caches it.
 };
 
 }  // namespace kvd

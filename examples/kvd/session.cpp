@@ -126,6 +126,10 @@ session::flow session::dispatch(words args) {
     }
     const command_row* row = find_command(args[0]);
     const bool fits = row != nullptr && arity_fits(*row, args.size());
+    if (fits) row = &variant_for(*row, args);
+    // Only plain reads and writes are independent of the outcome of a WATCH.
+    if (watch_in_progress_ && (!fits || (row->flags & (read_flag | write_flag)) == 0))
+        return flow::wait;
     const bool ends_transaction =
         row != nullptr && (row->flags & no_multi_flag) != 0 && fits &&
         (same_text(args[0], "exec") || same_text(args[0], "discard") ||
@@ -166,13 +170,16 @@ session::flow session::dispatch(words args) {
         }
     }
     if (row->data != nullptr && (row->flags & stale_flag) != 0) {
+        if (row->code == unwatch_code) release_watches();
         reply_writer reply = answer();
-        server_->data().run(*row, args, reply);
+        server_->run_read(*row, args, reply);
         return flow::on;
     }
     if (row->data != nullptr) return dispatch_data(*row, args);
     // It may be a write or a read: everything before it ends first.
-    if (same_text(row->name, "exec") && transaction_ && !requests_.empty()) return flow::wait;
+    if (same_text(row->name, "exec") && transaction_ &&
+        (!requests_.empty() || (transaction_needs_agreement() && waits_for_agreement())))
+        return flow::wait;
     if (const std::string why = subcommand_error(*row, args, !who.is_unauthenticated());
         !why.empty()) {
         fail(why);
@@ -191,24 +198,37 @@ session::flow session::dispatch_data(const command_row& row, words args) {
         fail(loading);
         return flow::on;
     }
+    if (needs_agreement(row) && waits_for_agreement()) return flow::wait;
     if (const std::string why = refusal(row, args); !why.empty()) {
         fail(why);
         return flow::on;
     }
     if ((row.flags & write_flag) != 0)
         return start_write(request::what_for::write, nullptr, &row, args);
+    if (row.code == watch_code) return start_watch(row, args);
     const bool small = (row.flags & fast_flag) != 0 && args.size() <= 2;
-    if (small && server_->leading() && follows_write())
+    if ((small && server_->leading() && follows_write()) || needs_current_time(row, args))
         return start_write(request::what_for::logged_read, nullptr, &row, args);
     std::vector<queued_command> one;
     one.push_back(queue_of(row, args));
     return start_read(std::move(one), false);
 }
 
+// On an idle leader, the replicated clock can be seconds behind, so TTL would report too much time.
+// Such a read goes through the log, which brings the clock up to date.
+bool session::needs_current_time(const command_row& row, words args) const {
+    return (row.flags & clock_flag) != 0 && server_->leading() &&
+           server_->data().contents().expiries().find(args[1]);
+}
+
 // What can be refused before anything is logged, in Redis's words. A follower redirects first: its
 // state may be old.
 std::string session::refusal(const command_row& row, words args) const {
-    if (std::string why = syntax_error(row, args); !why.empty()) return why;
+    if (needs_agreement(row)) {
+        if (std::string why = agreement_error(row, args); !why.empty()) return why;
+    } else if (std::string why = syntax_error(row, args); !why.empty()) {
+        return why;
+    }
     return growth_refusal(row, args);
 }
 
@@ -220,8 +240,8 @@ std::string session::growth_refusal(const command_row& row, words args, bool any
         added += each.size();
         longest = std::max<raftkit::u64>(longest, each.size());
     }
-    if (same_text(row.name, "append")) {
-        const auto old = server_->data().values().find(args[1]);
+    if (row.code == append_code) {
+        const auto old = server_->data().contents().find(args[1]);
         const auto growing = server_->growing.find(args[1]);
         longest = std::max<raftkit::u64>(
             longest, (old ? old->size() : 0) + args[2].size() +
@@ -238,12 +258,13 @@ std::string session::growth_refusal(const command_row& row, words args, bool any
 }
 
 void session::will_append(growth& by, const command_row& row, words args) {
-    if (same_text(row.name, "append")) by.add(server_->growing, args[1], args[2].size());
+    if (row.code == append_code) by.add(server_->growing, args[1], args[2].size());
 }
 
 void session::finished() {
     finish_head();
-    process();  // what waited for this one
+    // Only a request that waited for this one, or paused input, needs another look.
+    if (parsed_ || parser_.buffered() != 0 || (interest_ & raftkit::poll_in) == 0) process();
     server_->flush_later(*this);
 }
 
@@ -357,7 +378,7 @@ bool session::idle() const {
 }
 
 std::size_t session::held() const {
-    return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_ +
+    return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_ + watches_.bytes +
            link_.buffer_bytes();
 }
 
@@ -402,6 +423,7 @@ bool session::ignores_redirects() {
 void session::leave() {
     if (gone_) return;
     gone_ = true;
+    release_watches();
     server_->forget(*this);
 }
 

@@ -51,10 +51,13 @@ struct request : raftkit::any_member::read {
         change,
         logged_read,
         once,
-        once_begin
+        once_begin,
+        watch
     };
 
-    bool in_log() const { return use == what_for::write || use == what_for::logged_read; }
+    bool in_log() const {
+        return use == what_for::write || use == what_for::logged_read || use == what_for::watch;
+    }
 
     session* owner = nullptr;  // null: its connection is gone
     server* host = nullptr;
@@ -143,6 +146,16 @@ private:
     bool take_headers();  // false: more have to come
     flow dispatch_data(const command_row& row, words args);
     flow dispatch_once(words args);
+    /// Returns true if a command of version 1 should wait, because an agreement may be imminent.
+    bool waits_for_agreement();
+    /// Returns the error for a command that the cluster has not enabled yet, or else "".
+    std::string agreement_error(const command_row& row, words args) const;
+    bool transaction_needs_agreement() const;
+    flow start_watch(const command_row& row, words args);
+    void complete_watch(std::string& reply);
+    void release_watches();
+    bool needs_current_time(const command_row& row, words args) const;
+    std::string transaction_error(const std::vector<queued_command>& commands);
     std::string write_once_entry(const std::vector<queued_command>& commands, bool transaction,
                                  growth& appends);
     void queue_in_transaction(const command_row* row, words args);
@@ -185,6 +198,8 @@ private:
     std::size_t transaction_bytes_ = 0;  // as a log entry
     unsigned logged_reads_ = 0;          // under way
     std::size_t reply_bytes_ = 0;        // of those that wait for their turn
+    watch_list watches_;
+    bool watch_in_progress_ = false;
     entry_writer entry_;
     once_key last_once_;
     once_sequence once_run_;

@@ -1,5 +1,7 @@
 // MULTI, EXEC and DISCARD: commands gather on the connection and become one log entry, or one read.
 
+#include <algorithm>
+
 #include "data_commands.hpp"
 #include "session.hpp"
 
@@ -15,6 +17,7 @@ void session::queue_in_transaction(const command_row* row, words args) {
         transaction_failed_ = true;
         return fail(known == nullptr ? unknown_command(args) : wrong_arity(known->name));
     }
+    if (row->code == watch_code) return fail("ERR WATCH inside MULTI is not allowed");
     if (row->data == nullptr || (row->flags & no_multi_flag) != 0) {
         transaction_failed_ = true;
         return fail("ERR Command not allowed inside a transaction");
@@ -41,39 +44,59 @@ void session::queue_in_transaction(const command_row* row, words args) {
 void session::begin_transaction() {
     transaction_ = true;
     transaction_failed_ = false;
-    transaction_bytes_ = 0;
+    transaction_bytes_ = watches_.bytes;
     transaction_commands_.clear();
 }
 
 void session::drop_transaction() {
     transaction_ = transaction_failed_ = false;
     transaction_commands_.clear();
+    release_watches();
 }
 
-// EXEC: one log entry if anything in it writes, else one read.
-void session::run_transaction() {
-    const bool failed = transaction_failed_;
-    std::vector<queued_command> commands = std::move(transaction_commands_);
-    drop_transaction();
-    if (failed) return fail("EXECABORT Transaction discarded because of previous errors.");
-    if (commands.empty()) return answer().array(0);
-    if (!server_->serving()) return fail(loading);
-    bool writes = false;
+bool session::transaction_needs_agreement() const {
+    return std::any_of(transaction_commands_.begin(), transaction_commands_.end(),
+                       [](const queued_command& each) { return needs_agreement(*each.row); });
+}
+
+// Returns why EXEC cannot run `commands`, or "".
+std::string session::transaction_error(const std::vector<queued_command>& commands) {
+    if (transaction_failed_) return "EXECABORT Transaction discarded because of previous errors.";
+    if (!commands.empty() && !server_->serving()) return loading;
     growth before;  // one command may lengthen what the next one does
     for (const queued_command& each : commands) {
+        const std::vector<std::string_view> args = views(each.args);
+        std::string why = agreement_error(*each.row, args);
+        if (!why.empty() && !server_->leading()) return why;
         // There may be less room than when it was queued, or the leader was another node then.
-        if (const std::string why = growth_refusal(*each.row, views(each.args)); !why.empty())
-            return fail("EXECABORT Transaction discarded because of: " + why);
-        will_append(before, *each.row, views(each.args));
-        writes |= (each.row->flags & write_flag) != 0;
+        if (why.empty()) why = growth_refusal(*each.row, args);
+        if (!why.empty()) return "EXECABORT Transaction discarded because of: " + why;
+        will_append(before, *each.row, args);
     }
-    before.end();
-    if (writes) {
+    return {};
+}
+
+// EXEC: one log entry if anything in it writes or if keys are watched, else one read.
+void session::run_transaction() {
+    std::vector<queued_command> commands = std::exchange(transaction_commands_, {});
+    const auto needs_log = [&](const queued_command& each) {
+        return (each.row->flags & write_flag) != 0 ||
+               needs_current_time(*each.row, views(each.args));
+    };
+    const std::string why = transaction_error(commands);
+    transaction_ = false;
+    if (!why.empty()) {
+        fail(why);
+    } else if (!watches_.keys.empty() || std::any_of(commands.begin(), commands.end(), needs_log)) {
         start_write(request::what_for::write, &commands, nullptr, {});
-        requests_.back()->slot = slot_of(*commands[0].row, views(commands[0].args));
+        if (!commands.empty())
+            requests_.back()->slot = slot_of(*commands[0].row, views(commands[0].args));
+    } else if (commands.empty()) {
+        answer().array(0);
     } else {
         start_read(std::move(commands), true);
     }
+    drop_transaction();
 }
 
 }  // namespace kvd

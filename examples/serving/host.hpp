@@ -31,6 +31,7 @@
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/server_tools.hpp>
+#include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 
@@ -66,8 +67,8 @@ struct policies : raftkit::default_policies {
 // The loop serves clients while a thread waits for the disk: reading and answering them takes as
 // long as a sync does.
 using log = raftkit::basic_wal<raftkit::posix_files, raftkit::thread_runner>;
-template <class Machine, class Policies = policies>
-using node_of = raftkit::node<log, peer_transport, Machine, raftkit::file_snapshots, Policies>;
+template <class Machine, class Policies = policies, class Store = raftkit::file_snapshots>
+using node_of = raftkit::node<log, peer_transport, Machine, Store, Policies>;
 
 // Why a server does not start or go on, as printf(), after the time. --log does not hide it.
 [[gnu::format(printf, 1, 2)]] void say(const char* format, ...) noexcept;
@@ -97,7 +98,8 @@ public:
           guard(of),
           node(numbers_, log(make_wal_options(of)),
                guard.tls.transport(make_tcp_options(of, numbers_)), std::move(machine),
-               raftkit::file_snapshots(of.data + "/snap"), with_options(std::move(rules))),
+               typename Node::store_type(raftkit::file_snapshots(of.data + "/snap")),
+               with_options(std::move(rules))),
           loop(node) {}
 
     int open();
@@ -286,11 +288,21 @@ int host<Node, Server, Session>::open() {
                                         ignored);
     bool begins = false;
     if (!options_->begin_with.empty()) {
-        bool read = false;
+        bool read = false, incremental = false;
         const auto begun = node.bootstrap_if_new([&] {
             read = true;
-            return raftkit::open_published(raftkit::posix_files{}, options_->begin_with);
+            auto opened = raftkit::open_published(raftkit::posix_files{}, options_->begin_with);
+            incremental = opened && raftkit::is_delta(opened->manifest());
+            if (incremental)
+                opened = raftkit::error{raftkit::errc::incompatible, 0, "--begin-with"};
+            return opened;
         });
+        if (incremental) {
+            say("%s: --begin-with %s: this snapshot is incremental. Combine it with its base by "
+                "running inspect export and inspect import, and name the imported snapshot\n",
+                program_, options_->begin_with.c_str());
+            return 3;
+        }
         if (!begun && read) {
             return say_not_begun(program_, options_->begin_with, begun.why());
         }

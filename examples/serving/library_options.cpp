@@ -34,6 +34,7 @@ raftkit::node_options make_node_options(const options& opts, raftkit::u64 comman
     out.election_timeout_min = opts.election_min;
     out.election_timeout_max = opts.election_max;
     out.snapshot_lease = std::max(out.snapshot_lease, opts.election_max * 2);
+    if (!opts.incremental_snapshots) out.snapshot_chain_max = 1;
     out.heartbeat_interval = opts.heartbeat;
     out.priority = static_cast<raftkit::u32>(opts.priority);
     out.founds_cluster = !opts.founds_on_request;

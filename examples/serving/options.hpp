@@ -47,6 +47,7 @@ struct options {
     raftkit::u64 join = 0;   // the cluster that is to add this node; 0: the members begin one
     raftkit::u64 snapshot_entries = 100'000;
     bool snapshot_entries_given = false;  // If false, the library's standard trigger decides.
+    bool incremental_snapshots = false;   // Only kvd has a flag for it.
     raftkit::u64 trailing = 10'000;
     bool trailing_given = false;  // else large entries are not all kept
     raftkit::u64 segment_bytes = 64u << 20;

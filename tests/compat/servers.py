@@ -10,7 +10,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from support import DEADLINE, Cluster, NotRun, folder, run, tests_of  # noqa: E402
+from support import DEADLINE, Cluster, NotRun, folder, run, tests_of, wait_until  # noqa: E402
 
 
 def sha256(data):
@@ -97,6 +97,28 @@ def test_kvd_0_2_sessions():
                 assert node.ask("ONCE", session, 5, "INCR", key) == 5
             assert keys_of(node) == SESSION_KEYS, keys_of(node)
             assert node.raft()["snapshots_installed"] == 0
+
+
+def test_kvd_0_2_new_commands():
+    """kvd 0.2: an upgraded cluster at feature level 2 rejects the commands of 0.3 until the level is raised again"""
+    with on_kept_data(Cluster(3, start=False), "0.2-kvd-sessions") as cluster:
+        leader = cluster.leader()
+        session = leader.ask("ONCE", "BEGIN")
+        for command in (("SET", "lock", "me", "PX", 5000), ("SET", "lock", "me", "IFEQ", "you"), ("WATCH", "lock"),
+                        ("EXPIRE", "lock", 5), ("ONCE", session, 1, "DELIFEQ", "lock", "me")):
+            assert "send RAFT LEVEL 2" in leader.ask(*command), command
+        with leader.connect() as one:
+            assert [one.ask("MULTI"), one.ask("SET", "lock", "me", "EX", 5)] == ["OK", "QUEUED"]
+            assert "send RAFT LEVEL 2" in one.ask("EXEC")
+        assert leader.ask("SET", "plain", "v") == "OK"
+
+        def snapshot_listing():
+            leader.ask("SNAPSHOT")
+            return output_of("INSPECT", "show", leader.data, cwd=cluster.folder)
+        assert "expiries" not in snapshot_listing()
+        wait_until(lambda: leader.ask("RAFT", "LEVEL", 2) == "OK", "the level to be raised")
+        assert leader.ask("SET", "lock", "me", "NX", "EX", 1000) == "OK"
+        assert "expiries" in snapshot_listing()
 
 
 EXPORTED_KEYS = 434, "c6c6d85a4c96aed0566a04848b10d87f22dd12575da6e0f0389d123f6794341a"

@@ -32,11 +32,11 @@ endforeach()
 
 # The main scenarios run in tests/run.sh. The other suites get the label `extended` and run in CI.
 set(main_scenarios resp command_line failover snapshots once reads identity readiness advice disk_advice
-    nemesis tls sqlited)
+    nemesis tls sqlited expiry)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
 list(APPEND names service tls users readiness advice disk_advice identity)
 if(TARGET kvd_judge)
-    list(APPEND names judged nemesis reads)
+    list(APPEND names judged nemesis reads expiry)
 endif()
 if(TARGET sqlited)
     list(APPEND names sqlited sqlited_protected sqlited_rqlite)
@@ -58,7 +58,7 @@ set_tests_properties(e2e/overview PROPERTIES LABELS browser SKIP_RETURN_CODE 77
     ENVIRONMENT "KVD_SLOWNESS=${slowness}")
 if(TARGET kvd_judge)
     set_property(TEST e2e/overview APPEND PROPERTY ENVIRONMENT "KVD_PROXY=$<TARGET_FILE:kvd_proxy>")
-    set_property(TEST "e2e/judged" "e2e/nemesis" "e2e/reads" "e2e/tls" APPEND PROPERTY ENVIRONMENT
+    set_property(TEST "e2e/judged" "e2e/nemesis" "e2e/reads" "e2e/tls" "e2e/expiry" APPEND PROPERTY ENVIRONMENT
         "KVD_PROXY=$<TARGET_FILE:kvd_proxy>;KVD_JUDGE=$<TARGET_FILE:kvd_judge>")
     set_tests_properties("e2e/nemesis" PROPERTIES COST 60)  # early, so that others run beside it
 endif()

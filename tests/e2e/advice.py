@@ -291,7 +291,8 @@ def test_leader_without_heal():
 
 def test_heal_at_level_1():
     """the status page's way back works for a wiped member that cannot heal at feature level 1"""
-    with Cluster(election=ELECTION) as cluster:
+    with Cluster(election=ELECTION, start=False) as cluster:
+        cluster.start_at_level_1()
         cluster.write(20)
         # A learner that never starts keeps the feature level at 1.
         wait_until(lambda: send_to_leader(cluster, "RAFT ADD 4 127.0.0.1:%d" % Node(cluster, 4).peer), what="a learner")
@@ -303,7 +304,8 @@ def test_heal_at_level_1():
 
 def test_removal_for_a_level_raise():
     """the feature level can be raised once the offline member that blocks it is removed"""
-    with Cluster(election=ELECTION) as cluster:
+    with Cluster(election=ELECTION, start=False) as cluster:
+        cluster.start_at_level_1()
         node = cluster.followers()[0]
         node.kill()
         cluster.write(20)

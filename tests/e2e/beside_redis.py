@@ -50,7 +50,13 @@ SHAPES = [
     "MULTI", "EXEC", "EXEC", "DISCARD", "CLIENT FOO", "CLIENT SETNAME", "CLIENT GETNAME v", "CLIENT",
     "CLIENT SETNAME v", "SELECT v", "HELLO 9", "HELLO v", "HELLO 3 FOO", "RESET", "CLUSTER", "CONFIG",
     "CONFIG FOO", "CONFIG GET", "COMMAND FOO", "ECHO k", "HELLO 3 v", "COMMAND COUNT v", "CLUSTER MYID v",
-    "CLUSTER KEYSLOT", "CLIENT ID v"]
+    "CLUSTER KEYSLOT", "CLIENT ID v",
+    "SET k v EX t", "SET k v PX t NX", "SET k v EXAT t GET", "SET k v XX PXAT t", "SET k v KEEPTTL", "SET k v EX",
+    "SET k v EX t PX t", "SET k v EX t EX t", "SET k v KEEPTTL EX t", "SETEX k t v", "PSETEX k t v", "EXPIRE k t",
+    "PEXPIRE k t NX", "EXPIRE k t XX", "EXPIRE k t NX XX", "EXPIRE k t GT LT", "EXPIRE k t FOO", "EXPIREAT k t",
+    "PEXPIREAT k t", "PERSIST k", "PERSIST k", "TYPE k", "UNLINK k k", "WATCH k", "WATCH k k", "WATCH", "UNWATCH"]
+# Expiry times that are invalid, have passed, or are far away, so that no reply depends on timing.
+TIMES = ["0", "-1", "x", "1.5", "9223372036854775807", "-9223372036854775808", "9223372036854776", "9000000000000"]
 # Commands that Redis queues and kvd does not: they concern the connection, not the data.
 NOT_IN_MULTI = ("CLIENT", "HELLO", "CONFIG", "COMMAND", "CLUSTER", "READONLY", "SCAN")
 
@@ -59,7 +65,8 @@ def stream(seed, count):
     draw = random.Random(seed)
     for _ in range(count):
         shape = draw.choice(SHAPES)
-        words = [(draw.choice(KEYS) if w == "k" else draw.choice(VALUES) if w == "v" else w).encode("latin1")
+        words = [(draw.choice(KEYS) if w == "k" else draw.choice(VALUES) if w == "v"
+                  else draw.choice(TIMES) if w == "t" else w).encode("latin1")
                  for w in shape.split(" ")]
         yield words
 

@@ -160,8 +160,9 @@ def test_identity_of_another_cluster():
 
 
 def test_identity_of_a_cluster_with_the_same_id():
-    """with a same-id cluster's identity file a member blames the leader, but only its own removal succeeds"""
-    with Cluster(3, SMALL_SEGMENTS, ELECTION) as cluster, Cluster(3, SMALL_SEGMENTS, ELECTION) as twin:
+    """at level 1, a member with a same-id cluster's identity file blames the leader, but only its own removal succeeds"""
+    with Cluster(3, SMALL_SEGMENTS, ELECTION, start=False) as cluster, Cluster(3, SMALL_SEGMENTS, ELECTION) as twin:
+        cluster.start_at_level_1()
         leader = cluster.leader()
         victim, behind = stop_with_unshared_writes(cluster)
         shutil.copy(identity_file(twin.nodes[victim.id - 1]), victim.data)

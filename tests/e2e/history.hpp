@@ -96,6 +96,10 @@ struct key_model {
             into.reset();
             return now ? ":1" : ":0";
         }
+        if (verb == "DELIFEQ") {
+            if (now == call[2]) into.reset();
+            return now == call[2] ? ":1" : ":0";
+        }
         if (verb == "APPEND") {
             into = now.value_or("") + call[2];
             return ":" + std::to_string(into->size());
@@ -108,7 +112,8 @@ struct key_model {
     }
     static output set(const value& now, const words& call, value& into) {
         const std::string how = call.size() > 3 ? call[3] : "";
-        const bool refused = (how == "NX" && now) || (how == "XX" && !now);
+        const bool refused =
+            (how == "NX" && now) || (how == "XX" && !now) || (how == "IFEQ" && now != call[4]);
         if (!refused) into = call[2];
         if (how == "GET") return bulk(now);
         return refused ? "_" : "+OK";
@@ -120,6 +125,10 @@ struct key_model {
             if (verb == each) return call.size() == 2;
         }
         if (verb == "INCRBY") return call.size() == 3 && integer_in(call[2]);
+        // rank_the_open() treats lower-case texts of one length as equal, so a call must not
+        // compare the value with such a text.
+        if (verb == "DELIFEQ") return call.size() == 3 && call[2] < "a";
+        if (verb == "SET" && call.size() == 5) return call[3] == "IFEQ" && call[4] < "a";
         if (verb == "SET" && call.size() == 4) {
             return call[3] == "NX" || call[3] == "XX" || call[3] == "GET";
         }

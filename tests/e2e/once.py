@@ -1,7 +1,4 @@
-"""ONCE: writes that are executed at most once, to whichever node and however often they are sent.
-
-The tests use the last follower. `Cluster.start` restarts the first node, and a node that was restarted does not ask
-for feature level 2 by itself."""
+"""ONCE: writes that are executed at most once, to whichever node and however often they are sent."""
 
 
 from support import SHORT, Cluster, Error, Load, encode, run, tests_of, wait_until
@@ -15,7 +12,6 @@ def test_same_line():
     """the same line has the same reply at every node, after a snapshot and a restart of all, too"""
     with Cluster() as cluster:
         follower = cluster.followers()[-1]
-        assert follower.raft()["level"] == 1
         session = follower.ask("ONCE", "BEGIN")
         assert follower.ask("ONCE", session, 1, "INCR", "n") == 1
         wait_until(lambda: (follower.raft()["once_agreed"], follower.raft()["once_sessions"]) == (1, 1),

@@ -66,16 +66,17 @@ def test_a_transaction_is_one_entry():
     """MULTI and EXEC are one entry of the log, all of it or nothing"""
     with Cluster(1) as cluster:
         node = cluster.leader()
+        cluster.wait_for_agreement()
         with node.connect() as one:
             before = node.raft()["last_log_index"]
             one.send(encode("MULTI") + encode("INCR", "n") * 50 + encode("EXEC"))
             replies = [one.read() for _ in range(52)]
             assert replies[0] == "OK" and set(replies[1:51]) == {"QUEUED"}
             assert replies[51] == list(range(1, 51)), replies[51]
-            assert node.raft()["last_log_index"] == before + 1
+            assert node.raft()["last_log_index"] - before in (1, 2)  # A clock entry may precede each write.
             for k in range(100):
                 one.ask("SET", "k", k)
-            assert node.raft()["commit_index"] == before + 101
+            assert 101 <= node.raft()["commit_index"] - before <= 202
 
 
 def test_snapshot_command():  # scenarios D40, D43, D44
@@ -112,6 +113,7 @@ def test_snapshot_of_nothing():
     """SNAPSHOT before there is anything to save answers 0 or what is applied, never an error"""
     with Cluster(1) as cluster:
         node = cluster.leader()
+        cluster.wait_for_agreement()
         first = node.ask("SNAPSHOT")
         assert isinstance(first, int) and first == node.raft()["applied_index"], first
         assert node.ask("SNAPSHOT") == first
@@ -122,21 +124,21 @@ def test_snapshot_entries():  # scenario D41
     and the oldest snapshot that is kept say where the log begins"""
     with Cluster(1, ["--snapshot-entries", 100, "--trailing", 30, "--segment-bytes", 16384]) as cluster:
         node = cluster.leader()
-        first = node.raft()["applied_index"]
-        with node.connect() as one:
-            for index in range(first + 1, 451):  # one by one, so that every entry is a batch
-                assert one.ask("SET", "k", index) == "OK"
-                if index % 100 == 0:
-                    seen = wait_until(lambda: (lambda now: now if now["snapshot_index"] == index else None)
-                                      (node.raft()), what="the snapshot at %d" % index)
-                    assert seen["snapshots_saved"] == index // 100, seen
-                    kept = [int(name.split("-")[1]) for name in os.listdir(os.path.join(node.data, "snap"))
-                            if name.startswith("snap-")]
-                    expected = min(index - 30, min(kept)) + 1
-                    wait_until(lambda: node.raft()["first_log_index"] == expected,
-                               what="a log from %d on, with snapshots %s" % (expected, kept))
-        seen = node.raft()
-        assert seen["snapshots_saved"] == 4 and seen["last_log_index"] == 450, seen
+        cluster.wait_for_agreement()
+        due = 100
+        for count in range(1, 5):
+            while (applied := node.raft()["applied_index"]) < due:
+                assert node.ask("SET", "k", applied) == "OK"
+            wait_until(lambda: node.raft()["snapshot_index"] >= due, what="the snapshot at %d" % due)
+            seen = node.raft()
+            # A write and its clock entry can be applied in one batch.
+            assert seen["snapshot_index"] in (due, due + 1) and seen["snapshots_saved"] == count, seen
+            kept = [int(name.split("-")[1]) for name in os.listdir(os.path.join(node.data, "snap"))
+                    if name.startswith("snap-")]
+            expected = min(applied - 30, min(kept)) + 1
+            wait_until(lambda: node.raft()["first_log_index"] == expected,
+                       what="a log from %d on, with snapshots %s" % (expected, kept))
+            due = seen["snapshot_index"] + 100
 
 
 def test_large_entries():

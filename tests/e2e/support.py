@@ -447,6 +447,8 @@ class Cluster:
             node.start(*more, wait=False, **options)
         if quick:
             self.make_leader(others[0])
+            if all(node.program == KVD for node in self.nodes):
+                self.wait_for_agreement()
             self.caught_up(first)
             first.kill()
             first.start(*more, **options)
@@ -455,6 +457,23 @@ class Cluster:
             self.wait_until_connected()
             for node in self.nodes:
                 self.caught_up(node)
+
+    def start_at_level_1(self):
+        """Starts a new cluster that stays at feature level 1, like an upgraded one.
+
+        Only the process that has bootstrapped a node raises the level at once, so each node is restarted first."""
+        for node in self.nodes:
+            node.start()
+            assert node.stop() == 0
+        self.start()
+        assert self.leader().raft()["level"] == 1
+
+    def wait_for_agreement(self):
+        """Waits until a new cluster has raised its feature level, and has applied the entries that this adds."""
+        def agreed():
+            seen = self.leader().raft()
+            return seen["level"] == 2 and seen["applied_index"] == seen["last_log_index"]
+        wait_until(agreed, "feature level 2")
 
     def wait_until_connected(self):
         """Waits until every running node reports all the others as reachable."""

@@ -65,7 +65,7 @@ def test_metrics():
         assert said["raftkit_snapshot_saves_total" + labels + ',result="ok",cause="request"}'] == "1", text
         assert float(said["raftkit_disk_free_bytes" + labels + "}"]) > 0, text
         raw, stored = (int(said["raftkit_snapshot_bytes" + labels + ',form="%s"}' % form]) for form in ("raw", "stored"))
-        assert 0 < raw < stored < raw + 100, text  # one checksum, here
+        assert 0 < raw < stored < raw + 400, text  # one checksum for each section
         assert float(said["raftkit_wal_fsync_duration_seconds_sum" + labels + "}"]) > 0, text
         assert "raftkit_snapshot_capture_duration_seconds_count" + labels + "} 1\n" in cli(node, "RAFT", "METRICS")
         try:
@@ -134,7 +134,7 @@ def test_redis_benchmark():
     """redis-benchmark ends with 0 and without a warning, and every request is an entry of the log"""
     with Cluster() as cluster:
         leader = cluster.leader()
-        before = leader.raft()["commit_index"]
+        before, begun = leader.raft()["commit_index"], time.monotonic()
         for words in (["-t", "ping,set,get,incr,mset", "-n", "2000", "-c", "20"],
                       ["-t", "set,get", "-n", "8000", "-c", "50", "-P", "16", "-r", "1000", "-d", "128"],
                       ["-t", "set", "-n", "1000", "--threads", "2", "--csv"]):
@@ -144,7 +144,8 @@ def test_redis_benchmark():
             assert "WARN" not in done.stdout and "rror" not in done.stdout, done.stdout
         writes = 2000 * 3 + 8000 + 1000  # set, incr, mset; reads leave nothing in the log
         assert leader.raft()["commit_index"] - before >= writes
-        assert leader.raft()["commit_index"] - before < writes + 100
+        clock_entries_max = min(writes, (time.monotonic() - begun) * 1000)
+        assert leader.raft()["commit_index"] - before < writes + clock_entries_max + 100
 
 
 def test_kvload_command_line():
@@ -202,7 +203,7 @@ def test_inspect():
             assert status == 0 and "members    1=127.0.0.1:%d\n" % node.peer in summary, summary
             assert "log        entries 1 to " in summary and "damage     none" in summary, summary
             # Its own locks are nothing to tell of.
-            assert "lock" not in text and "not created by raftkit" not in text, text
+            assert not re.search(r"\block", text) and "not created by raftkit" not in text, text
             if alive:
                 assert node.stop() == 0
         snap = os.path.join(node.data, "snap")

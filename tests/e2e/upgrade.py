@@ -172,6 +172,7 @@ def test_level():
         assert other.ask("RAFT", "LEVEL", 2).startswith("MOVED")
         session = leader.ask("ONCE", "BEGIN")
         assert "needs feature level 2" in leader.ask("ONCE", session, 1, "INCR", "n")
+        assert "send RAFT LEVEL 2" in leader.ask("SET", "lock", "me", "PX", 5000)
         assert "levels 1 to 2" in leader.ask("RAFT", "LEVEL", 3)
         last.stop()
         begin(last, KVD)

@@ -166,9 +166,11 @@ LEAST = {
         cluster info; cluster keyslot k; cluster myid; cluster nodes; cluster shards; cluster slots;
         sentinel ckquorum orders; sentinel get-master-addr-by-name orders; sentinel master orders;
         sentinel masters; sentinel myid; sentinel replicas orders; sentinel sentinels orders;
-        sentinel slaves orders; raft leader; raft members; raft metrics; raft status""",
+        sentinel slaves orders; raft leader; raft members; raft metrics; raft status;
+        ttl k; pttl k; expiretime k; pexpiretime k; type k; unwatch""",
     "write": """set k 1; setnx k 1; mset k 1; del k; incr k; decr k; incrby k 1; decrby k 1;
-        append k 1; flushall; once begin; once 1 1 incr k""",
+        append k 1; flushall; once begin; once 1 1 incr k; setex k 9 1; psetex k 9 1; delifeq k 1;
+        expire k 9; pexpire k 9; expireat k 9; pexpireat k 9; persist k; unlink k; watch k""",
     "admin": """snapshot; config set client-peers x; raft add 0 x; raft level 9; raft promote 9;
         raft remove 9; raft replace 9 8; raft snapshot; raft transfer 9; raft reload; raft tls; raft found;
         shutdown nonsense"""}

@@ -51,9 +51,9 @@ bool take_value(std::string_view& text) {
             return true;
         }
         case '*':
-            if (!counted || count < 0) return false;
+            if (!counted || count < -1) return false;
             while (count > 0 && take_value(text)) --count;
-            return count == 0;
+            return count <= 0;
         default: return false;
     }
 }
@@ -70,7 +70,7 @@ std::vector<std::string> replies_of(const std::vector<fuzz::bytes>& entries, boo
         const run batch = conform::detail::run_of(first, first + step - 1, {1}, [&](u64 index) {
             return std::pair(entry_kind::command, entries[static_cast<std::size_t>(index - 1)]);
         });
-        machine.apply(command_range(batch.view()), out);
+        machine.apply(command_range(batch.view(), instant{} + seconds(1)), out);
         for (u64 index = first; index < first + step; ++index)
             replies.emplace_back(as_text(out.reply_of({index})));
         out.clear();
@@ -131,11 +131,15 @@ void run_commands(byte_span input) {
 }
 
 using line = std::initializer_list<std::string_view>;
-void put(fuzz::bytes& into, int protocol, std::initializer_list<line> commands) {
+void put(fuzz::bytes& into, int protocol, std::initializer_list<line> commands,
+         const kvd::watch_list& watches = {}) {
     kvd::entry_writer entry;
     entry.begin(protocol, commands.size() != 1);
-    for (const line& each : commands)
-        entry.add(*kvd::find_command(*each.begin()), {each.begin(), each.size()});
+    entry.add_watches(watches);
+    for (const line& each : commands) {
+        const kvd::words args(each.begin(), each.size());
+        entry.add(kvd::variant_for(*kvd::find_command(args[0]), args), args);
+    }
     into.resize(into.size() + 2);
     store_le(into.data() + into.size() - 2, static_cast<u16>(entry.bytes().size()));
     fuzz::append(into, entry.bytes());
@@ -152,7 +156,12 @@ fuzz::bytes once_lines(std::initializer_list<std::string> lines) {
 }
 
 std::vector<fuzz::seed> commands_seeds() {
-    fuzz::bytes strings, numbers, several, few;
+    fuzz::bytes strings, numbers, several, few, expiring;
+    put(expiring, 2, {{"watch", "k", "other"}});
+    put(expiring, 2, {{"set", "k", "v", "nx", "px", "100"}, {"pttl", "k"}}, {{{"k", 1}}});
+    put(expiring, 2, {{"expire", "k", "9", "gt"}, {"pexpireat", "k", "-5", "lt"}}, {{{"k", 1}}});
+    put(expiring, 3, {{"set", "k", "w", "ifeq", "v", "keepttl", "get"}, {"delifeq", "k", "w"}});
+    put(expiring, 2, {{"setex", "k", "9223372036854775", "v"}, {"ttl", "k"}, {"persist", "k"}});
     put(strings, 2, {{"set", "k", "value"}});
     put(strings, 2, {{"set", "k", "more", "xx", "get"}});
     put(strings, 3, {{"append", "k", " of it"}});
@@ -179,7 +188,7 @@ std::vector<fuzz::seed> commands_seeds() {
         {session + " 0 INCR n", session + " 9223372036854775808 EXEC", session + " 2 DONE 2 EXEC",
          session + " 2 DONE -1 EXEC", session + " 2 DONE 1", with(9, "-") + " 1 EXEC",
          with(30, "g") + " 1 EXEC", with(19, "0") + " 1 EXEC", session + "0 1 EXEC"});
-    return {{"few_words", few},          {"numbers", numbers}, {"once", once},
+    return {{"expiring", expiring},      {"few_words", few},   {"numbers", numbers}, {"once", once},
             {"once_mistaken", mistaken}, {"several", several}, {"strings", strings}};
 }
 

@@ -28,8 +28,7 @@ std::vector<std::string> command_names_in(std::string_view text) {
             word += c;
             continue;
         }
-        if (word.size() > 2 && word != "WATCH")
-            found.push_back(word);  // Replies mention WATCH only to say that it is unsupported.
+        if (word.size() > 2 && word != "IFEQ") found.push_back(word);  // IFEQ is an option of SET.
         word.clear();
     }
     return found;
@@ -54,9 +53,9 @@ TEST_CASE("an unsupported Redis command gets a hint that names only supported co
     CHECK(error_reply_for({"hget", "a", "b"})
               .ends_with("(kvd supports only string values: use SET and GET)"));
     for (const char* each :
-         {"expire", "hset",     "type",      "getrange",    "keys",   "flushdb", "unlink",
-          "touch",  "getset",   "getdel",    "incrbyfloat", "rename", "eval",    "bgsave",
-          "wait",   "failover", "replicaof", "publish",     "memory", "time"}) {
+         {"getex", "hset",     "sort",      "getrange",    "keys",   "flushdb", "msetnx",
+          "touch", "getset",   "getdel",    "incrbyfloat", "rename", "eval",    "bgsave",
+          "wait",  "failover", "replicaof", "publish",     "memory", "time"}) {
         CAPTURE(each);
         CHECK(find_command(each) == nullptr);
         const std::string said = unknown_command(std::vector<std::string_view>{each});

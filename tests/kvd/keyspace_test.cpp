@@ -32,6 +32,8 @@ TEST_CASE("the keyspace is a state machine, as the kit's suite wants it") {
         std::vector<std::byte> command(raftkit::u64 n) {
             const std::string key = "key" + std::to_string(n % 23), value = std::to_string(n);
             const std::string counter = "counter" + std::to_string(n % 3);
+            if (n % 11 == 5) return entry_of({{"setex", key, value, value}, {"watch", counter}});
+            if (n % 11 == 7) return entry_of({{"pttl", key}, {"persist", "key5"}});
             switch (n % 8) {
                 case 0: return entry_of({{"set", key, value}});
                 case 1: return entry_of({{"append", key, value}});
@@ -52,8 +54,10 @@ TEST_CASE("what an entry may hold changes only with the number that members agre
     for (const kvd::command_row& row : kvd::command_table()) {
         if (row.data != nullptr) logged += std::to_string(row.code) + ":" + row.name + " ";
     }
-    CHECK(kvd::keyspace::commands == 0);
+    CHECK(kvd::keyspace::commands == 1);
     CHECK(logged ==
           "1:get 2:set 3:setnx 4:mget 5:mset 6:del 7:exists 8:incr 9:decr 10:incrby 11:decrby "
-          "12:append 13:strlen 14:scan 15:flushall 16:dbsize 17:ping 18:echo 19:select ");
+          "12:append 13:strlen 14:scan 15:flushall 16:dbsize 17:ping 18:echo 19:select "
+          "21:setex 22:psetex 23:delifeq 24:expire 25:pexpire 26:expireat 27:pexpireat 28:persist "
+          "29:ttl 30:pttl 31:expiretime 32:pexpiretime 33:type 34:unlink 35:watch 36:unwatch ");
 }
