@@ -742,6 +742,7 @@ void host<Node, Server, Session>::turn_end() {
     caught_up_after_start = now.caught_up_after_start;
     report_to_service_manager(now);
     note_leader(now.leader);
+    if constexpr (requires { server_->after_iteration(now); }) server_->after_iteration(now);
     flushing_.swap(to_flush_);
     for (Session* each : flushing_) {
         if (!each->gone()) each->flush();

@@ -25,10 +25,6 @@ constexpr const char* nul_in_parameter_name =
 constexpr const char* temporary_state_error =
     "temporary tables are not replicated, and neither is anything else in the schema temp: use the "
     "schema main";
-constexpr const char* foreign_keys_error =
-    "this pragma is not replicated: writes always enforce foreign keys, so DROP TABLE runs the ON "
-    "DELETE actions of the tables that refer to it. Before you rebuild a table, read \"SQLite "
-    "settings\" in the manual (servers/sqlited.md)";
 
 // The first tokens of a statement. The longest prefix of interest has nine:
 // CREATE UNIQUE INDEX IF NOT EXISTS schema . name
@@ -76,11 +72,7 @@ const char* check_statement(const json& item, const std::string& sql, statement_
         }
     }
     if (use == statement_use::query) return nullptr;
-    const statement_head head = head_of(sql);
-    if (uses_temporary_state(head)) return temporary_state_error;
-    const auto pragma = pragma_of(head);
-    return !pragma.empty() && token_equals(pragma[0], "foreign_keys") ? foreign_keys_error
-                                                                      : nullptr;
+    return uses_temporary_state(head_of(sql)) ? temporary_state_error : nullptr;
 }
 
 // Cuts the SQL after its final semicolon if only comments follow, which `run_statements` would
@@ -97,10 +89,10 @@ bool remove_trailing_comments(std::string& sql) {
     return true;
 }
 
-// Replaces a query such as `PRAGMA foreign_keys` by a SELECT of the value that writes use. Queries
-// run on a separate connection, whose own settings would give a misleading answer. That connection
-// cannot simply use the writer's settings, because `trusted_schema` decides which views can be
-// read. Returns whether the SQL changed.
+// Replaces a query such as `PRAGMA trusted_schema` by a SELECT of the value that writes use.
+// Queries run on a separate connection, whose own settings would give a misleading answer. That
+// connection cannot simply use the writer's settings, because `trusted_schema` decides which views
+// can be read. Returns whether the SQL changed.
 bool substitute_write_setting(std::string& sql) {
     const statement_head head = head_of(sql);
     const auto pragma = pragma_of(head);
@@ -112,7 +104,7 @@ bool substitute_write_setting(std::string& sql) {
         // Leave an assignment or a second statement unchanged. It fails when it is executed.
         if (token != ";") return false;
     }
-    for (const write_setting& setting : write_settings) {
+    for (const write_setting& setting : fixed_settings) {
         if (!token_equals(pragma[0], setting.pragma)) continue;
         sql = "SELECT " + std::string(setting.value) + " AS " + std::string(setting.pragma);
         return true;

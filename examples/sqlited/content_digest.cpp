@@ -32,7 +32,7 @@ constexpr const char* table_queries = R"(
          WHERE c.hidden <> 2),
         t.name)
     FROM temp.pragma_table_list AS t
-    WHERE t.schema = 'main' AND t.type = 'table'
+    WHERE t.schema = 'main' AND t.type IN ('table', 'shadow')
         AND t.name NOT IN ('sqlite_schema', 'raftkit_position', 'raftkit_load'))";
 
 void add_number(digest128_builder& digest, u64 number) {

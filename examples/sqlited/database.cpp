@@ -1,6 +1,8 @@
 #include "database.hpp"
 
+#include "request_runner.hpp"
 #include "schema_rules.hpp"
+#include "sql_dump.hpp"
 #include "statements.hpp"
 #include "writer_files.hpp"
 
@@ -13,28 +15,43 @@ using raftkit::result;
 
 namespace {
 
-constexpr std::size_t reply_bytes_max = 4u << 20;
-constexpr u64 steps_a_page = 400;  // by which a request makes the file longer
-
-// Not the statement's fault: another node may do better, and this one after a restart.
-bool is_of_this_node(int code) {
-    switch (code & 0xff) {
-        case SQLITE_CORRUPT: return code != SQLITE_CORRUPT_VTAB && code != SQLITE_CORRUPT_SEQUENCE;
-        case SQLITE_FULL: return disk_was_full();
-        case SQLITE_NOMEM:
-        case SQLITE_IOERR:
-        case SQLITE_CANTOPEN:
-        case SQLITE_PROTOCOL:
-        case SQLITE_NOTADB:
-        case SQLITE_READONLY:
-        case SQLITE_BUSY:
-        case SQLITE_PERM:
-        case SQLITE_INTERNAL: return true;
-        default: return false;
-    }
+// Returns whether SQLite's `message` is about SQL that only the rules of 0.3 support.
+bool is_limit_of_0_2(std::string_view message) {
+    return message.starts_with("unsafe use of json") || message.starts_with("unsafe use of ->") ||
+           message.starts_with("cannot VACUUM");
 }
 
-constexpr error node_stops{errc::stopped, 0, "sqlite: broken off, as the node stops"};
+std::string unusable_file_text(const std::string& cause) {
+    return "the body is not a usable SQLite database with 4096-byte pages: " + cause +
+           ". With curl, send the file with --data-binary. To change a file's page size, run "
+           "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM";
+}
+
+std::string with_level_advice(const std::string& message) {
+    return message + ". " + needs_raised_level("This SQL");
+}
+
+// Returns SQLite's message if the copy fails on every node, or "". Afterwards, `writer` trusts its
+// schema and must not execute another entry: VACUUM bypasses the wrappers of schema_functions.hpp,
+// so it would reject the JSON functions of an untrusted schema.
+result<std::string> write_compacted_copy(const connection& writer, const std::string& path) {
+    forget_full_disk();
+    sqlite3_db_config(writer.get(), SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, nullptr);
+    const result<statement> command = writer.prepare("VACUUM INTO ?");
+    if (!command) return command.why();
+    sqlite3_bind_text(command->get(), 1, path.c_str(), -1, SQLITE_STATIC);
+    const int code = sqlite3_step(command->get());
+    if (code == SQLITE_DONE) return std::string();
+    if (is_local_failure(code) || breakable::broken_off()) return writer.last_error();
+    return std::string(sqlite3_errmsg(writer.get()));
+}
+
+// Call this after creating or dropping the table of uploads. The order in which SQLite lists and
+// analyzes tables depends on the connection's history, and must be the same as after a restart. The
+// first entry of 0.3 reopens the connection anyway.
+result<void> reload_schema(state_file& file) {
+    return file.has_settings() ? file.reconnect() : result<void>();
+}
 
 }  // namespace
 
@@ -81,11 +98,17 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
     }
     const auto& [kind, step, flags, around, body] = *decoded;
     reply made = std::string();
+    raftkit::byte_reader in(body);
     switch (kind) {
-        case entry_kind::statements:
-        case entry_kind::request: made = execute(next.at, around, raftkit::as_text(body)); break;
+        case entry_kind::statements: made = execute(next.at, around, raftkit::as_text(body)); break;
+        case entry_kind::request: made = execute_request(next.at, *decoded); break;
         case entry_kind::load_piece: made = take_piece(next.at, around.seed, body); break;
-        case entry_kind::load_end: made = end_load(next.at, around.seed, body); break;
+        case entry_kind::load_end:
+            made = end_load(next.at, {around.seed, in.take_u64(), sql_rules::of_0_2, {}});
+            break;
+        case entry_kind::load_commit:
+            made = end_load(next.at, {in.take_u64(), in.take_u64(), sql_rules::of_0_3, around});
+            break;
     }
     if (!made) return made.why();
     if (comparer_ != nullptr && step == comparison_step::mark)
@@ -99,9 +122,9 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
 // All of it or nothing, and the entry's position with it.
 database::reply database::execute(log_id at, const surroundings& around,
                                   std::string_view statements) {
-    const state_file& file = *shared_->live;
+    state_file& file = *shared_->live;
     const connection& on = file.writer();
-    if (auto done = file.let_grow(around.steps_max / steps_a_page); !done) return done.why();
+    if (auto done = file.let_grow(around.steps_max / steps_per_page); !done) return done.why();
     if (auto begun = on.run("BEGIN IMMEDIATE"); !begun) return begun.why();
     if (auto done = file.set_position(at); !done) return done.why();
     answer made;
@@ -112,13 +135,17 @@ database::reply database::execute(log_id at, const surroundings& around,
         const replay here(on, around);
         made = run_statements(on, statements, reply_bytes_max);
         refusal = replay::refusal();
+        if (replay::is_allowed_by_0_3()) refusal = with_level_advice(refusal);
+        if (is_limit_of_0_2(made.why))
+            made.json = error_json(with_level_advice(made.why), made.number);
         changed_schema = replay::changed_schema();
         broken_off = breakable::broken_off();
     }
     if (broken_off) return node_stops;
     if (changed_schema && made.failed == SQLITE_OK && refusal.empty()) {
-        const auto objection = objection_to_schema(on);
-        if (!objection && is_of_this_node(sqlite3_extended_errcode(on.get())))
+        const auto objection =
+            objection_to_schema(on, file.has_settings() ? sql_rules::of_0_3 : sql_rules::of_0_2);
+        if (!objection && is_local_failure(sqlite3_extended_errcode(on.get())))
             return objection.why();
         refusal = objection ? *objection
                             : std::string("cannot check the schema: ") + sqlite3_errmsg(on.get());
@@ -132,13 +159,53 @@ database::reply database::execute(log_id at, const surroundings& around,
     if (sqlite3_get_autocommit(on.get()) == 0) {
         if (auto undone = on.run("ROLLBACK"); !undone) return undone.why();
     }
-    if (refusal.empty() && is_of_this_node(made.failed)) return error_of(made.failed);
+    if (refusal.empty() && is_local_failure(made.failed)) return error_of(made.failed);
     // The statistics in memory choose the plans, and with them the order of rows. They must be what
     // a node would read that starts now.
     if (changed_schema) {
         if (auto done = on.run("PRAGMA writable_schema = RESET"); !done) return done.why();
     }
+    if (file.has_virtual_tables()) {  // See run_request().
+        if (auto done = file.reconnect(); !done) return done.why();
+    }
     return made.json;
+}
+
+database::reply database::execute_request(log_id at, const entry& request) {
+    const breakable until_stop(shared_->until);
+    reply made = is_vacuum(raftkit::as_text(request.body))
+                     ? vacuum(at)
+                     : run_request(*shared_->live, at, request);
+    if (!made && breakable::broken_off()) return node_stops;
+    return made;
+}
+
+// A VACUUM in place cannot store the log position in its transaction. A compacted copy can, and
+// replaces the state atomically. The copy keeps all row ids.
+database::reply database::vacuum(log_id at) {
+    const result<replicated_settings> settings = shared_->live->settings();
+    if (!settings) return settings.why();
+    auto copy = incoming_file::create(shared_->directory, shared_->next_number++);
+    if (!copy) return copy.why();
+    const reply rejection = write_compacted_copy(shared_->live->writer(), copy->path());
+    if (!rejection) return rejection.why();
+    if (!rejection->empty()) {
+        if (auto done = shared_->live->reconnect(); !done) return done.why();
+        return error_json(*rejection, 0);
+    }
+    auto file = copy->finish(at, sql_rules::of_0_3);
+    if (!file) return file.why();
+    if (auto done = store_settings((*file)->writer(), *settings); !done) return done.why();
+    if (auto done = replace_state(std::move(*file)); !done) return done.why();
+    return std::string(R"({"results":[{"last_insert_id":0,"rows_affected":0}]})");
+}
+
+result<void> database::replace_state(std::unique_ptr<state_file> next) {
+    if (auto done = next->writer().run("PRAGMA wal_checkpoint(TRUNCATE)"); !done) return done;
+    if (auto done = next->reconnect(); !done) return done;
+    if (auto done = next->take_over(*shared_->live); !done) return done;
+    shared_->swap(std::move(next));
+    return {};
 }
 
 // ---- a database that comes in pieces ----
@@ -169,53 +236,68 @@ database::reply database::take_piece(log_id at, u64 load, raftkit::byte_span bod
     if (sqlite3_step(add->get()) != SQLITE_DONE) return on.last_error();
     add->reset();
     if (auto done = on.run("COMMIT"); !done) return done.why();
+    if (!*there || offset == 0) {
+        if (auto done = reload_schema(*shared_->live); !done) return done.why();
+    }
     return std::string("{}");
 }
 
 // The loaded file takes the place of the state as an installed one does. What is wrong with it is
 // an answer: it is the same file on every node.
-database::reply database::end_load(log_id at, u64 load, raftkit::byte_span body) {
-    raftkit::byte_reader in(body);
-    result<loaded> made = check_load(at, load, in.take_u64());
+database::reply database::end_load(log_id at, const upload& of) {
+    result<loaded> made = check_load(at, of);
     if (!made) return made.why();
-    if (!made->objection.empty()) return give_up(load, made->objection);
-    const connection& on = made->file->writer();
+    if (!made->objection.empty()) return give_up(of.id, made->objection);
     // The pieces of a load that the file has seen itself.
-    const auto clean = on.run("DROP TABLE IF EXISTS raftkit_load; PRAGMA wal_checkpoint(TRUNCATE)");
-    if (!clean) return clean.why();
-    if (auto done = made->file->take_over(*shared_->live); !done) return done.why();
-    shared_->swap(std::move(made->file));
+    result<void> done = made->file->writer().run("DROP TABLE IF EXISTS raftkit_load");
+    if (done && of.rules == sql_rules::of_0_3) done = adopt_settings(*made->file);
+    if (done) done = replace_state(std::move(made->file));
+    if (!done) return done.why();
     return std::string("{}");
 }
 
+// A backup keeps the settings under which it was written. Another program's file gets the
+// cluster's.
+result<void> database::adopt_settings(state_file& file) const {
+    const bool is_backup = file.has_settings() || !file.is_foreign();
+    const result<replicated_settings> settings = (is_backup ? file : *shared_->live).settings();
+    return settings ? store_settings(file.writer(), *settings) : settings.why();
+}
+
 // Goes through all of the file, which may take long, and changes nothing.
-result<database::loaded> database::check_load(log_id at, u64 load, u64 bytes) {
+result<database::loaded> database::check_load(log_id at, const upload& of) {
     const breakable until_stop(shared_->until);
-    result<loaded> made = assemble_and_check(at, load, bytes);
+    result<loaded> made = assemble_and_check(at, of);
     if (breakable::broken_off()) return node_stops;
     return made;
 }
 
-result<database::loaded> database::assemble_and_check(log_id at, u64 load, u64 bytes) {
+result<database::loaded> database::assemble_and_check(log_id at, const upload& of) {
     const auto refused = [](std::string why) { return loaded{nullptr, std::move(why)}; };
-    const auto unusable = [&](const std::string& why) {
-        return refused("the body is not a usable SQLite database with 4096-byte pages: " + why +
-                       ". With curl, send the file with --data-binary. To change a file's page "
-                       "size, run PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM");
-    };
-    if (bytes < page_bytes) return unusable("the file is shorter than one page");
-    auto file = assemble(load, bytes);
-    if (!file && file.why().code != errc::not_found) return file.why();
-    if (!file)
-        return refused(
-            "the upload is incomplete because another load interrupted it: send the file again");
-    auto filled = file->finish(at);
+    auto file = incoming_file::create(shared_->directory, shared_->next_number++);
+    if (!file) return file.why();
+    const result<std::string> unassembled = assemble(of, *file);
+    if (!unassembled) return unassembled.why();
+    if (!unassembled->empty()) return refused(*unassembled);
+    auto filled = file->finish(at, of.rules);
     if (!filled && filled.why().code != errc::corrupt) return filled.why();
-    if (!filled) return unusable(filled.why().where);
-    auto objection = objection_to_file((*filled)->writer());
-    if (!objection && objection.why().code != errc::corrupt) return objection.why();
-    if (!objection) return refused("the uploaded database is corrupt");
-    return loaded{std::move(*filled), std::move(*objection)};
+    if (!filled) return refused(unusable_file_text(filled.why().where));
+    const connection& on = (*filled)->writer();
+    if (of.rules == sql_rules::of_0_2 && (*filled)->has_settings())
+        return refused(needs_raised_level("loading a backup with replicated settings"));
+    // The schema was first read while it was still trusted.
+    if (of.rules == sql_rules::of_0_3) {
+        if (auto done = on.run("PRAGMA writable_schema = RESET"); !done) return done.why();
+    }
+    auto objection = objection_to_file(on, of.rules);
+    if (objection) return loaded{std::move(*filled), std::move(*objection)};
+    if (objection.why().code != errc::corrupt) return objection.why();
+    const std::string cause = sqlite3_errmsg(on.get());
+    const bool is_intact = (sqlite3_errcode(on.get()) & 0xff) == SQLITE_ERROR ||
+                           cause.find("unsafe use of") != cause.npos;
+    if (!is_intact) return refused("the uploaded database is corrupt");
+    return refused("the uploaded database needs a feature that sqlited does not provide: " +
+                   (is_limit_of_0_2(cause) ? with_level_advice(cause) : cause));
 }
 
 // Its pieces go; those of another load stay.
@@ -231,36 +313,52 @@ database::reply database::give_up(u64 load, std::string_view why) {
         if (!others) return others.why();
         if (*others == 0) {
             if (auto done = on.run("DROP TABLE raftkit_load"); !done) return done.why();
+            if (auto done = reload_schema(*shared_->live); !done) return done.why();
         }
     }
     return error_json(why);
 }
 
-result<incoming_file> database::assemble(u64 load, u64 bytes) {
-    auto made = incoming_file::create(shared_->directory, shared_->next_number++);
-    if (!made) return made;
-    const error missing{errc::not_found, 0, "load: a piece is missing"};
+// Returns why the pieces do not make a file, or "".
+result<std::string> database::assemble(const upload& of, incoming_file& into) {
+    const std::string too_short = unusable_file_text("the file is shorter than one page");
+    const std::string missing =
+        "the upload is incomplete because another load interrupted it: send the file again";
+    if (of.rules == sql_rules::of_0_2 && of.bytes < page_bytes) return too_short;
     const connection& on = shared_->live->writer();
     const result<bool> there = on.has_table("raftkit_load");
     if (!there) return there.why();
     if (!*there) return missing;
     const auto pieces = on.prepare("SELECT at, load, bytes FROM raftkit_load ORDER BY at");
     if (!pieces) return pieces.why();
+    std::unique_ptr<dump_loader> dump;
+    const auto next_piece = [&] {
+        const replay::pause not_part_of_dump;
+        return sqlite3_step(pieces->get());
+    };
     u64 end = 0;
     int step = SQLITE_ROW;
-    while ((step = sqlite3_step(pieces->get())) == SQLITE_ROW) {
+    while ((step = next_piece()) == SQLITE_ROW) {
         if (static_cast<u64>(sqlite3_column_int64(pieces->get(), 0)) != end ||
-            static_cast<u64>(sqlite3_column_int64(pieces->get(), 1)) != load) {
+            static_cast<u64>(sqlite3_column_int64(pieces->get(), 1)) != of.id) {
             return missing;
         }
         const auto* from = static_cast<const std::byte*>(sqlite3_column_blob(pieces->get(), 2));
-        const auto size = static_cast<std::size_t>(sqlite3_column_bytes(pieces->get(), 2));
-        if (auto done = made->write(end, {from, size}); !done) return done.why();
-        end += size;
+        const raftkit::byte_span bytes(
+            from, static_cast<std::size_t>(sqlite3_column_bytes(pieces->get(), 2)));
+        if (end == 0 && of.rules == sql_rules::of_0_3 && is_sql_dump(raftkit::as_text(bytes))) {
+            auto opened = dump_loader::open(into.path(), of.around);
+            if (!opened) return opened.why();
+            dump = std::move(*opened);
+        }
+        const auto done = dump ? dump->append(raftkit::as_text(bytes)) : into.write(end, bytes);
+        if (!done) return done.why();
+        end += bytes.size();
     }
     if (step != SQLITE_DONE) return on.last_error();
-    if (end != bytes) return missing;
-    return made;
+    if (end != of.bytes) return missing;
+    if (dump) return dump->finish();
+    return end < page_bytes ? too_short : "";
 }
 
 // ---- snapshots ----

@@ -84,15 +84,24 @@ private:
     using reply = raftkit::result<std::string>;
     reply execute(raftkit::log_id at, const surroundings& around, std::string_view statements);
     reply take_piece(raftkit::log_id at, u64 load, raftkit::byte_span body);
-    reply end_load(raftkit::log_id at, u64 load, raftkit::byte_span body);
+    reply execute_request(raftkit::log_id at, const entry& request);
+    reply vacuum(raftkit::log_id at);
+    struct upload {
+        u64 id, bytes;
+        sql_rules rules;
+        surroundings around;  // Applies to an SQL dump.
+    };
     struct loaded {
         std::unique_ptr<state_file> file;
         std::string objection;  // why not; empty if the file may be the state
     };
-    raftkit::result<loaded> check_load(raftkit::log_id at, u64 load, u64 bytes);
-    raftkit::result<loaded> assemble_and_check(raftkit::log_id at, u64 load, u64 bytes);
+    reply end_load(raftkit::log_id at, const upload& of);
+    raftkit::result<loaded> check_load(raftkit::log_id at, const upload& of);
+    raftkit::result<loaded> assemble_and_check(raftkit::log_id at, const upload& of);
+    raftkit::result<std::string> assemble(const upload& of, incoming_file& into);
+    raftkit::result<void> adopt_settings(state_file& file) const;
+    raftkit::result<void> replace_state(std::unique_ptr<state_file> next);
     reply give_up(u64 load, std::string_view why);
-    raftkit::result<incoming_file> assemble(u64 load, u64 bytes);
 
     std::unique_ptr<shared> shared_;
     raftkit::log_id opened_at_;

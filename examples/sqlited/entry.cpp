@@ -7,7 +7,7 @@ namespace sqlited {
 namespace {
 
 constexpr u8 entry_version = 1;
-constexpr entry_kind newest_kind = entry_kind::request;
+constexpr entry_kind newest_kind = entry_kind::load_commit;
 constexpr u32 known_flags = static_cast<u32>(request_flags::independent);
 
 template <class Integer>
@@ -63,6 +63,13 @@ std::string entry_of_end(u64 load, u64 bytes) {
     std::string body;
     put(body, bytes);
     return entry_of(entry_kind::load_end, {0, load, 0}, body);
+}
+
+std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes) {
+    std::string body;
+    put(body, load);
+    put(body, bytes);
+    return entry_of(entry_kind::load_commit, around, body);
 }
 
 std::string needs_raised_level(std::string_view feature) {

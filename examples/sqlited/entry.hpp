@@ -5,8 +5,7 @@
 //   body
 //
 // `step` marks the entries of a comparison (comparer.hpp), and has no influence on how an entry
-// executes. 0.2 ignores the bytes of `flags`, so only the kinds that 0.2 does not know may use
-// them.
+// executes. 0.2 ignores the bytes of `flags`, so only the kinds added after 0.2 may use them.
 //
 // Once a release has written a kind, the effect of that kind never changes. New behaviour needs a
 // new kind or flag, and a higher `database::commands`.
@@ -21,10 +20,11 @@
 namespace sqlited {
 
 enum class entry_kind : u8 {
-    statements,  ///< A JSON list of statements (statements.hpp), executed under the rules of 0.2.
-    load_piece,  ///< A chunk of an upload whose id is `seed`: u64 offset | bytes.
-    load_end,    ///< The end of upload `seed`, checked under the rules of 0.2: u64 bytes.
-    request,     ///< A JSON list of statements, executed under the rules of 0.3.
+    statements,   ///< A JSON list of statements (statements.hpp), executed under the rules of 0.2.
+    load_piece,   ///< A chunk of an upload whose id is `seed`: u64 offset | bytes.
+    load_end,     ///< The end of upload `seed`, checked under the rules of 0.2: u64 bytes.
+    request,      ///< A JSON list of statements, executed under the rules of 0.3.
+    load_commit,  ///< The end of an upload under the rules of 0.3: u64 upload id | u64 bytes.
 };
 
 /// The options of a `request` entry, as bits.
@@ -56,6 +56,8 @@ std::string entry_of_request(const surroundings& around, std::string_view statem
 std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
 /// Encodes a `load_end` entry.
 std::string entry_of_end(u64 load, u64 bytes);
+/// Encodes a `load_commit` entry. `around` applies if the upload is an SQL dump.
+std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes);
 
 /// Returns the message that `feature` is unavailable until the feature level has been raised.
 std::string needs_raised_level(std::string_view feature);

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "replay.hpp"
+#include "sql_tokens.hpp"
 #include "statements.hpp"
 
 namespace sqlited {
@@ -51,6 +52,19 @@ std::string missing_function_name(std::string message) {
     return is_inexact && message.find("function") != std::string::npos ? message.substr(last) : "";
 }
 
+// FTS5's bm25() calls log(), and so does the hidden column `rank` of a full-text search.
+bool ranks_search_results(std::string_view sql) {
+    bool searches = false, ranks = false;
+    sql_tokens tokens(sql);
+    for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next()) {
+        if (token.starts_with('\'')) continue;
+        if (token_equals(token, "bm25") && tokens.next() == "(") return true;
+        searches |= token_equals(token, "MATCH");
+        ranks |= token_equals(token, "rank");
+    }
+    return searches && ranks;
+}
+
 // An empty database that has the real schema but lacks the inexact functions, so that SQLite fails
 // to prepare any statement that calls one.
 class dry_run_database {
@@ -89,7 +103,7 @@ result<void> dry_run_database::copy_schema(const connection& state) {
     db_ = std::move(*opened);
     const auto objects = state.prepare(
         "SELECT sql, name LIKE 'sqlite\\_%' ESCAPE '\\' FROM sqlite_schema WHERE sql IS NOT NULL "
-        "ORDER BY rowid");
+        "ORDER BY type <> 'table' OR rootpage <> 0, rowid");  // Virtual before shadow tables.
     if (!objects) return objects.why();
     bool has_statistics = false;
     int step = SQLITE_ROW;
@@ -154,11 +168,13 @@ result<std::string> dry_run_database::inexact_call_via_table(const std::string& 
 }
 
 result<std::string> dry_run_database::check_calls(const std::string& sql) {
+    if (ranks_search_results(sql)) return "bm25" + std::string(inexact_call_error);
     std::string called;
-    bool changes = false;
+    bool changes = false, controls_transaction = false;
     {
-        const replay scope(db_, dry_run_limits);
+        const replay scope(db_, dry_run_limits, sql_rules::of_0_3);
         const auto prepared = db_.prepare(sql);
+        controls_transaction = replay::control().what != control_statement::type::none;
         // Execute schema changes, because later statements may depend on them.
         changes = prepared && replay::changed_schema() && replay::refusal().empty();
         changed_ |= changes;
@@ -166,6 +182,10 @@ result<std::string> dry_run_database::check_calls(const std::string& sql) {
         if (step == SQLITE_INTERRUPT || step == SQLITE_FULL) return std::string(too_costly_error);
         if (!prepared || step == SQLITE_ERROR)
             called = missing_function_name(sqlite3_errmsg(db_.get()));
+    }
+    if (controls_transaction) {  // A rollback may undo schema changes.
+        changed_ = true;
+        if (const auto prepared = db_.prepare(sql)) sqlite3_step(prepared->get());
     }
     if (called.empty() && changes) {
         auto found = inexact_call_in_new_objects();

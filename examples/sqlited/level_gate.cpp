@@ -13,11 +13,11 @@ namespace {
 
 constexpr u64 steps_max = 100'000'000;  // SQLite executes this many steps in several seconds.
 
+}  // namespace
+
 surroundings current_surroundings() {
     return {raftkit::unix_ms(), raftkit::os_random(), steps_max};
 }
-
-}  // namespace
 
 // The leader decides, by `database::check_command`. It holds the entry while an agreement is
 // imminent, so the first request to a new cluster does not fall back to the rules of 0.2.

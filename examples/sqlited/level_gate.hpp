@@ -7,6 +7,9 @@
 
 namespace sqlited {
 
+/// Returns the current time, a new random seed, and the step limit of one request.
+surroundings current_surroundings();
+
 /// Proposes `statements`, an admitted JSON list, and passes the JSON reply to `then`. Before the
 /// cluster has agreed, a request with `flags` is not executed, and its reply is a JSON error that
 /// explains how to raise the feature level. Call it on the event loop.

@@ -4,6 +4,7 @@
 #include <limits>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
@@ -23,15 +24,18 @@ struct running_entry {
     surroundings of;
     prng random;
     u64 steps = 0;
-    std::string refusal;
+    std::string refusal{};
     bool changed_schema = false;
+    sql_rules rules = sql_rules::of_0_2;
+    control_statement control{};
+    bool must_abort = false, allowed_by_0_3 = false;
 };
 struct end_of_node {
     const std::atomic<raftkit::instant>& until;
     bool came = false;
 };
 // One thread applies, and SQLite calls back inside its calls.
-thread_local std::optional<running_entry> running;
+thread_local running_entry* running = nullptr;  // Null also during a pause.
 thread_local std::optional<end_of_node> node_end;
 
 constexpr int steps_a_look = 1'000;
@@ -60,15 +64,17 @@ void random_blob(sqlite3_context* call, int, sqlite3_value** arguments) {
 
 // SQLite gives a table whose largest row id is in use a random one next.
 void watch_row_ids(void*, int, const char*, const char*, sqlite3_int64 row) {
-    if (running && row == std::numeric_limits<sqlite3_int64>::max())
-        running->refusal =
-            "row id 9223372036854775807 is not allowed, because SQLite would pick the following "
-            "row ids at random";
+    if (!running || row != std::numeric_limits<sqlite3_int64>::max()) return;
+    running->must_abort = true;
+    running->refusal =
+        "row id 9223372036854775807 is not allowed, because SQLite would pick the following "
+        "row ids at random";
 }
 
 bool take_steps(u64 count) {
     running->steps += count;
     if (running->steps < running->of.steps_max) return true;
+    running->must_abort = true;
     running->refusal =
         "the request exceeds the limit on SQLite steps: split the work into several requests";
     return false;
@@ -83,7 +89,7 @@ bool node_ends() {
 
 int count_steps(void*) { return node_ends() || (running && !take_steps(steps_a_look)) ? 1 : 0; }
 
-// ---- what may be asked for ----
+// ---- the rules of 0.2, on which stored entries depend ----
 
 template <std::size_t Count>
 bool among(const char* name, const std::string_view (&all)[Count]) {
@@ -95,8 +101,6 @@ bool among(const char* name, const std::string_view (&all)[Count]) {
 constexpr std::string_view other_everywhere[] = {
     "total_changes",  "sqlite_version",           "sqlite_source_id",
     "load_extension", "sqlite_compileoption_get", "sqlite_compileoption_used"};
-constexpr const char* function_refusal =
-    "this function is not allowed in a write, because its result can differ between nodes";
 constexpr std::string_view about_this_process[] = {"sqlite_stmt", "dbstat"};
 constexpr std::string_view kept_in_the_file[] = {"user_version", "application_id"};
 
@@ -104,7 +108,6 @@ bool begins_with(const char* name, std::string_view with) {
     return name != nullptr &&
            sqlite3_strnicmp(name, with.data(), static_cast<int>(with.size())) == 0;
 }
-constexpr const char* name_refusal = "names that begin with raftkit_ are reserved for sqlited";
 bool is_ours(const char* name) { return begins_with(name, "raftkit_"); }
 
 const char* refusal_of(int action, const char* first, const char* second) {
@@ -114,12 +117,11 @@ const char* refusal_of(int action, const char* first, const char* second) {
             return "each request already runs as one transaction: leave out BEGIN, COMMIT, "
                    "ROLLBACK and SAVEPOINT";
         case SQLITE_ATTACH:
-        case SQLITE_DETACH:
-            return "ATTACH and DETACH are not allowed, because other files are not replicated";
+        case SQLITE_DETACH: return attach_refusal;
         case SQLITE_CREATE_TEMP_TABLE:
         case SQLITE_CREATE_TEMP_INDEX:
         case SQLITE_CREATE_TEMP_TRIGGER:
-        case SQLITE_CREATE_TEMP_VIEW: return "temporary tables are not replicated";
+        case SQLITE_CREATE_TEMP_VIEW: return temporary_refusal;
         case SQLITE_CREATE_VTABLE: return "virtual tables (FTS, R-tree) are not replicated";
         case SQLITE_PRAGMA:
             return among(first, kept_in_the_file) ? nullptr : "this pragma is not replicated";
@@ -129,10 +131,7 @@ const char* refusal_of(int action, const char* first, const char* second) {
             if (first == std::string_view("sqlite_sequence"))
                 return "only SQLite may insert into or update sqlite_sequence";
             break;
-        case SQLITE_READ:
-            return among(first, about_this_process) ? "this table cannot be read in a write, "
-                                                      "because its content can differ between nodes"
-                                                    : nullptr;
+        case SQLITE_READ: return among(first, about_this_process) ? table_refusal : nullptr;
         case SQLITE_SELECT:
         case SQLITE_RECURSIVE:
         case SQLITE_ANALYZE:
@@ -156,13 +155,31 @@ bool changes_schema(int action, const char* first) {
     }
 }
 
-int authorize_entry(void*, int action, const char* first, const char* second, const char*,
+int authorize_by_0_3(const sql_action& action) {
+    // SQLite compiles an update of the schema table whenever it connects a virtual table. A real
+    // change of the schema includes other operations too.
+    const bool may_only_connect =
+        action.code == SQLITE_UPDATE && action.first == std::string_view("sqlite_master");
+    running->changed_schema |= !may_only_connect && changes_schema(action.code, action.first);
+    sql_verdict verdict =
+        running->rules == sql_rules::of_dump ? check_dump(action) : check_write(action);
+    if (verdict.control.what != control_statement::type::none)
+        running->control = std::move(verdict.control);
+    if (verdict.refusal.empty()) return verdict.skip ? SQLITE_IGNORE : SQLITE_OK;
+    running->refusal = std::move(verdict.refusal);
+    return SQLITE_DENY;
+}
+
+int authorize_entry(void*, int action, const char* first, const char* second, const char* schema,
                     const char*) {
     if (!running) return SQLITE_OK;
+    if (running->rules != sql_rules::of_0_2)
+        return authorize_by_0_3({action, first, second, schema});
     running->changed_schema |= changes_schema(action, first);
     const char* why = refusal_of(action, first, second);
     if (why == nullptr) return SQLITE_OK;
     running->refusal = why;
+    running->allowed_by_0_3 = check_write({action, first, second, schema}).refusal.empty();
     return SQLITE_DENY;
 }
 
@@ -188,19 +205,29 @@ int refuse_all(void*, int, const char*, const char*, const char*, const char*) {
     return SQLITE_DENY;
 }
 
-int authorize_reader(void*, int action, const char*, const char* second, const char*, const char*) {
-    switch (action) {
-        case SQLITE_SELECT:
-        case SQLITE_READ:
-        case SQLITE_RECURSIVE: return SQLITE_OK;
-        case SQLITE_FUNCTION:
-            return second == std::string_view("load_extension") ? SQLITE_DENY : SQLITE_OK;
-        case SQLITE_PRAGMA: return second == nullptr ? SQLITE_OK : SQLITE_DENY;
-        default: return SQLITE_DENY;
-    }
+int authorize_reader(void*, int action, const char* first, const char* second, const char* schema,
+                     const char*) {
+    return is_allowed_in_query({action, first, second, schema}) ? SQLITE_OK : SQLITE_DENY;
 }
 
 }  // namespace
+
+bool is_local_failure(int code) {
+    switch (code & 0xff) {
+        case SQLITE_CORRUPT: return code != SQLITE_CORRUPT_VTAB && code != SQLITE_CORRUPT_SEQUENCE;
+        case SQLITE_FULL: return disk_was_full();
+        case SQLITE_NOMEM:
+        case SQLITE_IOERR:
+        case SQLITE_CANTOPEN:
+        case SQLITE_PROTOCOL:
+        case SQLITE_NOTADB:
+        case SQLITE_READONLY:
+        case SQLITE_BUSY:
+        case SQLITE_PERM:
+        case SQLITE_INTERNAL: return true;
+        default: return false;
+    }
+}
 
 raftkit::result<void> prepare_replay(const connection& writer) {
     constexpr int may_be_in_schemas = SQLITE_UTF8 | SQLITE_INNOCUOUS;
@@ -242,16 +269,29 @@ breakable::~breakable() {
 }
 bool breakable::broken_off() { return node_end->came; }
 
-replay::replay(const connection& writer, const surroundings& of) {
-    running.emplace(running_entry{of, prng(of.seed), 0, {}, false});
+replay::replay(const connection& writer, const surroundings& of, sql_rules rules) {
+    running = new running_entry{.of = of, .random = prng(of.seed), .rules = rules};
     set_entry_time(of.unix_ms);
     forget_full_disk();
     sqlite3_set_last_insert_rowid(writer.get(), 0);
 }
 replay::~replay() {
     set_entry_time({});
-    running.reset();
+    delete std::exchange(running, nullptr);
 }
+
+replay::pause::pause() : paused_(std::exchange(running, nullptr)) {}
+replay::pause::~pause() { running = static_cast<running_entry*>(paused_); }
+
+void replay::start_statement(std::size_t index) {
+    running->random = prng(prng(running->of.seed).next() + index);
+    running->refusal.clear();
+    running->changed_schema = false;
+    running->control = {};
+}
+const control_statement& replay::control() { return running->control; }
+bool replay::must_abort() { return running->must_abort; }
+bool replay::is_allowed_by_0_3() { return running->allowed_by_0_3; }
 
 const std::string& replay::refusal() { return running->refusal; }
 bool replay::changed_schema() { return running->changed_schema; }

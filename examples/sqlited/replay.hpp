@@ -9,6 +9,7 @@
 #include <raftkit/base/instant.hpp>
 
 #include "connection.hpp"
+#include "sql_policy.hpp"
 
 namespace sqlited {
 
@@ -20,6 +21,18 @@ struct surroundings {
 
 // No value that a statement makes may be longer. Each entry of the log is shorter by far.
 inline constexpr int value_bytes_max = 16 << 20;
+
+/// The number of steps of an entry's limit that each new page of the database stands for.
+inline constexpr u64 steps_per_page = 400;
+/// The error of an entry that was interrupted because this node is shutting down.
+inline constexpr raftkit::error node_stops{raftkit::errc::stopped, 0,
+                                           "sqlite: broken off, as the node stops"};
+
+/// The rules that decide which SQL an entry may use. Each entry kind has fixed rules.
+enum class sql_rules { of_0_2, of_0_3, of_dump };
+
+/// Returns whether SQLite's result `code` is a failure of this node, and not of the statement.
+bool is_local_failure(int code);
 
 // Makes random() the entry's, and watches what statements ask for. Once a connection.
 raftkit::result<void> prepare_replay(const connection& writer);
@@ -41,9 +54,30 @@ public:
 // While it lives, statements of this thread run in the entry's surroundings.
 class replay {
 public:
-    replay(const connection& writer, const surroundings& of);
+    replay(const connection& writer, const surroundings& of, sql_rules rules = sql_rules::of_0_2);
     ~replay();
     replay(replay&&) = delete;
+
+    /// Lifts the entry's rules and limits while it lives, so that sqlited can run its own SQL.
+    class pause {
+    public:
+        pause();
+        ~pause();
+        pause(pause&&) = delete;
+
+    private:
+        void* paused_;
+    };
+
+    /// Forgets the findings about the previous statement, and seeds random() for the statement
+    /// with this index, so that a repeated statement generates the same values.
+    static void start_statement(std::size_t index);
+    /// Returns the effect of the current statement that the caller has to perform.
+    static const control_statement& control();
+    /// Returns whether `refusal` must fail the whole entry, and not only the current statement.
+    static bool must_abort();
+    /// Returns whether the rules of 0.3 allow the operation that the rules of 0.2 have rejected.
+    static bool is_allowed_by_0_3();
 
     // Why a statement was not allowed, in words; empty if it was, or failed by itself.
     static const std::string& refusal();

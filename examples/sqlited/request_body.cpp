@@ -163,8 +163,9 @@ std::string check_database_header(std::string_view body) {
                each != '\t';
     });
     if (text)
-        return "the body is text, not a SQLite database: build a database with sqlite3 NEW.sqlite "
-               "(.read for SQL, .import for CSV), and send that file";
+        return "the body is text, not a SQLite database or the output of sqlite3's .dump: build a "
+               "database with sqlite3 NEW.sqlite (.read for SQL, .import for CSV), and send that "
+               "file";
     return {};  // SQLite will report any other problem.
 }
 

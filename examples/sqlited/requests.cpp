@@ -18,8 +18,10 @@
 #include "membership.hpp"
 #include "request_body.hpp"
 #include "rqlite_api.hpp"
+#include "sql_dump.hpp"
 #include "statements.hpp"
 #include "to_leader.hpp"
+#include "uploads.hpp"
 
 namespace sqlited {
 
@@ -31,7 +33,6 @@ using serving::role;
 namespace {
 
 constexpr std::size_t result_bytes_max = 16u << 20;
-constexpr raftkit::duration load_patience = raftkit::seconds(600);
 
 http_reply native_reply(std::string_view reply) {
     if (!reply.starts_with("{\"error\"")) return {200, std::string(reply)};
@@ -104,12 +105,15 @@ http_reply late_query() {
 }
 
 // In one read transaction, on a thread of readers.
-http_reply look_up(const database& in, const statement_call& call, raftkit::instant deadline) {
+http_reply look_up(const database& in, const statement_call& call, raftkit::instant deadline,
+                   bool level_raised) {
     const auto file = in.now();  // a load or an install may replace it meanwhile
     const auto on = file->reader();
     if (!on) return {503, error_json(to_string(on.why()))};
     if (const auto begun = on->run("BEGIN"); !begun)
         return {503, error_json(to_string(begun.why()))};
+    if (const auto mirrored = mirror_settings(*on, level_raised); !mirrored)
+        return {503, error_json(to_string(mirrored.why()))};
     allow_reading_only(*on);
     const auto too_late = [&] {
         const raftkit::instant now = raftkit::monotonic_now();
@@ -134,7 +138,8 @@ void query_now(session& from, const statement_call& call) {
     if (host.removed()) return from.answer(503, error_json(host.removal_text()));
     auto made = std::make_shared<http_reply>(node_stops_reply());
     const raftkit::instant deadline = raftkit::monotonic_now() + host.values().request;
-    host.read_apart([=, &host] { *made = look_up(host.data(), call, deadline); },
+    const bool level_raised = host.is_level_raised();
+    host.read_apart([=, &host] { *made = look_up(host.data(), call, deadline, level_raised); },
                     after_work(from, [made](session& to) { respond(to, *made); }));
 }
 
@@ -266,8 +271,7 @@ void compare(session& from, request& asked) {
 std::string odd_length_text(u64 bytes) {
     return "the body is not a SQLite database: its " + std::to_string(bytes) +
            " bytes are not a whole number of pages. The file was truncated or copied as text: copy "
-           "it again, "
-           "and send it with curl --data-binary";
+           "it again, and send it with curl --data-binary";
 }
 
 // A database of any size, a log entry a piece: it takes the place of the state with its last one.
@@ -275,13 +279,15 @@ void load(session& from, request& asked) {
     server& host = from.host();
     if (asked.taken == 0 && asked.body.empty())
         return from.answer(400, error_json("the body is empty: send a SQLite database file"));
-    if (asked.taken == 0 && host.leading()) {  // the others redirect, whatever it is
+    const bool starts_dump = asked.taken == 0 && is_sql_dump(asked.body);
+    // A follower redirects the request, whatever its body is.
+    if (asked.taken == 0 && !starts_dump && host.leading()) {
         if (const std::string why = check_database_header(asked.body); !why.empty()) {
             from.close_after_answer();  // the rest of the body may be on its way
             return from.answer(400, error_json(why));
         }
     }
-    if (asked.load == 0) asked.load = raftkit::os_random();
+    if (asked.load == 0) asked.load = new_upload_id(host, starts_dump);
     const std::string piece = std::exchange(asked.body, {});
     const u64 offset = std::exchange(asked.taken, asked.taken + piece.size());
     const auto failed = [](session& to, const request& of, error why, const std::string& reply) {
@@ -302,14 +308,14 @@ void load(session& from, request& asked) {
         }
         if (!asked.whole) return to->take_more();
         // SQLite would ignore odd bytes, and may miss what they displaced.
-        if (asked.taken > 4096 && asked.taken % 512 != 0) {
+        if (!is_dump_upload(asked.load) && asked.taken > 4096 && asked.taken % 512 != 0) {
             give_up_load(host, asked);
             return to->answer(400, error_json(odd_length_text(asked.taken)));
         }
-        host.propose(entry_of_end(asked.load, asked.taken), load_patience, loaded);
+        commit_upload(host, asked.load, asked.taken, loaded);
     };
     // This is no continuation, because the chunks must be discarded if the client has left.
-    host.propose(entry_of_piece(asked.load, offset, piece), load_patience,
+    host.propose(entry_of_piece(asked.load, offset, piece), load_timeout,
                  [who = from.still_there(), stored](error why, const std::string& reply) {
                      session* const to = *who;
                      if (to == nullptr) return stored(nullptr, why, reply);
@@ -499,10 +505,8 @@ json status_json(const server& host) {
             {"comparison", comparison_json(host.last_comparison())}};
 }
 
-// An end that does not fit makes every node forget the pieces.
 void give_up_load(server& host, const request& asked) {
-    if (asked.load == 0) return;
-    host.propose(entry_of_end(asked.load, 0), load_patience, [](error, const std::string&) {});
+    if (asked.load != 0) discard_upload(host, asked.load);
 }
 
 route_rules rules_of(const request& asked) {

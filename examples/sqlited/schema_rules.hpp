@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "connection.hpp"
+#include "replay.hpp"
 
 namespace sqlited {
 
@@ -15,8 +15,15 @@ inline constexpr const char* load_table =
     "CREATE TABLE raftkit_load(at INTEGER PRIMARY KEY, load INTEGER, bytes BLOB)";
 
 // Why not, in words; empty if it is as it must be. An error: it can't be read.
-raftkit::result<std::string> objection_to_schema(const connection& on);
+raftkit::result<std::string> objection_to_schema(const connection& on, sql_rules rules);
 // The same of a database that somebody else made, with all that is in it.
-raftkit::result<std::string> objection_to_file(const connection& on);
+raftkit::result<std::string> objection_to_file(const connection& on, sql_rules rules);
+
+/// Returns why a later statement could corrupt the database through a trigger or an index of this
+/// schema, or "". `objection_to_schema` includes this check under the rules of 0.3.
+raftkit::result<std::string> objection_to_unsafe_objects(const connection& on);
+
+/// Returns the number of virtual tables in the schema.
+raftkit::result<sqlite3_int64> count_virtual_tables(const connection& on);
 
 }  // namespace sqlited

@@ -12,6 +12,7 @@
 
 #include "forwarder.hpp"
 #include "session.hpp"
+#include "uploads.hpp"
 
 namespace sqlited {
 
@@ -100,6 +101,16 @@ void server::ask_to_stop() noexcept {
     host_->ask_to_stop();
 }
 
+void server::after_iteration(const raftkit::node_status& now) {
+    if (!leading() || !host_->serving || cleaned_term_ == now.term.value || stopping()) return;
+    if (raftkit::monotonic_now() < retry_cleanup_at_) return;
+    cleaned_term_ = now.term.value;
+    discard_abandoned_uploads(*this, [this] {
+        cleaned_term_ = 0;
+        retry_cleanup_at_ = raftkit::monotonic_now() + raftkit::seconds(1);
+    });
+}
+
 // ---- between threads ----
 
 struct server::back_on_loop : raftkit::operation {
@@ -162,6 +173,7 @@ void server::confirm_leader(answered then) {
     auto* asked = new proposed(*this, 0, std::move(then));
     asked->late = {errc::timed_out, 0, ""};
     wait_for(*asked, options_.request);
+    asked->waits_for_leader = leading() && !is_level_raised();  // See propose().
     host_->node.read(*asked);
 }
 

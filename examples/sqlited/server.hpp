@@ -104,6 +104,9 @@ public:
     bool leading() const;
     bool is_silent(raftkit::node_id member) const;  // as far as this node can tell
 
+    /// The host calls this after each event-loop iteration.
+    void after_iteration(const raftkit::node_status& now);
+
     // For sessions; above `busy` they read no more.
     serving::auth_state& door();
     void change(session& who, raftkit::u32 events);
@@ -137,6 +140,8 @@ private:
     raftkit::u64 next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
     bool alarm_set_ = false, level_raised_ = false;
+    raftkit::u64 cleaned_term_ = 0;  // The last term in which abandoned uploads were looked for.
+    raftkit::instant retry_cleanup_at_{};
     comparison comparison_;
     raftkit::u64 divergences_ = 0;  // Comparisons that found a difference on this node.
     raftkit::u64 pending_comparison_id_ = 0;

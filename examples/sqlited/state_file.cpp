@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "replay.hpp"
+#include "schema_functions.hpp"
 #include "schema_rules.hpp"
-#include "write_settings.hpp"
 #include "writer_files.hpp"
 
 namespace sqlited {
@@ -25,7 +24,7 @@ constexpr u64 behind_bytes = 8u << 20;  // written and not on the disk yet
 std::string writer_pragmas() {
     std::string sql =
         "PRAGMA page_size = " + std::to_string(page_bytes) + ";PRAGMA journal_mode = WAL";
-    for (const write_setting& setting : write_settings)
+    for (const write_setting& setting : fixed_settings)
         sql += ";PRAGMA " + std::string(setting.pragma) + " = " + std::string(setting.value);
     return sql;
 }
@@ -129,7 +128,7 @@ result<std::unique_ptr<state_file>> state_file::open(const std::string& director
     }
     if (why) return file_error("state: can't be tidied up", why);
     std::unique_ptr<state_file> made(new state_file(directory, number));
-    if (const auto connected = made->connect(); !connected) return connected.why();
+    if (const auto connected = made->reconnect(); !connected) return connected.why();
     if (fs::is_symlink(directory + link_name, why)) return made;
     if (const auto linked = made->become_the_state(); !linked) return linked.why();
     // From here on there is always a link, whatever a power cut takes back.
@@ -138,20 +137,44 @@ result<std::unique_ptr<state_file>> state_file::open(const std::string& director
     return made;
 }
 
-result<void> state_file::connect() {
+// The previous connection closes last, because closing the only connection would checkpoint and
+// delete SQLite's WAL.
+result<void> state_file::reconnect(sql_rules rules) {
     constexpr int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     auto opened = connection::open(path_, flags, writer_files());
     if (!opened) return opened.why();
-    writer_ = std::move(*opened);
+    set_position_.reset();
+    const connection previous = std::exchange(writer_, std::move(*opened));
     sqlite3_busy_timeout(writer_.get(), 5000);  // of a reader that recovers SQLite's log
     sqlite3_db_config(writer_.get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
     if (auto done = writer_.run(writer_pragmas()); !done) return done;
     mind_long_readers(writer_, *long_readers_);
-    if (auto done = begin_position(writer_); !done) return done;
+    const auto stored = read_settings(writer_);
+    if (!stored) return stored.why();
+    settings_ = *stored;
+    if (auto done = apply_settings(writer_, settings_.value_or(settings_of_0_2)); !done)
+        return done;
+    if (settings_ || rules != sql_rules::of_0_2) {
+        if (auto done = allow_extensions_in_schema(writer_); !done) return done;
+    }
+    if (!previous.is_open()) {
+        const result<bool> has_position = writer_.has_table("raftkit_position");
+        if (!has_position) return has_position.why();
+        is_foreign_ = !*has_position;
+        if (auto done = begin_position(writer_); !done) return done;
+    }
+    const auto virtual_tables = count_virtual_tables(writer_);
+    if (!virtual_tables) return virtual_tables.why();
+    has_virtual_tables_ = *virtual_tables != 0;
     auto prepared = writer_.prepare("UPDATE raftkit_position SET at_index = ?, at_term = ?");
     if (!prepared) return prepared.why();
     set_position_ = std::move(*prepared);
     return prepare_replay(writer_);
+}
+
+result<replicated_settings> state_file::settings() const {
+    if (settings_) return *settings_;
+    return effective_settings(writer_);
 }
 
 state_file::~state_file() {
@@ -232,10 +255,10 @@ result<void> incoming_file::write(u64 offset, raftkit::byte_span bytes) {
     return files_.write_behind(file_, end_, behind_bytes);
 }
 
-result<std::unique_ptr<state_file>> incoming_file::finish(log_id at) {
+result<std::unique_ptr<state_file>> incoming_file::finish(log_id at, sql_rules rules) {
     if (auto done = files_.sync_data(file_); !done) return done.why();
     file_ = {};
-    if (auto done = made_->connect(); !done) return done.why();
+    if (auto done = made_->reconnect(rules); !done) return done.why();
     const auto pages = made_->writer_.number("PRAGMA page_size");
     if (!pages) return pages.why();
     if (*pages != page_bytes)

@@ -13,6 +13,8 @@
 
 #include "connection.hpp"
 #include "held_log.hpp"
+#include "replay.hpp"
+#include "write_settings.hpp"
 
 namespace sqlited {
 
@@ -47,6 +49,18 @@ public:
     raftkit::result<raftkit::log_id> position() const;
     raftkit::result<void> set_position(raftkit::log_id at) const;
 
+    /// Replaces the writing connection with a new one. The connection supports the schemas of 0.3
+    /// if `rules` are those of 0.3, or if the file has a settings table.
+    raftkit::result<void> reconnect(sql_rules rules = sql_rules::of_0_2);
+    /// Returns whether the file had a settings table when the writing connection was opened.
+    bool has_settings() const noexcept { return settings_.has_value(); }
+    /// Returns whether the file had a virtual table when the writing connection was opened.
+    bool has_virtual_tables() const noexcept { return has_virtual_tables_; }
+    /// Returns whether another program made the file, which therefore had no log position.
+    bool is_foreign() const noexcept { return is_foreign_; }
+    /// Returns the settings under which the next entry of 0.3 executes.
+    raftkit::result<replicated_settings> settings() const;
+
     // By at most so many pages from now on; a transaction that needs more fails as on a full disk.
     raftkit::result<void> let_grow(u64 pages) const;
 
@@ -57,7 +71,6 @@ public:
 private:
     friend class incoming_file;
     state_file(std::string directory, u64 number);
-    raftkit::result<void> connect();
     raftkit::result<void> become_the_state() const noexcept;
 
     std::string directory_, path_;
@@ -65,7 +78,8 @@ private:
     std::shared_ptr<long_readers> long_readers_ = std::make_shared<long_readers>();
     connection writer_;
     statement set_position_;
-    bool replaced_ = false;
+    std::optional<replicated_settings> settings_;
+    bool replaced_ = false, has_virtual_tables_ = false, is_foreign_ = false;
 };
 
 // A state that arrives in pieces, in any order, beside the one that counts. Dropped, it is gone.
@@ -75,8 +89,11 @@ public:
     static raftkit::result<incoming_file> create(const std::string& directory, u64 number);
 
     raftkit::result<void> write(u64 offset, raftkit::byte_span bytes);
+    /// Returns the file's path, so that SQLite can fill the file instead of `write`.
+    const std::string& path() const noexcept { return made_->path(); }
     // Everything is there: makes it durable and opens it as the state of `at`.
-    raftkit::result<std::unique_ptr<state_file>> finish(raftkit::log_id at);
+    raftkit::result<std::unique_ptr<state_file>> finish(raftkit::log_id at,
+                                                        sql_rules rules = sql_rules::of_0_2);
 
 private:
     raftkit::posix_files files_;

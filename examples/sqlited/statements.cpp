@@ -149,6 +149,7 @@ answer run_statements(const connection& on, std::string_view text, std::size_t b
     for (const json& each : json::parse(text, nullptr, false)) {
         if (number != 0) made.json += ",";
         if (!append_result(made, on.get(), each, bytes_max, format)) {
+            made.number = number;
             made.json = error_json(made.why, number);
             return made;
         }

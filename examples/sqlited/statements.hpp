@@ -24,6 +24,7 @@ struct answer {
     std::string json;
     int failed = SQLITE_OK;  // the extended result code of the statement that ended it
     std::string why;
+    int number = -1;  ///< The index of the statement that failed, if `run_statements` ran it.
 };
 // One after the other, up to the first that fails. Requires: check_statements() found nothing.
 // An answer may have `bytes_max`; more is SQLITE_TOOBIG.

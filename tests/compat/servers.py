@@ -217,5 +217,26 @@ def test_sqlited_0_2():
     check_sqlited("0.2-sqlited", TABLES_0_2)
 
 
+def test_sqlited_0_2_feature_level():
+    """sqlited 0.2: an upgraded cluster keeps its settings, and accepts new SQL after the request that its error names"""
+    if not os.environ.get("SQLITED"):
+        raise NotRun("sqlited was not built")
+    from sqlited import SqlCluster
+    new_sql = ("PRAGMA foreign_keys = OFF", "VACUUM", "CREATE VIRTUAL TABLE words USING fts5(body)")
+    with on_kept_data(SqlCluster(3, start=False), "0.2-sqlited") as cluster:
+        leader = cluster.leader()
+        replies = [leader.post("/db/execute", [sql]) for sql in new_sql]
+        status, _, body = leader.http("POST", "/db/load", "BEGIN; CREATE TABLE t(a); COMMIT;")
+        for status, reply in replies + [(status, json.loads(body))]:
+            assert status == 400 and "send POST /nodes/level?level=2." in reply["error"], reply
+        assert cluster.same_everywhere("PRAGMA foreign_keys") == [[1]]
+        cluster.wait_until_connected()
+        assert leader.order("/nodes/level?level=2") == (200, "")
+        for sql in new_sql:
+            leader.execute(sql)
+        assert cluster.same_everywhere("SELECT * FROM pragma_foreign_keys, pragma_recursive_triggers") == [[0, 1]]
+        assert set(cluster.compare().values()) == {"equal"}
+
+
 if __name__ == "__main__":
     run(tests_of(globals()))

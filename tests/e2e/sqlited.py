@@ -385,24 +385,77 @@ def test_several_states_without_a_link():
 
 
 def test_settings():
-    """pragmas report the settings that the manual lists, and its way to rebuild a table keeps child rows"""
+    """a new cluster has the settings that the manual lists; a change reaches every node, and a backup carries it"""
     listed = re.findall(r"^\| `PRAGMA (\w+)` \| `(\w+)`", MANUAL_PAGE, re.M)
-    assert len(listed) == 6, listed
-    with SqlCluster(1) as cluster:
+    assert len(listed) == 7, listed
+    with SqlCluster(options=["--segment-bytes", 16384]) as cluster:
         node = cluster.leader()
         assert [(name, str(node.rows("PRAGMA " + name)[0][0])) for name, _ in listed] == listed
         node.execute("CREATE TABLE shop(id INTEGER PRIMARY KEY)", "INSERT INTO shop VALUES (1)",
-                     "CREATE TABLE sale(shop REFERENCES shop ON DELETE CASCADE)", "INSERT INTO sale VALUES (1)",
-                     "CREATE VIEW parsed AS SELECT json_extract('[5]', '$[0]')")
-        assert node.rows("SELECT * FROM parsed") == [[5]]  # Queries still trust the schema.
-        copy = pathlib.Path(folder(), "copy.sqlite")
-        copy.write_bytes(node.http("GET", "/db/backup?level=strong")[2])
-        with contextlib.closing(sqlite3.connect(copy)) as file:
-            file.executescript("PRAGMA foreign_keys = OFF; CREATE TABLE next(id INTEGER PRIMARY KEY, name);"
-                               "INSERT INTO next SELECT id, 'a' FROM shop; DROP TABLE shop;"
-                               "ALTER TABLE next RENAME TO shop")
-        assert node.http("POST", "/db/load", copy.read_bytes())[0] == 200
-        assert node.rows("SELECT name FROM sale JOIN shop ON shop = id") == [["a"]]
+                     "CREATE TABLE sale(shop REFERENCES shop ON DELETE CASCADE)", "INSERT INTO sale VALUES (1)")
+        node.execute("PRAGMA foreign_keys = OFF", "CREATE TABLE next(id INTEGER PRIMARY KEY, name)",
+                     "INSERT INTO next SELECT id, 'a' FROM shop", "DROP TABLE shop", "ALTER TABLE next RENAME TO shop")
+        assert cluster.same_everywhere("SELECT name FROM sale JOIN shop ON shop = id") == [["a"]]
+        assert cluster.same_everywhere("PRAGMA foreign_keys") == [[0]]
+        backup = node.http("GET", "/db/backup?level=strong")[2]
+        node.execute("PRAGMA foreign_keys = ON")
+        assert node.post("/db/execute", ["INSERT INTO sale VALUES (2)"])[0] == 400
+        assert node.http("POST", "/db/load", backup)[0] == 200
+        assert cluster.same_everywhere("PRAGMA foreign_keys") == [[0]]
+        node.execute("INSERT INTO sale VALUES (2)")
+
+
+def test_dump_with_virtual_tables():
+    """the output of sqlite3's .dump is loaded, and its FTS5 and R-tree tables survive VACUUM and a snapshot install"""
+    if not shutil.which("sqlite3"):
+        raise NotRun("sqlite3 was not found (apt install sqlite3)")
+
+    def dump(path, *sql):
+        return subprocess.run(["sqlite3", path, *sql, ".dump"], check=True, capture_output=True, timeout=DEADLINE).stdout
+    source = dump(":memory:", """PRAGMA trusted_schema = ON;
+        CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, a, doc CHECK (json_valid(doc)));
+        CREATE VIRTUAL TABLE words USING fts5(body); CREATE VIRTUAL TABLE boxes USING rtree(id, low, high);
+        CREATE TRIGGER indexing AFTER INSERT ON t BEGIN
+            INSERT INTO words VALUES (new.doc ->> 'word'); INSERT INTO boxes VALUES (new.id, 0, new.id); END;
+        INSERT INTO t(a, doc) VALUES (randomblob(800000), '{"word": "red"}'); ANALYZE""")
+    found = "SELECT count(*) FROM words('red') JOIN boxes ON words.rowid = id WHERE high >= 1"
+    with SqlCluster(options=["--segment-bytes", 65536], election=TIMED) as cluster:
+        leader, offline = cluster.leader(), cluster.followers()[0]
+        offline.kill()
+        status, _, body = leader.http("POST", "/db/load", source[:-len("COMMIT;\n")])
+        assert status == 400 and b"truncated" in body, body
+        status, _, body = leader.http("POST", "/db/load", source)
+        assert status == 200, body
+        leader.execute("UPDATE t SET a = NULL", "PRAGMA recursive_triggers = ON")
+        leader.execute("VACUUM")
+        assert leader.post("/db/snapshot?trailing=0", [])[0] == 200
+        cluster.caught_up(offline.start())
+        assert offline.raft()["snapshots_installed"] == 1
+        leader.execute("INSERT INTO t(doc) VALUES (json_object('word', 'red'))")
+        assert cluster.same_everywhere(found) == [[2]]
+        assert cluster.same_everywhere("PRAGMA page_count")[0][0] < 50
+        assert set(cluster.compare().values()) == {"equal"}
+
+        backup = pathlib.Path(cluster.folder, "backup.sqlite")
+        backup.write_bytes(leader.http("GET", "/db/backup?level=strong")[2])
+        leader.execute("DELETE FROM words", "PRAGMA recursive_triggers = OFF")
+        assert leader.http("POST", "/db/load", dump(backup))[0] == 200
+        assert cluster.same_everywhere(found) == [[2]]
+        assert cluster.same_everywhere("PRAGMA recursive_triggers") == [[1]]
+
+
+def test_abandoned_upload():
+    """the next leader deletes the chunks of an upload whose leader crashed"""
+    chunks = "SELECT count(*) FROM sqlite_schema WHERE name = 'raftkit_load'"
+    with SqlCluster(1) as cluster:
+        node = cluster.leader()
+        with socket.create_connection(("127.0.0.1", node.client), timeout=DEADLINE) as client:
+            client.sendall(b"POST /db/load HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\n" +
+                           b"SQLite format 3" + bytes(1500000))
+            wait_until(lambda: node.rows(chunks) == [[1]], what="the first chunk")
+            node.kill()
+        node.start()
+        wait_until(lambda: cluster.leader().rows(chunks) == [[0]], what="the deletion of the chunks")
 
 
 def test_status_that_is_not_utf8():

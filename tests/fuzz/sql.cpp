@@ -11,6 +11,7 @@
 #include <sqlited/request_body.hpp>
 #include <sqlited/rqlite_results.hpp>
 #include <sqlited/rqlite_statements.hpp>
+#include <sqlited/sql_dump.hpp>
 #include <sqlited/statements.hpp>
 #include <sqlited/url_parameters.hpp>
 #endif
@@ -50,8 +51,9 @@ void check_normalization(const connection& on, const std::string& original,
     FUZZ_PROPERTY(!rest || *rest == nullptr);
 }
 
-void check_response(const connection& on, const std::string& body) {
-    const sqlited::replay entry(on, {.steps_max = 20'000});
+void check_response(const connection& on, const std::string& body,
+                    sqlited::sql_rules rules = sqlited::sql_rules::of_0_2) {
+    const sqlited::replay entry(on, {.steps_max = 20'000}, rules);
     FUZZ_PROPERTY(
         json::accept(sqlited::explain_lookalikes(run_statements(on, body, 1u << 16).json)));
 }
@@ -70,6 +72,7 @@ void check_write(const std::string& original, const std::string& admitted) {
     const auto refusal = sqlited::check_inexact_calls(on, admitted);
     FUZZ_PROPERTY(refusal && (refusal->empty() || json::accept(*refusal)));
     check_response(on, admitted);
+    check_response(on, admitted, sqlited::sql_rules::of_0_3);
     for (const char* state : {"SELECT count(*) FROM temp.sqlite_schema", "PRAGMA temp.user_version",
                               "PRAGMA temp.application_id"}) {
         const auto value = on.number(state);
@@ -127,8 +130,24 @@ void check_rqlite_batch(sqlited::rqlite::batch request) {
     }
 }
 
+// Returns whether a dump that arrives in these two chunks is accepted.
+bool load_dump(std::string_view first, std::string_view second) {
+    const auto loader = sqlited::dump_loader::open(":memory:", {.steps_max = 20'000});
+    FUZZ_PROPERTY(loader && (*loader)->append(first) && (*loader)->append(second));
+    const auto objection = (*loader)->finish();
+    FUZZ_PROPERTY(objection);
+    return objection->empty();
+}
+
+void check_dump(std::string_view text) {
+    if (!sqlited::is_sql_dump(text)) return;
+    const std::size_t half = text.size() / 2;
+    FUZZ_PROPERTY(load_dump(text, "") == load_dump(text.substr(0, half), text.substr(half)));
+}
+
 void run_sql(fuzz::byte_span input) {
     const fuzz::exact_copy held(input);
+    check_dump(held.text());
     FUZZ_PROPERTY(sqlited::check_database_header(held.text()).size() < 300);
     check_rqlite_batch(sqlited::rqlite::translate_request(std::string(held.text()), false));
     check_rqlite_batch(sqlited::rqlite::translate_script(held.text()));
@@ -160,6 +179,7 @@ std::vector<fuzz::seed> sql_seeds() {
         {"quotes", bytes_of("SELECT ';--' AS [;--], $a::b(';--) AS \"x\"\";\", 1 `;`; /* y */")},
         {"trigger", bytes_of("CREATE TRIGGER temp.x AFTER INSERT ON t BEGIN SELECT 1; END; --")},
         {"table", bytes_of("; CREATE TABLE IF NOT EXISTS 'temp'/**/.x(a DEFAULT (exp(1)))")},
+        {"dump", bytes_of("BEGIN; CREATE VIEW v AS SELECT ';'; /* ; */ SELECT * FROM v; COMMIT;")},
         {"analyze", bytes_of("ANALYZE [temp]")},
         {"pragma", bytes_of("PRAGMA temp.user_version = 1")},
         {"setting", bytes_of("PRAGMA main.foreign_keys;")}};

@@ -24,7 +24,8 @@ if(SQLite3_FOUND AND nlohmann_json_FOUND)
     raftkit_example_library(raftkit_sql_components sqlited/admission sqlited/connection
         sqlited/functions sqlited/inexact_functions sqlited/replay sqlited/request_body sqlited/sql_tokens
         sqlited/rqlite_results sqlited/rqlite_statements sqlited/url_parameters
-        sqlited/sql_values sqlited/statements sqlited/writer_files)
+        sqlited/sql_values sqlited/statements sqlited/writer_files
+        sqlited/schema_functions sqlited/sql_dump sqlited/sql_policy)
     target_link_libraries(raftkit_sql_components PUBLIC raftkit_server_components SQLite::SQLite3
         nlohmann_json::nlohmann_json)
     target_link_libraries(raftkit_fuzz_targets PUBLIC raftkit_sql_components)

@@ -94,6 +94,7 @@ TEST_CASE("a query for a pragma reports the value that writes use") {
     const auto file = here.machine->now();
     const auto reader = file->reader();
     REQUIRE(reader);
+    REQUIRE(mirror_settings(*reader, false));
     const auto pragmas = reader->prepare("PRAGMA pragma_list");
     REQUIRE(pragmas);
     while (sqlite3_step(pragmas->get()) == SQLITE_ROW) {
@@ -109,12 +110,8 @@ TEST_CASE("a query for a pragma reports the value that writes use") {
         CHECK(run_statements(*reader, admit(body, statement_use::query), 1u << 20).json ==
               run_statements(file->writer(), body, 1u << 20).json);
     }
-    CHECK(admit(list_of("pragma main.'Foreign_Keys' ; -- on?"), statement_use::query) ==
-          list_of("SELECT 1 AS foreign_keys"));
-    for (const char* sql : {"PRAGMA foreign_keys = 0", "PRAGMA foreign_keys; SELECT 1"})
+    CHECK(admit(list_of("pragma main.'Trusted_Schema' ; -- on?"), statement_use::query) ==
+          list_of("SELECT 0 AS trusted_schema"));
+    for (const char* sql : {"PRAGMA trusted_schema = 0", "PRAGMA trusted_schema; SELECT 1"})
         CHECK(admit(list_of(sql), statement_use::query) == list_of(sql));
-}
-
-TEST_CASE("an attempt to disable foreign keys is rejected with a warning about ON DELETE actions") {
-    CHECK(contains(admit(list_of("PRAGMA foreign_keys = OFF")), "ON DELETE actions"));
 }

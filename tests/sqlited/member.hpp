@@ -65,6 +65,11 @@ struct member {
     std::string execute(const Statements&... all) {
         return execute_in(then, list_of(all...));
     }
+    /// Executes the statements as an entry of 0.3.
+    template <class... Statements>
+    std::string request(const Statements&... all) {
+        return entry(entry_of_request(then, list_of(all...)));
+    }
     std::string execute_in(surroundings around, const std::string& json) {
         return entry(entry_of(entry_kind::statements, around, json));
     }
