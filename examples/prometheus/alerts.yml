@@ -116,14 +116,15 @@ groups:
 
       # The value for a file is the earliest expiry in its chain, which may be that of an intermediate CA.
       # The rule ignores peers' certificates, because a connection can be older than the peer's last renewal.
+      # The urgency keeps fresh short-lived certificates from alerting. Nodes of 0.2 do not report it.
       - alert: RaftCertificateEndsSoon
-        expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 14 * 86400
+        expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 14 * 86400 unless raftkit_certificate_renewal_urgency < 1
         labels: {severity: warning}
         annotations:
           summary: "A certificate in {{ $labels.file }} on node {{ $labels.node }} expires within 14 days. Renew it"
 
       - alert: RaftCertificateEnds
-        expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 3 * 86400
+        expr: raftkit_certificate_not_after_seconds{file!=""} - time() < 3 * 86400 unless raftkit_certificate_renewal_urgency < 2
         labels: {severity: critical}
         annotations:
           summary: "A certificate in {{ $labels.file }} on node {{ $labels.node }} expires within 3 days. New TLS connections will then fail"

@@ -14,7 +14,6 @@ namespace serving {
 namespace {
 
 namespace tls = raftkit::tls;
-constexpr raftkit::i64 day = 86'400;
 
 // Returns the private key's passphrase, and erases it from the environment. Other processes can
 // read this process's environment for as long as it runs.
@@ -101,8 +100,8 @@ std::string certificates::load() {
     const protection_options& security = state_->config->protection;
     const bool named = security.tls_cluster != "no" && security.cluster_secret_file.empty();
     if (named && !tls::is_name_pattern(security.peer_name)) {
-        return "--tls-expected-peer-name: give a DNS name that contains {id}, such as "
-               "node-{id}.orders, " +
+        return "--tls-expected-peer-name: give a DNS name that contains {id} and no wildcard, such "
+               "as node-{id}.orders, " +
                not_this(security.peer_name);
     }
     for (tls::credentials& each : state_->in_use) {
@@ -132,9 +131,8 @@ std::vector<certificates::warning> certificates::warnings() const {
         const auto in_use = each.in_force();
         for (const std::string& text : each.warnings(now)) {
             bool urgent = text.starts_with("others will refuse");
-            for (const tls::ending& one : in_use->endings())
-                urgent |=
-                    one.not_after - now < 7 * day && text.starts_with("certificate " + one.file);
+            for (const tls::ending& one : in_use->chain_endings())
+                urgent |= one.is_urgent(now) && text.starts_with("certificate " + one.file);
             if (std::ranges::find(all, text, &warning::text) == all.end())
                 all.push_back({text, urgent});
         }
@@ -157,6 +155,7 @@ std::vector<certificates::warning> certificates::warnings() const {
 
 tls_status certificates::status(const peer_transport& link) const {
     tls_status report;
+    const raftkit::i64 now = tls::seconds_now();
     link.each_stream([&](raftkit::node_id id, const tls::stream& each) {
         auto known = std::ranges::find(report.peers, id, &tls_status::peer::id);
         if (known == report.peers.end()) known = report.peers.insert(known, {id});
@@ -165,14 +164,13 @@ tls_status certificates::status(const peer_transport& link) const {
     });
     std::ranges::sort(report.peers, {}, &tls_status::peer::id);
     for (const tls::credentials& each : state_->in_use) {
-        for (const tls::ending& one : each.in_force()->endings()) {
-            const auto same = [&](const auto& file) { return file.first == one.file; };
-            const auto known = std::ranges::find_if(report.files, same);
-            if (known == report.files.end()) {
-                report.files.emplace_back(one.file, one.not_after);
-            } else {  // the file's chains for peers and for clients can expire at different times
-                known->second = std::min(known->second, one.not_after);
-            }
+        for (const tls::ending& one : each.in_force()->chain_endings()) {
+            auto known = std::ranges::find(report.files, one.file, &tls_status::file::path);
+            if (known == report.files.end())
+                known = report.files.insert(known, {one.file, one.not_after});
+            known->not_after = std::min(known->not_after, one.not_after);
+            known->urgency =
+                std::max(known->urgency, int{one.is_due(now)} + int{one.is_urgent(now)});
         }
     }
     for (std::size_t at = 1; !state_->in_use.empty() && at < std::size(tls::fault_names); ++at) {

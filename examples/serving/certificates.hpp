@@ -25,8 +25,12 @@ struct tls_status {
         raftkit::i64 not_after = 0;
     };
     std::vector<peer> peers;  ///< The connected peers.
-    /// Each certificate file and its expiry.
-    std::vector<std::pair<std::string, raftkit::i64>> files;
+    struct file {
+        std::string path;
+        raftkit::i64 not_after = 0;  ///< The earliest expiry in the file, in Unix time.
+        int urgency = 0;  ///< 1 if a certificate in the file is due for renewal, 2 if urgently.
+    };
+    std::vector<file> files;  ///< The certificate and CA files.
     std::vector<std::pair<const char*, raftkit::u64>> rejections;
 };
 

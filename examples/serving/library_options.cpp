@@ -46,6 +46,7 @@ raftkit::node_options make_node_options(const options& opts, raftkit::u64 comman
     out.care.steady = opts.election_min * 10;
     out.care.return_after = std::max(opts.election_min * 30, opts.election_max);
     out.level_after = raftkit::seconds(static_cast<raftkit::i64>(opts.level_after_seconds));
+    out.snapshot_free_min = opts.snapshot_free_min;
     out.lease_reads = opts.lease_reads;
     out.lease_drift_max = std::min(out.lease_drift_max, opts.election_min / 2);
     out.apply_slice = std::min(out.apply_slice, opts.heartbeat);

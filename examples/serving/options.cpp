@@ -265,6 +265,12 @@ constexpr option_row storage_rows[] = {
          o.trailing_given = true;
          return take_number(t, 0, no_limit, o.trailing);
      }},
+    {"snapshot-free-min", "N",
+     "number of bytes that a snapshot must leave free on its volume; 0 disables the check "
+     "(default: 134217728)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, no_limit, o.snapshot_free_min);
+     }},
     {"segment-bytes", "N", "size of each log file in bytes, at least 16384 (default: 67108864)",
      [](options& o, const std::string& t) {
          return take_number(t, 16 * 1024, u64{4} << 30, o.segment_bytes);

@@ -69,6 +69,7 @@ struct options {
     /// in messages. If null, messages describe these steps without naming requests.
     std::string (*add_and_promote)(const std::string& id, const std::string& address) = nullptr;
     bool founds_on_request = false;
+    raftkit::u64 snapshot_free_min = 128u << 20;
     /// The server's own request that founds a cluster, for use in messages.
     const char* found_request = "the bootstrap request";
 };

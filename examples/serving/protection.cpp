@@ -103,12 +103,13 @@ void protection::log_startup_warnings() {
     log_certificate_warnings(true);
 }
 
-// Logs all certificate warnings once a day, and the urgent ones every hour. If `all` is true, logs
-// all of them now.
+// Logs all certificate warnings once a day, and the urgent ones every hour. Logs all of them now
+// if `all` is true or a warning is new, because a short-lived certificate can expire within a day.
 void protection::log_certificate_warnings(bool all) {
     const instant now = monotonic_now();
+    const std::size_t known = warnings_.size();
     warnings_ = tls.warnings();
-    all = all || now - all_logged_at_ >= raftkit::minutes(24 * 60);
+    all = all || warnings_.size() > known || now - all_logged_at_ >= raftkit::minutes(24 * 60);
     const bool urgent = all || now - urgent_logged_at_ >= raftkit::minutes(60);
     if (all) all_logged_at_ = now;
     if (urgent) urgent_logged_at_ = now;
@@ -194,10 +195,16 @@ std::string protection::metrics(const std::string& labels, const peer_transport&
               "Expiry of a certificate file, or of the certificate that a peer presented, as Unix "
               "time.");
     }
-    for (const auto& [file, not_after] : tls_state.files) add(not_after, label("file", file));
+    for (const auto& each : tls_state.files) add(each.not_after, label("file", each.path));
     for (const auto& each : tls_state.peers) {
         if (each.not_after != 0) add(each.not_after, label("peer", std::to_string(each.id.value)));
     }
+    if (!tls_state.files.empty()) {
+        begin("certificate_renewal_urgency", "gauge",
+              "1 if a certificate in this file is overdue for renewal, 2 if it is about to expire, "
+              "and 0 otherwise.");
+    }
+    for (const auto& each : tls_state.files) add(each.urgency, label("file", each.path));
     if (!tls_state.rejections.empty())
         begin("tls_refused_total", "counter",
               "Connections closed because of a TLS failure, by cause.");
@@ -229,9 +236,9 @@ std::vector<std::pair<std::string, std::string>> protection::status_fields(
         {"port_open_to_all", open.peers.empty() && open.clients.empty() ? "0" : "1"},
         {"reload", last_error_.empty() ? "ok" : "refused, " + last_error_}};
     for (std::size_t at = 0; at < tls_state.files.size(); ++at) {
-        all.emplace_back(
-            "certificate" + std::to_string(at),
-            "ends=" + time_text(tls_state.files[at].second) + ",file=" + tls_state.files[at].first);
+        all.emplace_back("certificate" + std::to_string(at),
+                         "ends=" + time_text(tls_state.files[at].not_after) +
+                             ",file=" + tls_state.files[at].path);
     }
     for (const auto& each : tls_state.peers) {
         all.emplace_back("peer" + std::to_string(each.id.value),
@@ -263,8 +270,8 @@ void protection::describe(const peer_transport& transport, overview& into) const
     summary.clients += accounts == nullptr
                            ? "; no login"
                            : "; login required, users: " + std::to_string(accounts->size());
-    for (const auto& [file, not_after] : tls_state.files)
-        summary.certificates.emplace_back(file, time_text(not_after));
+    for (const auto& each : tls_state.files)
+        summary.certificates.emplace_back(each.path, time_text(each.not_after));
     const open_ports open = open_ports_of(*options_);
     for (const std::string& each : {open.peers, open.both, open.clients}) {
         if (!each.empty()) summary.open_ports.push_back(each);

@@ -14,7 +14,8 @@ namespace {
 struct certificate_chain {
     folder files;
     certificate root = issue({.to = 3650 * day, .subject = "root"}, nullptr);
-    certificate intermediate = issue({.to = 5 * day, .subject = "between"}, &root);
+    certificate intermediate =
+        issue({.from = -400 * day, .to = 5 * day, .subject = "between"}, &root);
     certificate leaf = issue({.names = name_of_node(1), .to = 365 * day}, &intermediate);
 
     // Loads credentials whose certificate file holds the leaf certificate followed by `sent`, and
@@ -51,6 +52,37 @@ TEST_CASE("an intermediate CA that expires first counts for the certificate file
     CHECK(days_left(keys) == std::vector<i64>{5, 3650});
     REQUIRE(keys.warnings().size() == 1);
     CHECK(keys.warnings().front().c_str() == Contains("its intermediate CA \"CN=between\""));
+}
+
+TEST_CASE("the thresholds of expiry warnings are relative to the lifetime, up to 30 and 7 days") {
+    constexpr i64 hour = 3600;
+    struct row {
+        i64 lifetime, due, urgent;
+    };
+    for (const row each : {row{day, 6 * hour, 8640}, row{30 * day, 180 * hour, 3 * day},
+                           row{365 * day, 30 * day, 7 * day}}) {
+        CAPTURE(each.lifetime);
+        const certificate_chain given;
+        const tls::credentials keys = keys_of(given.files.put(
+            "node", issue({.names = name_of_node(1), .from = 0, .to = each.lifetime}, &given.root),
+            given.root.pem()));
+        const tls::ending leaf = keys.in_force()->endings().front();
+        CHECK(keys.warnings().empty());
+        CHECK(keys.warnings(leaf.not_after - each.due).empty());
+        CHECK(keys.warnings(leaf.not_after - each.due + 1).size() == 1);
+        CHECK_FALSE(leaf.is_urgent(leaf.not_after - each.urgent));
+        CHECK(leaf.is_urgent(leaf.not_after - each.urgent + 1));
+        CHECK(keys.warnings(leaf.not_after - 600).at(0).c_str() ==
+              Contains("expires in 10 minutes"));
+    }
+}
+
+TEST_CASE("a short-lived certificate does not hide an intermediate CA that is due for renewal") {
+    certificate_chain given;
+    given.leaf = issue({.names = name_of_node(1), .from = 0, .to = day}, &given.intermediate);
+    const tls::credentials keys = given.load(given.intermediate.pem(), given.root.pem());
+    REQUIRE(keys.warnings().size() == 1);
+    CHECK(keys.warnings().front().c_str() == Contains("its intermediate CA"));
 }
 
 TEST_CASE("an intermediate CA in the CA file is not hidden by the root beside it") {

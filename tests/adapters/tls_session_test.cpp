@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <openssl/conf.h>
 #include <sys/socket.h>
 
 #include <chrono>
@@ -31,11 +32,31 @@ struct certificate_files {
         from.for_clients = for_clients;
         return keys_of(from);
     }
+    tls::credentials keys_under(const std::string& policy, bool for_clients);
     folder in;
     certificate ca = authority("ours");
 };
 
+// Makes `settings` the system's TLS policy for the contexts that are created during its lifetime.
+struct system_policy {
+    system_policy(const folder& in, const std::string& settings) {
+        REQUIRE(OPENSSL_init_ssl(OPENSSL_INIT_LOAD_CONFIG, nullptr) == 1);
+        const std::string path = in.put("openssl.cnf",
+                                        "openssl_conf = init\n[init]\nssl_conf = "
+                                        "ssl\n[ssl]\nsystem_default = policy\n[policy]\n" +
+                                            settings + "\n");
+        REQUIRE(CONF_modules_load_file(path.c_str(), nullptr, 0) == 1);
+    }
+    system_policy(system_policy&&) = delete;
+    ~system_policy() { CONF_modules_finish(); }
+};
+
 using ticket = held<SSL_SESSION, SSL_SESSION_free>;
+
+tls::credentials certificate_files::keys_under(const std::string& policy, bool for_clients) {
+    const system_policy applied(in, policy);
+    return keys(for_clients);
+}
 
 // A session connected to a peer that uses OpenSSL directly.
 struct openssl_connection : sockets {
@@ -143,6 +164,96 @@ TEST_CASE("a session ticket expires with the certificate that it was issued for"
     SSL_set_session(second.theirs.get(), first.take_ticket().get());
     REQUIRE(second.with_certificate(issue({"DNS:app"}, &here.ca)).handshake());
     CHECK(SSL_session_reused(second.theirs.get()) == 0);
+}
+
+TEST_CASE("a session ticket survives one rotation of the ticket key, but not two") {
+    for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
+        for (const int rotations : {1, 2}) {
+            CAPTURE(version);
+            CAPTURE(rotations);
+            certificate_files here;
+            tls::credentials keys = here.keys(true);
+            const certificate leaf = issue({"DNS:app"}, &here.ca);
+            openssl_connection first(keys), second(keys), third(keys);
+            REQUIRE(first.with_certificate(leaf, version).handshake());
+            REQUIRE(keys.load(tls::seconds_now() +
+                              rotations * tls::inner::ticket_keys::period_seconds) == "");
+            const ticket old = first.take_ticket();
+            SSL_set_session(second.theirs.get(), old.get());
+            REQUIRE(second.with_certificate(leaf, version).handshake());
+            CHECK(SSL_session_reused(second.theirs.get()) == (rotations == 1 ? 1 : 0));
+            const ticket next = second.take_ticket();
+            CHECK((next != old || (version == TLS1_2_VERSION && rotations == 1)));
+            SSL_set_session(third.theirs.get(), next.get());
+            REQUIRE(third.with_certificate(leaf, version).handshake());
+            CHECK(SSL_session_reused(third.theirs.get()) == 1);
+        }
+    }
+}
+
+TEST_CASE("a stricter system policy limits the versions, cipher suites and groups") {
+    struct row {
+        const char* policy;
+        bool for_clients;
+        int version;
+        const char* suite;  // null if the handshake must fail
+        int group = NID_undef;
+    };
+    const row rows[] = {
+        {"MinProtocol = TLSv1.3", true, TLS1_2_VERSION, nullptr},
+        {"CipherString = AES256-SHA", true, TLS1_2_VERSION, nullptr},
+        {"CipherString = ECDHE+CHACHA20", true, TLS1_2_VERSION, "ECDHE-ECDSA-CHACHA20-POLY1305"},
+        {"MaxProtocol = TLSv1.2", true, TLS1_3_VERSION, "ECDHE-ECDSA-AES256-GCM-SHA384"},
+        {"Ciphersuites = TLS_AES_256_GCM_SHA384", true, TLS1_3_VERSION, "TLS_AES_256_GCM_SHA384"},
+        {"Ciphersuites = TLS_AES_256_GCM_SHA384", false, TLS1_3_VERSION, "TLS_AES_256_GCM_SHA384"},
+        {"Groups = P-384:P-256", true, TLS1_3_VERSION, "TLS_AES_128_GCM_SHA256",
+         NID_X9_62_prime256v1},
+        {"Groups = P-384", true, TLS1_3_VERSION, "TLS_AES_128_GCM_SHA256", NID_secp384r1},
+        {"Groups = ffdhe2048:P-521", false, TLS1_3_VERSION, "TLS_AES_128_GCM_SHA256",
+         NID_secp521r1}};
+    for (const row& each : rows) {
+        CAPTURE(std::string(each.policy));
+        certificate_files here;
+        const tls::credentials keys = here.keys_under(each.policy, each.for_clients);
+        openssl_connection peer(keys);
+        peer.with_certificate(issue({name_of_node(2)}, &here.ca), each.version);
+        REQUIRE(peer.handshake() == (each.suite != nullptr));
+        if (each.suite != nullptr)
+            CHECK(std::string(SSL_get_cipher(peer.theirs.get())) == each.suite);
+        if (each.group != NID_undef)
+            CHECK(SSL_get_negotiated_group(peer.theirs.get()) == each.group);
+    }
+}
+
+TEST_CASE("loading fails if the system policy excludes everything that nodes can use") {
+    const folder in;
+    const tls::files secret{.secret_file = in.put("secret", "a:" + std::string(64, 'a'))};
+    for (const auto& [policy, message] :
+         {std::pair("MaxProtocol = TLSv1.2", "does not permit TLS 1.3"),
+          std::pair("Protocol = -TLSv1.3", "does not permit TLS 1.3"),
+          std::pair("Ciphersuites = TLS_AES_256_GCM_SHA384", "which shared secrets need"),
+          std::pair("Groups = ffdhe2048", "does not permit any elliptic-curve")}) {
+        const system_policy applied(in, policy);
+        CHECK(tls::credentials(secret).load().c_str() == Contains(message));
+    }
+}
+
+TEST_CASE("the key exchange is post-quantum if OpenSSL supports it, and never finite-field") {
+    const std::string expected = OpenSSL_version_num() >= 0x3050'0000 ? "X25519MLKEM768" : "x25519";
+    certificate_files here;
+    const certificate leaf = issue({name_of_node(2)}, &here.ca);
+    for (const bool for_clients : {false, true}) {
+        const tls::credentials keys = here.keys(for_clients);
+        openssl_connection usual(keys), dialled(keys, true), finite_field(keys);
+        for (openssl_connection* each : {&usual, &dialled}) {
+            SSL* const peer = each->theirs.get();
+            REQUIRE(each->with_certificate(leaf).handshake());
+            CHECK(SSL_group_to_name(peer, static_cast<int>(SSL_get_negotiated_group(peer))) ==
+                  expected);
+        }
+        REQUIRE(SSL_set1_groups_list(finite_field.theirs.get(), "ffdhe2048") == 1);
+        CHECK_FALSE(finite_field.with_certificate(leaf).handshake());
+    }
 }
 
 TEST_CASE("a renegotiation attempt is reported and fails the connection") {

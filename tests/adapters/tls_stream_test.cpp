@@ -278,6 +278,10 @@ TEST_CASE("an invalid TLS file is reported with a remedy, and a reload keeps the
     cluster net;
     const certificate own = net.valid_certificate(1), other = net.valid_certificate(1);
     const std::string pem = own.pem(), key = own.key_pem();
+    const auto folded = [](std::string text) {
+        std::replace(text.begin(), text.end(), '\n', ' ');
+        return text;
+    };
     struct row {
         std::string file, text;
         int mode;
@@ -295,6 +299,14 @@ TEST_CASE("an invalid TLS file is reported with a remedy, and a reload keeps the
          "the key is encrypted. Supply its passphrase with passphrase"},
         {"node-1.pem", "", 0644, "cert_file node-1.pem: no certificate found: the file is empty"},
         {"node-1.pem", key, 0644, "the file is a private key. Check whether the files are swapped"},
+        {"node-1.pem", folded(pem), 0644, "the file has lost its line breaks"},
+        {"node-1.key", folded(key), 0600, "the file has lost its line breaks"},
+        {"node-1.key", folded(own.key_pem("four")), 0600, "the file has lost its line breaks"},
+        {"node-1.pem", pem.substr(3), 0644, "-----BEGIN CERTIFICATE----- is missing or corrupt"},
+        {"node-1-ca.pem", "-----BEGIN PKCS7-----\nAAAA\n-----END PKCS7-----\n", 0644,
+         "the file is PKCS #7. Convert it with openssl pkcs7 -print_certs"},
+        {"node-1-ca.pem", "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n", 0644,
+         "the file has only other kinds of PEM data"},
         {"node-1.pem", "\x30\x82\x01\x02", 0644, "the file looks like DER"},
         {"node-1.pem", std::string("\xff\xfe-\0-\0", 6), 0644, "the file is UTF-16"},
         {"node-1.pem", pem + pem.substr(0, 200), 0644, "certificate 2 in the file is truncated"},
@@ -320,6 +332,7 @@ TEST_CASE("a certificate that peers would reject warns at startup and is rejecte
         {issue({name_of_node(2)}, &net.ca),
          "node-1.pem is for node-2.orders, not for node-1.orders"},
         {issue({name_of_node(1), "serverAuth"}, &net.ca), "node-1.pem is not valid for clients"},
+        {issue({"DNS:*.orders"}, &net.ca), "A wildcard cannot identify a node"},
         {issue({.names = name_of_node(1), .from = -2 * day, .to = -day}, &net.ca),
          "node-1.pem expired"},
         {issue({.names = name_of_node(1), .from = day}, &net.ca), "node-1.pem is not valid until"}};
@@ -342,7 +355,7 @@ TEST_CASE("a certificate that peers would reject warns at startup and is rejecte
 
 TEST_CASE("a warning is issued 30 days before a certificate or its CA expires") {
     cluster net;
-    const certificate ca = issue({.to = 50 * day, .subject = "short"}, nullptr);
+    const certificate ca = issue({.from = -300 * day, .to = 50 * day, .subject = "short"}, nullptr);
     const auto keys =
         keys_of(net.files_of(1, issue({name_of_node(1)}, &ca), ca.pem() + net.ca.pem()));
     CHECK(keys.warnings(tls::seconds_now() + 19 * day).empty());

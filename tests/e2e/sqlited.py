@@ -996,6 +996,18 @@ def test_replaced_and_promoted():
         assert cluster.same_everywhere("SELECT n FROM t") == [[7]]
 
 
+def test_snapshot_free_min():
+    """a snapshot that lacks free space names an option, and that option lets it succeed"""
+    with SqlCluster(1, start=False) as cluster:
+        node = cluster.nodes[0].start("--snapshot-free-min", str(1 << 60))
+        cluster.leader().execute("CREATE TABLE t(a)")
+        status, said = node.post("/db/snapshot", [])
+        assert status == 503, (status, said)
+        assert node.stop() == 0
+        node.start("--" + re.search("lower the ([a-z-]+) option", said["error"])[1], "0")
+        assert cluster.leader().order("/db/snapshot")[0] == 200
+
+
 def test_founding_on_request():
     """with --found on-request a node waits for POST /nodes/found, which works only once"""
     with SqlCluster(1, ["--found", "on-request"], start=False) as cluster:

@@ -155,7 +155,7 @@ def test_strangers():
                 "rejected this node: unknown CA: its CA file does not contain the issuer of " + stranger.pem)
         refused(leader.leaf, other, "other_name",
                 "its certificate is for node-%d.%s, localhost, not for %s. Check that the certificate belongs to that "
-                "node, has no wildcard, and matches --tls-expected-peer-name" % (leader.id, NAME, name), unproven)
+                "node and matches --tls-expected-peer-name" % (leader.id, NAME, name), unproven)
         refused(ours.for_client(), leader, "other_name", "is for app, not for " + name, unproven)
         refused(ended, leader, "ended", "its certificate expired at " + time_text(ended.not_after),
                 "rejected this node: %s or its CA has expired" % stranger.pem)
@@ -198,7 +198,7 @@ def test_wrong_files():
             (ended, node.pem + " expired at " + time_text(ended.not_after)),
             (ours.for_node(1, begins=DAY), "Check the clocks"),
             (ours.for_node(2), "is for node-2.orders, localhost, not for node-1.orders"),
-            (ours.issue("*." + NAME), "is for *.orders, localhost, not for node-1.orders"),
+            (ours.issue("*." + NAME), "is for *.orders, localhost, not for node-1.orders. A wildcard cannot"),
             (Authority("foreign").for_node(1), 'signed %s (issuer "CN=foreign")' % node.pem),
             (ours.for_node(1, usage="serverAuth"), "extendedKeyUsage lacks clientAuth")]
 
@@ -210,13 +210,20 @@ def test_wrong_files():
             said = node.refuses_to_start()
             assert said.count("\n") == 1 and all(part in said for part in parts), (said, parts)
             mend()
-        soon = ours.for_node(1, ends=13 * DAY + 3600)
+        soon = ours.for_node(1, begins=-77 * DAY, ends=13 * DAY + 3600)
         for leaf, parts in [(leaf, ("others will refuse", part)) for leaf, part in unwelcome] + [
                 (soon, ("%s expires in 13 days (validity ends %s)" % (node.pem, time_text(soon.not_after)),)),
                 (ours.for_node(1, hosts=()), ("clients are redirected to 127.0.0.1", "IP:127.0.0.1"))]:
             node.give(leaf)
             node.forget()
             node.start().says(*parts)
+            node.kill()
+        for hours_left, urgency in ((24, 0), (5, 1), (2, 2)):
+            node.give(ours.for_node(1, begins=hours_left * 3600 - DAY, ends=hours_left * 3600))
+            node.forget()
+            node.start()
+            assert node.metric("raftkit_certificate_renewal_urgency", file=node.pem) == urgency
+            assert ("expires in" in node.news()) == (urgency > 0), node.news()
             node.kill()
         mend()
         node.forget()

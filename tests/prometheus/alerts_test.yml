@@ -221,6 +221,25 @@ tests:
           - exp_labels: {severity: critical, group: "1", node: "1", file: ca.pem}
             exp_annotations: {summary: "A certificate in ca.pem on node 1 expires within 3 days. New TLS connections will then fail"}
 
+  - name: a short-lived certificate alerts only when its renewal is overdue
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_certificate_not_after_seconds{group="1",node="1",file="node.pem"}', values: '86400x30'}
+      - {series: 'raftkit_certificate_renewal_urgency{group="1",node="1",file="node.pem"}', values: '0x9 1x9 2x9'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RaftCertificateEndsSoon, exp_alerts: []}
+      - eval_time: 11m
+        alertname: RaftCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1", file: node.pem}
+            exp_annotations: {summary: "A certificate in node.pem on node 1 expires within 14 days. Renew it"}
+      - {eval_time: 19m, alertname: RaftCertificateEnds, exp_alerts: []}
+      - eval_time: 21m
+        alertname: RaftCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "1", node: "1", file: node.pem}
+            exp_annotations: {summary: "A certificate in node.pem on node 1 expires within 3 days. New TLS connections will then fail"}
+
   # Node 2 is a few minutes late with the same files; later it keeps other users.
   - name: what lasts of refused files, other users and open ports alerts
     interval: 1m

@@ -61,12 +61,12 @@ inline verdict verdict_of_errors(const files& own) {
             made = {fault::other_secret, "its shared secret is not in " + own.secret_file +
                                              ". Give all members the same secrets"};
         } else {
-            made = {fault::protocol, std::string("TLS protocol error (") +
-                                         (words != nullptr ? words : "no reason given") +
-                                         "). This node supports TLS " +
-                                         (own.for_clients ? "1.2 and 1.3" : "1.3") +
-                                         " with AES-GCM or ChaCha20. If the peer does too, the "
-                                         "network may be corrupting data"};
+            made = {fault::protocol,
+                    std::string("TLS protocol error (") +
+                        (words != nullptr ? words : "no reason given") +
+                        "). This node supports TLS " + (own.for_clients ? "1.2 and 1.3" : "1.3") +
+                        " with AES-GCM or ChaCha20, unless openssl.cnf excludes them. If the peer "
+                        "does too, the network may be corrupting data"};
         }
     }
     return made;

@@ -1,14 +1,18 @@
 #pragma once
-// An OpenSSL context built from one reading of the TLS files. It is immutable, because an SSL_CTX
-// must not change while it is in use, and an X509_STORE cannot remove a CA. Reloading the files
-// therefore creates a new context (tls_credentials.hpp).
+// An OpenSSL context built from one reading of the TLS files. It is immutable except for its
+// session ticket keys, because an SSL_CTX must not change while it is in use, and an X509_STORE
+// cannot remove a CA. Reloading the files therefore creates a new context (tls_credentials.hpp).
 
 #include <openssl/ssl.h>
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include <raftkit/adapters/detail/tls_policy.hpp>
+#include <raftkit/adapters/detail/tls_ticket_keys.hpp>
 #include <raftkit/adapters/tls_files.hpp>
+#include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/kept_file.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -61,9 +65,23 @@ inline X509* longest_lived_issuer(STACK_OF(X509) * candidates, X509* subject) no
 struct ending {
     std::string file;
     i64 not_after = 0;  // seconds since 1970
-    /// If an intermediate CA in `file` expires before the certificate that it issued, this is that
-    /// CA's subject name, and `not_after` is its expiry. Otherwise it is empty.
+    /// The subject name of the certificate that expires at `not_after`, if that is an intermediate
+    /// CA in the certificate file. Otherwise it is empty.
     std::string intermediate{};
+    /// The start of the validity of the certificate that expires at `not_after`.
+    i64 not_before = 0;
+
+    /// Returns whether the certificate should have been renewed by `now`: less than 30 days and
+    /// less than a quarter of its lifetime remain. Automatic renewal usually happens earlier.
+    bool is_due(i64 now) const noexcept { return is_in_last(now, 30, 4); }
+    /// Returns whether less than 7 days and less than a tenth of the lifetime remain at `now`.
+    bool is_urgent(i64 now) const noexcept { return is_in_last(now, 7, 10); }
+
+private:
+    bool is_in_last(i64 now, i64 days, i64 lifetime_divisor) const noexcept {
+        return not_after - now <
+               std::min(days * 86'400, (not_after - not_before) / lifetime_divisor);
+    }
 };
 
 /// The certificates or shared secrets from one reading of the files. Thread-safe after make().
@@ -96,6 +114,10 @@ public:
     /// certificate file, and then the one in the CA file. Certificates that are not part of the
     /// chain do not count.
     std::vector<ending> endings() const;
+    /// Returns the expiry of each certificate in this side's chain, from the leaf to the CA.
+    std::vector<ending> chain_endings() const;
+    /// Erases the session ticket keys that have expired at `now`. Handshakes do this too.
+    void rotate_ticket_keys(i64 now) const noexcept { ticket_keys_->rotate_if_due(now); }
 
 private:
     std::string load_certificates(const inner::texts& read);
@@ -103,8 +125,10 @@ private:
     static inner::handshake& handshake_of(const SSL* at) noexcept {
         return *static_cast<inner::handshake*>(SSL_get_ex_data(at, 0));
     }
-    static int prefer_fast_groups(SSL* ssl, int*, void*) noexcept;
+    static int prefer_fast_groups(SSL* ssl, int* alert, void*) noexcept;
     static int verify(X509_STORE_CTX* presented, void*) noexcept;
+    static int select_ticket_key(SSL* ssl, unsigned char* name, unsigned char* iv,
+                                 EVP_CIPHER_CTX* cipher, EVP_MAC_CTX* mac, int encrypts) noexcept;
     static SSL_TICKET_RETURN check_session_ticket(SSL* ssl, SSL_SESSION* earlier,
                                                   const unsigned char*, std::size_t,
                                                   SSL_TICKET_STATUS state, void*) noexcept;
@@ -118,12 +142,16 @@ private:
     inner::held<SSL_CTX, SSL_CTX_free> native_;
     inner::held_chain own_chain_, authorities_;
     std::vector<shared_secret> secrets_;
+    inner::group_list fast_groups_;
+    std::unique_ptr<inner::ticket_keys> ticket_keys_ = std::make_unique<inner::ticket_keys>();
 };
 
 inline std::string context::make(const files& from, const inner::texts& read) {
     from_ = from;
     native_.reset(SSL_CTX_new(TLS_method()));
     if (native_ == nullptr) return "can't initialize OpenSSL. Check OPENSSL_CONF and its providers";
+    if (std::string why = inner::restrict_algorithms(native(), from, fast_groups_); !why.empty())
+        return why;
     configure_protocol();
     if (from.secret_file.empty()) return load_certificates(read);
     SSL_CTX_set_psk_use_session_callback(native(), &use_secret);
@@ -134,17 +162,6 @@ inline std::string context::make(const files& from, const inner::texts& read) {
 
 inline void context::configure_protocol() noexcept {
     SSL_CTX* const to = native_.get();
-    SSL_CTX_set_min_proto_version(to, from_.for_clients ? TLS1_2_VERSION : TLS1_3_VERSION);
-    SSL_CTX_set_security_level(to, std::max(SSL_CTX_get_security_level(to), 2));
-    // AES-128 is the fastest cipher. Shared secrets work only with the SHA-256 suites.
-    SSL_CTX_set_ciphersuites(to, from_.for_clients
-                                     ? "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
-                                       "TLS_CHACHA20_POLY1305_SHA256"
-                                     : "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256");
-    SSL_CTX_set_cipher_list(to, "ECDHE+AESGCM:ECDHE+CHACHA20");
-    // Finite-field groups are excluded, because an unauthenticated client that selects ffdhe8192
-    // could block the event loop for 0.1 s.
-    SSL_CTX_set1_groups_list(to, from_.for_clients ? "X25519:P-256:P-384" : "X25519:P-256");
     if (from_.for_clients) SSL_CTX_set_client_hello_cb(to, &prefer_fast_groups, nullptr);
     // An unexpected EOF is harmless, because the protocols inside TLS detect truncation by length.
     SSL_CTX_set_options(to, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION |
@@ -155,8 +172,11 @@ inline void context::configure_protocol() noexcept {
     SSL_CTX_set_max_cert_list(to, 32 << 10);
     SSL_CTX_set_session_cache_mode(to, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(to, from_.for_clients ? 1 : 0);
-    if (from_.for_clients)
+    if (from_.for_clients) {
+        SSL_CTX_set_timeout(to, inner::ticket_keys::period_seconds);
+        SSL_CTX_set_tlsext_ticket_key_evp_cb(to, &select_ticket_key);
         SSL_CTX_set_session_ticket_cb(to, nullptr, &check_session_ticket, nullptr);
+    }
     // Without a session id context, OpenSSL does not resume sessions with a client certificate.
     SSL_CTX_set_session_id_context(to, inner::sessions_name, sizeof inner::sessions_name);
     const client_certificates requirement =
@@ -211,19 +231,33 @@ inline std::string context::load_certificates(const inner::texts& read) {
 // which the client sent a key share. But P-384 takes 4 ms, twenty times as long as the others, so
 // an extra round trip to request another key share is cheaper. TLS 1.2 handshakes are not changed,
 // because in that version the list of groups also restricts the curves of certificates.
-inline int context::prefer_fast_groups(SSL* ssl, int*, void*) noexcept {
-    const unsigned char* list = nullptr;
+inline int context::prefer_fast_groups(SSL* ssl, int* alert, void*) noexcept {
+    const unsigned char* shares = nullptr;
     std::size_t bytes = 0;
-    if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &list, &bytes) != 1 ||
-        SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_supported_groups, &list, &bytes) != 1)
+    if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &shares, &bytes) != 1 ||
+        SSL_get_max_proto_version(ssl) < TLS1_3_VERSION)
         return SSL_CLIENT_HELLO_SUCCESS;
-    constexpr int p_256 = 23, x25519 = 29;  // RFC 8446 §4.2.7: a u16 length, then u16 group ids
-    for (std::size_t at = 2; at + 1 < bytes; at += 2) {
-        if (list[at] != 0 || (list[at + 1] != p_256 && list[at + 1] != x25519)) continue;
-        SSL_set1_groups_list(ssl, "X25519:P-256");
-        break;
-    }
-    return SSL_CLIENT_HELLO_SUCCESS;
+    const inner::group_list& fast = handshake_of(ssl).of->fast_groups_;
+    const std::vector<u16> offered = inner::offered_groups(ssl);
+    const bool offers_fast_group =
+        std::find_first_of(offered.begin(), offered.end(), fast.ids.begin(), fast.ids.end()) !=
+        offered.end();
+    if (!offers_fast_group || SSL_set1_groups_list(ssl, fast.text.c_str()) == 1)
+        return SSL_CLIENT_HELLO_SUCCESS;
+    *alert = SSL_AD_INTERNAL_ERROR;
+    return SSL_CLIENT_HELLO_ERROR;
+}
+
+// Returns 0 if there is no key, which makes OpenSSL issue no ticket or run a full handshake.
+// Returns 2 to accept a ticket and issue another, because a TLS 1.3 client uses each ticket once.
+inline int context::select_ticket_key(SSL* ssl, unsigned char* name, unsigned char* iv,
+                                      EVP_CIPHER_CTX* cipher, EVP_MAC_CTX* mac,
+                                      int encrypts) noexcept {
+    inner::ticket_keys& keys = *handshake_of(ssl).of->ticket_keys_;
+    const auto now = static_cast<i64>(unix_ms() / 1000);
+    if (encrypts != 0) return keys.prepare_encryption(now, name, iv, cipher, mac) ? 1 : 0;
+    if (!keys.prepare_decryption(now, name, iv, cipher, mac)) return 0;
+    return SSL_version(ssl) >= TLS1_3_VERSION ? 2 : 1;
 }
 
 inline int context::verify(X509_STORE_CTX* presented, void*) noexcept {
@@ -320,12 +354,17 @@ inline verdict context::own_fault(const std::string& own_name, i64 now) const {
     return dates ? dates : judge_usage(leaf(), asked);
 }
 
-// Finds the earliest expiry in this side's certificate chain, walking from the leaf to the root.
-// Between nodes, the walk stops at the first issuer that is in the CA file, as verification does.
-// For clients it covers every intermediate, because their CA files may differ from this side's.
-inline std::vector<ending> context::endings() const {
-    if (leaf() == nullptr) return {};
-    ending own{from_.cert_file, inner::expiry_of(leaf())};
+// Walks this side's certificate chain from the leaf to the root. Between nodes, the walk stops at
+// the first issuer that is in the CA file, as verification does. For clients it covers every
+// intermediate, because their CA files may differ from this side's.
+inline std::vector<ending> context::chain_endings() const {
+    std::vector<ending> all;
+    const auto add = [&](const std::string& file, const X509* each, std::string intermediate) {
+        all.push_back({file, inner::expiry_of(each), std::move(intermediate),
+                       seconds_of(X509_get0_notBefore(each))});
+    };
+    if (leaf() == nullptr) return all;
+    add(from_.cert_file, leaf(), "");
     X509* anchor = nullptr;
     X509* link = leaf();
     for (int steps = sk_X509_num(own_chain_.get()); steps > 0; --steps) {
@@ -335,17 +374,24 @@ inline std::vector<ending> context::endings() const {
         // The expiry of a self-signed root is ignored, because a peer verifies against its own copy
         // of the root, not against the copy that this side sends.
         if (link == nullptr || X509_check_issued(link, link) == X509_V_OK) break;
-        if (inner::expiry_of(link) >= own.not_after) continue;
-        own.not_after = inner::expiry_of(link);
-        own.intermediate = inner::text_of(X509_get_subject_name(link));
+        add(from_.cert_file, link, inner::text_of(X509_get_subject_name(link)));
     }
-    if (from_.ca_file == from_.cert_file) {
-        if (anchor != nullptr) own.not_after = std::min(own.not_after, inner::expiry_of(anchor));
-        return {own};
+    if (anchor == nullptr && from_.ca_file != from_.cert_file)
+        anchor = inner::longest_lived_issuer(authorities_.get(), nullptr);
+    if (anchor != nullptr) add(from_.ca_file, anchor, "");
+    return all;
+}
+
+inline std::vector<ending> context::endings() const {
+    std::vector<ending> by_file;
+    for (ending& each : chain_endings()) {
+        if (by_file.empty() || by_file.back().file != each.file) {
+            by_file.push_back(std::move(each));
+        } else if (each.not_after < by_file.back().not_after) {
+            by_file.back() = std::move(each);
+        }
     }
-    if (anchor == nullptr) anchor = inner::longest_lived_issuer(authorities_.get(), nullptr);
-    if (anchor == nullptr) return {own};
-    return {own, {from_.ca_file, inner::expiry_of(anchor)}};
+    return by_file;
 }
 
 }  // namespace tls

@@ -38,7 +38,7 @@ public:
     /// replaces a valid certificate with one that peers would reject.
     [[nodiscard]] std::string load(i64 now = seconds_now());
     /// Returns one message for each problem that needs an operator: a certificate that peers will
-    /// reject, an expiry within 30 days, or a key that makes handshakes slow.
+    /// reject or that is overdue for renewal (ending::is_due), or a key that makes handshakes slow.
     std::vector<std::string> warnings(i64 now = seconds_now()) const;
 
     /// Returns the context in use, or null before the first successful load().
@@ -125,8 +125,9 @@ inline std::string credentials::read_files() const {
 
 inline std::string credentials::load(i64 now) {
     const std::lock_guard<std::mutex> one_at_a_time(shared_->loading);
-    if (std::string why = read_files(); !why.empty()) return why;
     const std::shared_ptr<const context> before = in_force();
+    if (before != nullptr) before->rotate_ticket_keys(now);
+    if (std::string why = read_files(); !why.empty()) return why;
     if (before != nullptr && shared_->read == shared_->in_use) return {};
     const auto next = std::make_shared<context>();
     if (std::string why = next->make(shared_->from, shared_->read); !why.empty()) return why;
@@ -146,9 +147,9 @@ inline std::vector<std::string> credentials::warnings(i64 now) const {
     if (used == nullptr || used->leaf() == nullptr) return all;
     const verdict wrong = used->own_fault(own_name(), now);
     if (wrong) all.push_back("others will refuse this node: " + wrong.text);
-    for (const ending& each : used->endings()) {
+    for (const ending& each : used->chain_endings()) {
         const i64 left = each.not_after - now, days = left / 86'400;
-        if (days >= 30 || (left < 0 && wrong)) continue;
+        if (!each.is_due(now) || (left < 0 && wrong)) continue;
         const std::string remedy = each.intermediate.empty()
                                        ? ". Renew it; no restart is needed"
                                        : ", because of its intermediate CA " + each.intermediate +
@@ -158,10 +159,13 @@ inline std::vector<std::string> credentials::warnings(i64 now) const {
                           remedy);
             continue;
         }
-        const std::string when =
-            days > 1 ? std::to_string(days) + " days" : std::to_string(left / 3600) + " hours";
-        all.push_back("certificate " + each.file + " expires in " + when + " (validity ends " +
-                      time_text(each.not_after) + ")" + remedy);
+        const std::string when = days > 1       ? std::to_string(days) + " days"
+                                 : left >= 7200 ? std::to_string(left / 3600) + " hours"
+                                                : std::to_string(left / 60) + " minutes";
+        std::string text = "certificate " + each.file + " expires in " + when + " (validity ends " +
+                           time_text(each.not_after) + ")" + remedy;
+        // A self-signed certificate that is also the CA file appears twice in the chain.
+        if (all.empty() || all.back() != text) all.push_back(std::move(text));
     }
     const EVP_PKEY* key = X509_get0_pubkey(used->leaf());
     if (key != nullptr && EVP_PKEY_get_bits(key) >= 4096) {

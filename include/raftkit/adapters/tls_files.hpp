@@ -90,24 +90,49 @@ inline held<BIO, BIO_free> reader_of(const secret& text) noexcept {
         BIO_new_mem_buf(text.reveal().data(), static_cast<int>(text.reveal().size())));
 }
 
+// Returns an error message if a whole PEM block is on one line, or an empty string otherwise.
+inline std::string check_line_breaks(std::string_view text) {
+    if (text.find("-----\\n") != text.npos)
+        return "the file contains the characters \\n instead of line breaks";
+    while (!text.empty()) {
+        const std::string_view line = detail::take_line(text);
+        if (line.find("-----END", line.find("-----BEGIN")) != line.npos) {
+            return "the file has lost its line breaks. If it comes from a YAML file, write the "
+                   "value with | instead of >";
+        }
+    }
+    return {};
+}
+
 // Guesses what the file contains instead of the expected PEM data, and suggests a remedy.
-inline std::string what_it_is(std::string_view text, const char* convert) {
+inline std::string what_it_is(std::string_view text, bool expects_key) {
+    const auto has = [&](std::string_view part) { return text.find(part) != text.npos; };
     if (text.empty()) return "the file is empty";
     if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
         return "the file is UTF-16. Save it as UTF-8";
     if (text[0] == '\x30' && text.find("-----BEGIN") == text.npos)
         return std::string(
                    "the file looks like DER or PKCS #12. Convert it to PEM, for example with ") +
-               convert;
-    if (text.find("-----\\n") != text.npos)
-        return "the file contains the characters \\n instead of line breaks";
-    if (text.find("CERTIFICATE REQUEST-----") != text.npos)
+               (expects_key ? "openssl pkey -inform der" : "openssl x509 -inform der");
+    if (std::string why = check_line_breaks(text); !why.empty()) return why;
+    if (has("-----BEGIN PKCS7") || has("-----BEGIN CMS")) {
+        return expects_key ? "the file is PKCS #7, which holds certificates but no key"
+                           : "the file is PKCS #7. Convert it with openssl pkcs7 -print_certs";
+    }
+    if (has("CERTIFICATE REQUEST-----"))
         return "the file is a certificate signing request. Use the certificate that the CA issued "
                "for it";
-    if (text.find("PRIVATE KEY-----") != text.npos && text.find("CERTIFICATE-----") == text.npos)
+    if (has("PRIVATE KEY-----") && !has("CERTIFICATE-----"))
         return "the file is a private key. Check whether the files are swapped";
-    if (text.find("CERTIFICATE-----") != text.npos)
-        return "the file is a certificate. Check whether the files are swapped";
+    if (has("CERTIFICATE-----")) {
+        return expects_key ? "the file is a certificate. Check whether the files are swapped"
+                           : "the line -----BEGIN CERTIFICATE----- is missing or corrupt. Copy the "
+                             "file again";
+    }
+    if (has("-----BEGIN")) {
+        return "the file has only other kinds of PEM data, such as a public key or a revocation "
+               "list. Check its path";
+    }
     return "expected a PEM file, which has a line -----BEGIN";
 }
 
@@ -125,11 +150,11 @@ inline std::string read_certificates(std::string_view text, held_chain& into) {
     ERR_clear_error();
     const int count = sk_X509_num(into.get());
     if (!reached_end) {
+        if (std::string why = check_line_breaks(text); !why.empty()) return why;
         return "certificate " + std::to_string(count + 1) +
                " in the file is truncated or corrupt. Copy the file again";
     }
-    return count != 0 ? ""
-                      : "no certificate found: " + what_it_is(text, "openssl x509 -inform der");
+    return count != 0 ? "" : "no certificate found: " + what_it_is(text, false);
 }
 
 inline std::string read_key(std::string_view text, const files& from,
@@ -146,15 +171,17 @@ inline std::string read_key(std::string_view text, const files& from,
     into.reset(PEM_read_bio_PrivateKey(reader.get(), nullptr, supply_passphrase, &passphrase));
     ERR_clear_error();
     if (into != nullptr) return {};
+    if (const std::string why = check_line_breaks(text); !why.empty())
+        return "no private key found: " + why;
     if (text.find("ENCRYPTED") != text.npos) {
         return std::string(passphrase.empty()
                                ? "the key is encrypted. Supply its passphrase with "
                                : "the key cannot be decrypted with the passphrase from ") +
                from.names.passphrase;
     }
-    if (text.find("PRIVATE KEY-----") != text.npos && text.find("-----\\n") == text.npos)
+    if (text.find("PRIVATE KEY-----") != text.npos)
         return "the key is truncated or corrupt. Copy the file again";
-    return "no private key found: " + what_it_is(text, "openssl pkey -inform der");
+    return "no private key found: " + what_it_is(text, true);
 }
 
 inline std::string read_secret(std::string_view line, shared_secret& into) {

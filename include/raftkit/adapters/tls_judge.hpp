@@ -143,11 +143,18 @@ inline verdict judge_name(X509* leaf, const question& asked) {
     if (asked.name.empty() ||
         X509_check_host(leaf, asked.name.data(), asked.name.size(), exactly, nullptr) == 1)
         return {};
-    return {fault::other_name,
-            asked.whose + " is for " + inner::names_in(leaf) + ", not for " + asked.name +
-                ". Check that the certificate belongs to that node, has no wildcard, and matches " +
-                asked.name_option,
-            X509_V_ERR_HOSTNAME_MISMATCH};
+    const std::string wildcard =
+        '*' + asked.name.substr(std::min(asked.name.find('.'), asked.name.size()));
+    const bool matches_wildcard =
+        X509_check_host(leaf, wildcard.data(), wildcard.size(), exactly, nullptr) == 1;
+    return {
+        fault::other_name,
+        asked.whose + " is for " + inner::names_in(leaf) + ", not for " + asked.name +
+            (matches_wildcard ? ". A wildcard cannot identify a node. Have a certificate issued "
+                                "that lists this exact name"
+                              : ". Check that the certificate belongs to that node and matches " +
+                                    asked.name_option),
+        X509_V_ERR_HOSTNAME_MISMATCH};
 }
 
 /// Checks that the certificate is valid at `now`, unless `now` is 0.

@@ -37,9 +37,9 @@ TEST_CASE("each line has a time, the application and the node id, and names caus
     CHECK(new_log_lines(errors) ==
           "words[7] role=leader term=3 leader=7\nwords[7] snapshot failed index=9 why=no_space: "
           "the disk has only 12 bytes free, which is too little for a snapshot. Free some space, "
-          "or lower snapshot_free_min. No data is lost\nwords[7] apply took 4.0 s (index 17), "
-          "which delayed later "
-          "commands: split slow commands into smaller ones\nwords[7] stopped\n");
+          "or lower the snapshot-free-min option. No data is lost\nwords[7] apply took 4.0 s "
+          "(index 17), which delayed later commands: split slow commands into smaller ones\n"
+          "words[7] stopped\n");
 }
 
 TEST_CASE(

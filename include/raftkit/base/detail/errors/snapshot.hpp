@@ -140,7 +140,7 @@ inline constexpr struct snapshot_error_group : error_group {
         "a section of the new snapshot was truncated when it was read back"};
     message save_no_space{"save_job: snapshot_free_min",
         "the disk has only # bytes free, which is too little for a snapshot",
-        "Free some space, or lower snapshot_free_min. No data is lost"};
+        "Free some space, or lower the snapshot-free-min option. No data is lost"};
     cause sender{"sender"};
     message too_many_sends{"sender: snapshot_sends_max",
         "this node is already sending the maximum number of snapshots (snapshot_sends_max is #)",
