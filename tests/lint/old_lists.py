@@ -51,7 +51,8 @@ class OldList:
             errors.append(f"the first line must state the number of entries ({len(entries)}), which may only decrease")
         baseline = self.baseline_files()
         if baseline is not None:
-            errors += [f"{name}: new files may not be added to the list"
+            errors += [f"{name}: new files may not be added to the list. A moved file counts as new once half of it "
+                       "has changed. Remove the entry and fix the file's findings"
                        for name in sorted(entries - set(baseline) - set(baseline.values()))]
         return "\n".join(errors)
 

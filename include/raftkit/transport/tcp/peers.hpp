@@ -1,9 +1,8 @@
 #pragma once
-// The peers of a TCP transport: what is known of each, when to dial it, and over which connection
-// to send. A node dials every peer whose address it knows, once a lane (bulk only when there is
-// something to send), and sends on what it dialled; until that is open, and for peers without an
-// address, it sends on what the peer dialled. Appends are answered over the connection that brought
-// them: TCP then acknowledges each with its answer, not with a packet of its own.
+// The state that a TCP transport keeps for each peer. A node dials every peer whose address it
+// knows, with one connection per lane, and dials the bulk lane only on demand. It sends on the
+// connection that it dialled, or on the accepted one while there is no other. The reply to an
+// AppendEntries uses the request's connection, so that TCP needs no separate packet for its ACK.
 
 #include <algorithm>
 #include <optional>
@@ -20,7 +19,7 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-// Exponential, jittered, so that restarted nodes don't dial in step.
+// An exponential backoff with jitter, so that restarted nodes do not all dial at the same time.
 class reconnect_delay {
 public:
     duration next(const tcp_options& options, prng& random) noexcept {
@@ -37,15 +36,17 @@ private:
     duration last_;
 };
 
-struct parked_piece {  // waits for the bulk connection that it asked for
+// A snapshot chunk that is queued until the bulk connection opens.
+struct parked_piece {
     bulk_envelope mail;
     buffer keep;
 };
 
 namespace detail {
 
+// The connections of one lane to one peer.
 template <class Stream>
-struct basic_link {  // one lane to one peer
+struct basic_link {
     using tcp_connection = basic_connection<Stream>;
 
     tcp_connection* dialled = nullptr;
@@ -53,16 +54,16 @@ struct basic_link {  // one lane to one peer
     reconnect_delay delay;
     instant retry_at{};
     bool wanted = false;
-    bool resolving = false;               // the name; dialled when it has an address
-    std::vector<socket_address> untried;  // others of its addresses, in this attempt
-    bool dropped = false;  // the last connection that was dialled opened, and ended soon
-    u32 taken_over = 0;    // times that a hello came while the connection before it was alive
+    bool resolving = false;               // A lookup of the peer's host name is in progress.
+    std::vector<socket_address> untried;  // The addresses that remain in this attempt.
+    bool dropped = false;  // The last dialled connection closed soon after it had opened.
+    u32 taken_over = 0;    // How often a new connection has recently replaced a live one.
     instant taken_over_at{};
     detail::lean_vector<parked_piece> parked;
     u64 parked_bytes = 0;
-    tcp_connection* trial = nullptr;  // to be secured, beside a plain `dialled`
+    tcp_connection* trial = nullptr;  // A TLS attempt that would replace a plain `dialled`.
     instant trial_at{};
-    bool plain_next = false;  // the last attempt to secure it failed
+    bool plain_next = false;  // The last TLS handshake failed, so the next dial is plain.
 
     void drop_parked() noexcept {
         parked.clear();
@@ -81,20 +82,20 @@ template <class Stream>
 struct basic_peer {
     using tcp_link = basic_link<Stream>;
 
-    std::string address;  // empty: it must dial us
-    bool pinned = false;  // the address is ours, the configuration's does not count
-    bool listed = false;  // in the configuration
-    u64 incarnation = 0;  // expected; 0: whatever it says
+    std::string address;  // If this is empty, the peer must dial this node.
+    bool pinned = false;  // `address` overrides the address in the configuration.
+    bool listed = false;  // The peer is in the configuration.
+    u64 incarnation = 0;  // The expected incarnation, or 0 to accept any.
     bool reachable = false;
     tcp_link control, bulk;
     instant unreached_since = never, unreached_reported = never;
-    // A member of an earlier version hangs up on frames that are larger than its own limit.
-    u64 refused_bytes = 0;               // 0: none is known
-    u32 hang_ups = 0;                    // in a row
-    instant large_again{};               // no such frame is sent before
-    std::optional<core::about> program;  // as the host was told
-    std::string metadata;                // the last announcement; it outlasts the connection
-    // What the connection that opened last said of itself; 0: nothing, or its end was reported.
+    // An older release closes the connection if a frame exceeds its own size limit.
+    u64 refused_bytes = 0;               // The size of such a frame, or 0 if none is known.
+    u32 hang_ups = 0;                    // The number of consecutive closes for that reason.
+    instant large_again{};               // The earliest time to send such a frame again.
+    std::optional<core::about> program;  // The capabilities that were last reported to the node.
+    std::string metadata;                // The last announcement, which outlives the connection.
+    // The process id from the newest connection, or 0 if it is unknown or its exit was reported.
     u64 process = 0;
     instant opened_last{}, probe_again{};
 
