@@ -12,7 +12,7 @@ TROUBLESHOOTING = (MANUAL / "operations/troubleshooting.md").read_text(encoding=
 GOLDEN = (ROOT / "tests/docs/error_messages.txt").read_text(encoding="utf-8")
 
 # These headers print text that does not come from to_string(error).
-PRINTING_HEADERS = ("adapters/tls_*.hpp", "base/assert.hpp", "base/result.hpp", "node/impl/first_start.hpp",
+PRINTING_HEADERS = ("adapters/**/tls_*.hpp", "base/assert.hpp", "base/result.hpp", "node/impl/first_start.hpp",
                     "policy/impl/log_lines.hpp", "port/detail/machine_call.hpp")
 
 
