@@ -39,6 +39,9 @@ add_library(serving OBJECT serving/host.cpp serving/data_socket.cpp serving/snap
 foreach(part IN ITEMS channel client_auth metrics_port new_user password_checker periodic_yield protection users)
     target_sources(serving PRIVATE serving/${part}.cpp)
 endforeach()
+foreach(part IN ITEMS http_builtin_parser http_head http_reader http_response lingering_sockets)
+    target_sources(serving PRIVATE serving/${part}.cpp)
+endforeach()
 target_link_libraries(serving PUBLIC raftkit::raftkit crypt)
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND)
@@ -68,21 +71,17 @@ include(backup/keys.cmake)
 # A replicated SQLite, where its libraries are.
 find_package(SQLite3 QUIET)
 find_package(nlohmann_json QUIET)
-find_library(RAFTKIT_HTTP_PARSER http_parser)
-find_path(RAFTKIT_HTTP_PARSER_INCLUDE http_parser.h)
-mark_as_advanced(RAFTKIT_HTTP_PARSER RAFTKIT_HTTP_PARSER_INCLUDE)
-if(SQLite3_FOUND AND nlohmann_json_FOUND AND RAFTKIT_HTTP_PARSER AND RAFTKIT_HTTP_PARSER_INCLUDE)
+include(serving/beast.cmake)
+if(SQLite3_FOUND AND nlohmann_json_FOUND AND TARGET serving_beast)
     file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/sqlited/*.cpp")
     list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
     add_library(sqlited_parts OBJECT ${sources})
-    target_include_directories(sqlited_parts SYSTEM PUBLIC "${RAFTKIT_HTTP_PARSER_INCLUDE}")
-    target_link_libraries(sqlited_parts PUBLIC serving SQLite::SQLite3 nlohmann_json::nlohmann_json
-        "${RAFTKIT_HTTP_PARSER}")
+    target_link_libraries(sqlited_parts PUBLIC serving serving_beast SQLite::SQLite3 nlohmann_json::nlohmann_json)
     add_executable(sqlited sqlited/main.cpp)
     target_link_libraries(sqlited PRIVATE sqlited_parts serving)
 else()
-    message(NOTICE "raftkit: sqlited is not built: it needs SQLite, http-parser and nlohmann-json "
-        "(apt install libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev).")
+    message(NOTICE "raftkit: sqlited is not built: it needs SQLite, Boost.Beast and nlohmann-json "
+        "(apt install libsqlite3-dev libboost-dev nlohmann-json3-dev).")
 endif()
 
 # A node in an Asio program, where Asio is.

@@ -2,7 +2,7 @@
 # `logs`, `not_run` and `say`.
 
 build_packages=(clang-16 lld-16 cmake ninja-build python3 doctest-dev libssl-dev libcurl4-openssl-dev
-                libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev libzstd-dev libsodium-dev
+                libsqlite3-dev nlohmann-json3-dev libzstd-dev libsodium-dev
                 libasio-dev libboost-dev libprotobuf-dev protobuf-compiler)
 main_packages=("${build_packages[@]}" redis-tools openssl sqlite3)
 extended_packages=("${main_packages[@]}" g++ git pkgconf curl redis-server python3-redis prometheus

@@ -91,7 +91,7 @@ BENCHES = (
           "while nothing else happens.",
           ("--mib 60 --seconds 1.5 --away {away}" + EACH,), ("--mib 10 --seconds 0.2" + ONCE,),
           script="sqlited_snapshot.py", server="sqlited",
-          packages="libsqlite3-dev libhttp-parser-dev nlohmann-json3-dev"),
+          packages="libsqlite3-dev libboost-dev nlohmann-json3-dev"),
 )
 
 

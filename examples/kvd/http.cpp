@@ -1,10 +1,9 @@
 // Serves HTTP on kvd's client port: the Prometheus metrics, the readiness probe and the status
-// page.
+// page. A connection that has sent an HTTP request never returns to the Redis protocol, so a web
+// page cannot send commands in the body of a request.
 
-#include <algorithm>
-
-#include <serving/metrics_port.hpp>
 #include <serving/overview_page.hpp>
+#include <serving/status_endpoints.hpp>
 
 #include "session.hpp"
 
@@ -12,97 +11,82 @@ namespace kvd {
 
 namespace {
 
-using serving::http_response;
+namespace http = serving::http;
 
-constexpr std::size_t headers_max = 64 * 1024;
-
-std::string monitoring_response(const server& host, std::string_view path) {
-    if (path == "/readyz") return serving::readiness_response(host.readiness());
-    if (path != "/metrics") {
-        return http_response(
-            "404 Not Found", "text/plain",
-            "not found; the status page is at /overview, and the metrics are at /metrics\n");
-    }
-    return http_response("200 OK", "text/plain; version=0.0.4", host.metrics());
-}
-
-bool is_status_page(std::string_view path) {
-    const std::string_view wanted = path.substr(0, path.find('?'));
-    return wanted == serving::overview_path || wanted == serving::overview_data_path;
-}
-
-std::string status_page_response(const server& host, const serving::channel& link,
-                                 std::string_view path, const serving::sender_headers& headers) {
-    path = path.substr(0, path.find('?'));
+http::response status_page_response(const server& host, const serving::channel& link,
+                                    const http::message_head& request) {
     const serving::rejection why = serving::check_browser_request(
-        headers, path == serving::overview_path, host.values().allowed_hosts);
-    if (why.status != 0) {
-        const char* const status = why.status == 400   ? "400 Bad Request"
-                                   : why.status == 403 ? "403 Forbidden"
-                                                       : "421 Misdirected Request";
-        return http_response(status, "text/plain; charset=utf-8", why.reason + "\n");
+        request.sender, request.path() == serving::overview_path, host.values().allowed_hosts);
+    if (why.status != 0) return serving::rejection_response(why);
+    serving::web_response page = serving::overview_response(host.overview(link), request.path());
+    return {200, std::move(page.body), page.type, std::move(page.headers)};
+}
+
+http::response endpoint_response(session& client, const http::message_head& request) {
+    const std::string_view path = request.path();
+    if (path != "/readyz" && client.who.current_role() < serving::role::read) {
+        return {.status = 401,
+                .body =
+                    "log in as a user of the --users-file (curl -u NAME); --metrics opens a "
+                    "port for Prometheus that needs no login\n",
+                .headers = "WWW-Authenticate: Basic realm=\"kvd\", charset=\"UTF-8\"\r\n"};
     }
-    const serving::web_response response = serving::overview_response(host.overview(link), path);
-    return http_response("200 OK", response.type, response.body, response.headers);
+    const bool is_page = path == serving::overview_path || path == serving::overview_data_path;
+    if (!is_page && path != "/readyz" && path != "/metrics") {
+        return {404,
+                "not found; the status page is at /overview, and the metrics are at /metrics\n"};
+    }
+    if (!serving::is_get_or_head(request)) return serving::wrong_method_response(request);
+    if (is_page) return status_page_response(client.host(), client.link(), request);
+    if (path == "/readyz") return serving::readiness_response(client.host().readiness());
+    return serving::metrics_response(client.host().metrics());
 }
 
 }  // namespace
 
-session::flow session::answer_http(std::string_view path) {
-    if (is_status_page(path) || (who.needs_login() && path != "/readyz")) {
-        page_ = std::make_unique<page_request>();
-        page_->path = path;
-        return flow::on;
-    }
-    answer().raw(monitoring_response(*server_, path));
-    close_after_replies();
-    return flow::on;
-}
-
-// Reads one HTTP header line and returns true. Returns false if the line is incomplete, or if the
-// headers are too large, which closes the connection. After the last header, it checks the
-// credentials and answers the request.
-bool session::take_headers() {
-    std::string_view line;
-    if (!parser_.header_line(line)) {
-        if (parser_.buffered() > headers_max) leave();
+// Hands the input over to an HTTP reader if the next request is an HTTP request.
+bool session::switch_to_http() {
+    const std::span<char> input = parser_.inline_input();
+    const std::string_view text(input.data(), input.size());
+    if (text.empty() || !http::starts_with_request_line(text, request_parser::inline_bytes_max))
         return false;
-    }
-    page_->bytes += line.size();
-    if (page_->bytes > headers_max) {
-        leave();
-        return false;
-    }
-    if (!line.empty()) {
-        const std::size_t colon = std::min(line.find(':'), line.size());
-        const std::string_view value = line.substr(std::min(colon + 1, line.size()));
-        page_->by.record_header(line.substr(0, colon),
-                                value.substr(0, serving::header_value_bytes_max));
-        if (same_text(line.substr(0, colon), "authorization"))
-            page_->authorization = serving::secret(value);
-        return true;
-    }
-    const bool checked = who.log_in_with_header(page_->authorization.reveal(), [this] {
-        answer_page();
-        finished();
-    });
-    if (checked) answer_page();
+    http_ = std::make_unique<http::reader>(http::make_builtin_parser());
+    http_->append(text);
+    raftkit::server_tools::wipe(input.data(), input.size());
+    parser_ = request_parser(0);
     return true;
 }
 
-void session::answer_page() {
-    const std::unique_ptr<page_request> http_request = std::move(page_);
-    if (who.current_role() < serving::role::read) {
-        answer().raw(
-            http_response("401 Unauthorized", "text/plain",
-                          "log in as a user of the --users-file (curl -u NAME); --metrics opens a "
-                          "port for Prometheus that needs no login\n",
-                          "WWW-Authenticate: Basic realm=\"kvd\", charset=\"UTF-8\"\r\n"));
-    } else if (is_status_page(http_request->path)) {
-        answer().raw(status_page_response(*server_, link_, http_request->path, http_request->by));
-    } else {
-        answer().raw(monitoring_response(*server_, http_request->path));
+// Handles the reader's next event. Returns false if more input is needed.
+bool session::take_http_event() {
+    const http::reader::event next = http_->next();
+    if (next == http::reader::event::error) {
+        send_http_response(serving::rejection_response(http_->error()));
+    } else if (next == http::reader::event::head) {
+        const auto respond = [this] {
+            send_http_response(endpoint_response(*this, http_->head()));
+        };
+        const auto after_password_check = [this, respond] {
+            respond();
+            finished();
+        };
+        if (http_->head().path() == "/readyz" ||
+            who.log_in_with_header(http_->head().authorization.reveal(), after_password_check))
+            respond();
     }
+    return next != http::reader::event::need_more;
+}
+
+void session::send_http_response(const http::response& content) {
+    // An idle connection without a login would occupy one of the few slots for such connections.
+    const bool keep_alive =
+        serving::allows_next_request(http_->head()) && !who.is_unauthenticated();
+    std::string text;
+    http::append_response(text, http_->head(), content, keep_alive);
+    answer().raw(text);
+    finish_head();
+    if (keep_alive) return;
+    if (!http_->is_idle()) link_.linger_bytes = serving::status_linger_bytes;
     close_after_replies();
 }
 

@@ -8,7 +8,6 @@ namespace kvd {
 
 namespace {
 
-constexpr std::size_t inline_bytes_max = 64 * 1024;
 constexpr std::int64_t arguments_max = 1024 * 1024;
 constexpr std::int64_t bulk_bytes_max = 512ll * 1024 * 1024;
 constexpr std::int64_t stranger_arguments_max = 10, stranger_bulk_bytes_max = 16384;
@@ -152,12 +151,6 @@ request_parser::step request_parser::more() {
     at_ -= gone;
     scanned_ = std::max(scanned_, at_ + gone) - gone;
     return step::more;
-}
-
-bool request_parser::header_line(std::string_view& line) {
-    start_ = at_;
-    if (at_ == filled_ || start_ > inline_bytes_max) compact();
-    return take_line(line);
 }
 
 bool request_parser::take_line(std::string_view& line) {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,6 +23,8 @@ public:
                     // kept
         broken      // why() says it; the connection is of no further use
     };
+
+    static constexpr std::size_t inline_bytes_max = 64 * 1024;
 
     explicit request_parser(std::size_t request_bytes_max) : request_max_(request_bytes_max) {}
 
@@ -40,9 +43,11 @@ public:
         filled(bytes.size());
     }
 
-    // A header of HTTP, whose request line came as a request; false: more has to come. The view
-    // lives until the next call.
-    bool header_line(std::string_view& line);
+    /// Returns the unread input if the next request is an inline command, and otherwise nothing.
+    std::span<char> inline_input() {
+        if (left_ != 0 || at_ == filled_ || input_[at_] == '*') return {};
+        return {input_.data() + at_, filled_ - at_};
+    }
     // Views live until the next call.
     step next();
     const std::vector<std::string_view>& args() const { return args_; }

@@ -64,9 +64,9 @@ void session::take_input() {
         active = true;
         const auto size = static_cast<std::size_t>(*got);
         if (!who.count_input(size)) return leave();
-        parser_.add({piece.data(), size});
+        http_ ? http_->append({piece.data(), size}) : parser_.add({piece.data(), size});
         end_of_input_ |= link_.at_end_of_stream();
-        if (who.is_unauthenticated()) raftkit::server_tools::wipe(piece.data(), size);
+        if (who.is_unauthenticated() || http_) raftkit::server_tools::wipe(piece.data(), size);
     }
     process();
     server_->count_bytes(*this);
@@ -77,8 +77,9 @@ void session::process() {
     if (processing_ || gone_) return;
     processing_ = true;
     while ((!closing_ || parsed_) && !asked_apart()) {
-        if (page_ != nullptr) {
-            if (take_headers()) continue;
+        if (http_ || (!parsed_ && switch_to_http())) {
+            if (full()) break;
+            if (take_http_event()) continue;
             closing_ |= end_of_input_;
             break;
         }
@@ -115,9 +116,6 @@ void session::process() {
 }
 
 session::flow session::dispatch(words args) {
-    // Prometheus and browsers ask here as well: GET /metrics HTTP/1.1. No command looks like that.
-    if (args.size() == 3 && args[0] == "GET" && args[2].starts_with("HTTP/1."))
-        return answer_http(args[1]);
     // A web page can have a browser post to any port; what is in its body must not be a command.
     if (same_text(args[0], "post") || same_text(args[0], "host:")) {
         close_after_replies();
@@ -373,18 +371,20 @@ void session::update_interest(bool flush_follows) {
 }
 
 bool session::idle() const {
-    return requests_.empty() && out_.empty() && !parsed_ && !transaction_ && page_ == nullptr &&
-           parser_.held() == 0 && !link_.has_unsent_output() && !asked_apart();
+    return requests_.empty() && out_.empty() && !parsed_ && !transaction_ &&
+           (!http_ || http_->is_idle()) && parser_.held() == 0 && !link_.has_unsent_output() &&
+           !asked_apart();
 }
 
 std::size_t session::held() const {
     return parser_.memory() + entry_.memory() + out_.capacity() + reply_bytes_ + watches_.bytes +
-           link_.buffer_bytes();
+           link_.buffer_bytes() + (http_ ? http_->memory() : 0);
 }
 
 void session::release_buffers() {
     if (!idle()) return;
     parser_.release();
+    if (http_) http_->release_buffer();
     entry_.release();
     serving::release(out_);
     serving::release(transaction_commands_);

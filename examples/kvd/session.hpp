@@ -11,10 +11,11 @@
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/port/operation.hpp>
-#include <serving/browser_rules.hpp>
 #include <serving/channel.hpp>
 #include <serving/client_auth.hpp>
 #include <serving/client_sockets.hpp>
+#include <serving/http_reader.hpp>
+#include <serving/http_response.hpp>
 
 #include "addresses.hpp"
 #include "commands.hpp"
@@ -141,9 +142,9 @@ private:
     flow dispatch(words args);
     bool permits(const command_row& row, words args);
     bool asked_apart() const { return who.is_checking_password() || reloading_ != nullptr; }
-    flow answer_http(std::string_view path);
-    void answer_page();
-    bool take_headers();  // false: more have to come
+    bool switch_to_http();
+    bool take_http_event();
+    void send_http_response(const serving::http::response& content);
     flow dispatch_data(const command_row& row, words args);
     flow dispatch_once(words args);
     /// Returns true if a command of version 1 should wait, because an agreement may be imminent.
@@ -203,13 +204,7 @@ private:
     entry_writer entry_;
     once_key last_once_;
     once_sequence once_run_;
-    struct page_request {
-        std::string path;
-        serving::sender_headers by;
-        serving::secret authorization;
-        std::size_t bytes = 0;  // of the headers
-    };
-    std::unique_ptr<page_request> page_;  // one whose headers are being read
+    std::unique_ptr<serving::http::reader> http_;  // Null while the client speaks RESP.
     std::shared_ptr<bool> reloading_;
 };
 

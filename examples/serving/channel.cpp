@@ -16,6 +16,10 @@ channel::channel(channel&&) noexcept = default;
 channel::~channel() {
     if (secured()) tls_->say_goodbye(socket_);
 }
+raftkit::tcp_socket channel::release_socket() {
+    if (secured()) std::exchange(tls_, nullptr)->say_goodbye(socket_);
+    return std::move(socket_);
+}
 result<u64> channel::read(raftkit::mutable_byte_span into) {
     return secured() ? tls_->read_whole_records(socket_, into) : receive_some(socket_, into);
 }
@@ -34,6 +38,7 @@ bool channel::still_trusted() {
 #else
 
 channel::~channel() = default;
+raftkit::tcp_socket channel::release_socket() { return std::move(socket_); }
 result<u64> channel::read(raftkit::mutable_byte_span into) { return receive_some(socket_, into); }
 result<u64> channel::write(raftkit::byte_span bytes) { return send_some(socket_, {&bytes, 1}); }
 bool channel::at_end_of_stream() const { return false; }

@@ -37,6 +37,12 @@ public:
     /// Returns whether the client's certificate is still valid under the current CA certificates.
     bool still_trusted();
 
+    /// If this is not 0, the server closes the connection through `lingering_sockets`, and discards
+    /// up to this many bytes.
+    raftkit::u64 linger_bytes = 0;
+    /// Ends TLS as the destructor does, and returns the socket. The channel is unusable afterwards.
+    raftkit::tcp_socket release_socket();
+
 private:
     raftkit::tcp_socket socket_;
     std::unique_ptr<client_tls> tls_;

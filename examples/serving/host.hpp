@@ -42,6 +42,7 @@
 #include "client_sockets.hpp"
 #include "cluster_view.hpp"
 #include "library_options.hpp"
+#include "lingering_sockets.hpp"
 #include "member_changes.hpp"
 #include "metrics_port.hpp"
 #include "options.hpp"
@@ -235,6 +236,7 @@ public:
 private:
     client_port ports_[2];  // plain, and with TLS
     metrics_port metrics_;
+    lingering_sockets lingering_{32};
     hearing stops_;
     raftkit::waker stop_asked_;
     bool stopping_ = false, waits_ = false;
@@ -754,6 +756,11 @@ void host<Node, Server, Session>::turn_end() {
         some.clear();
     }
     work_until_ = {};
+    for (const std::unique_ptr<Session>& each : gone_) {
+        channel& link = each->link();
+        if (link.linger_bytes != 0)
+            lingering_.add(calls_, link.release_socket(), link.linger_bytes);
+    }
     gone_.clear();
     if (!parked_.empty() && !server_->busy() && !memory_.over_limit()) {
         unparking_.swap(parked_);
@@ -766,6 +773,7 @@ void host<Node, Server, Session>::turn_end() {
     guard.auth.slots.evict_expired(clock);
     guard.tls.after_iteration();
     metrics_.after_iteration(clock);
+    lingering_.after_iteration(clock);
     for (client_port& each : ports_) {
         if (!each.listening && clock >= accept_again_ && guard.auth.slots.can_admit(clock))
             listen(each, true);

@@ -1,24 +1,12 @@
 #include "metrics_port.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/server_tools.hpp>
 
 namespace serving {
-
-std::string http_response(const char* status, const char* type, const std::string& body,
-                          const std::string& more_headers) {
-    return std::string("HTTP/1.1 ") + status + "\r\nContent-Type: " + type +
-           "\r\nConnection: close\r\nContent-Length: " + std::to_string(body.size()) + "\r\n" +
-           more_headers + "\r\n" + body;
-}
-
-std::string readiness_response(const readiness_report& now) {
-    if (now.ready) return http_response("200 OK", "text/plain", "ready\n");
-    return http_response("503 Service Unavailable", "text/plain",
-                         "not ready (" + std::string(now.state) + "): " + now.text + "\n");
-}
 
 raftkit::result<void> metrics_port::open(const loop_handle& loop, const std::string& address,
                                          std::function<std::string()> metrics,
@@ -35,8 +23,6 @@ raftkit::result<void> metrics_port::open(const loop_handle& loop, const std::str
     return raftkit::error{raftkit::errc::io, errno, "io/poller.add"};
 }
 
-// Accepts only one connection per event-loop iteration, because each connection can make the server
-// format all metrics.
 void metrics_port::accept() {
     auto next = raftkit::accept_tcp(listener_);
     if (!next) {  // out of file descriptors
@@ -50,36 +36,70 @@ void metrics_port::accept() {
     client.socket = std::move(*next);
     client.since = raftkit::monotonic_now();
     client.callback = [this, &client](raftkit::u32) {
-        if (!serve(client)) disconnect(client);
+        if (client.current == connection::stage::receiving) receive(client);
+        if (client.current == connection::stage::sending) send(client);
     };
     if (!loop_->watch(client, raftkit::poll_in)) connections_.pop_back();
 }
 
-bool metrics_port::serve(connection& client) {
-    if (client.out.empty()) {
-        std::array<std::byte, 4096> chunk{};
-        const auto got = raftkit::receive_some(client.socket, chunk);
-        if (!got) return got.why().code == raftkit::errc::busy;
-        client.in += raftkit::as_text({chunk.data(), static_cast<std::size_t>(*got)});
-        if (client.in.find("\n\r\n") == client.in.npos && client.in.find("\n\n") == client.in.npos)
-            return client.in.size() <= request_bytes_max;
-        client.out = response_for(client.in);
-        loop_->change(client, raftkit::poll_out);
-    }
-    const raftkit::byte_span rest = raftkit::as_bytes(client.out);
-    const auto sent = raftkit::send_some(client.socket, {&rest, 1});
-    return sent && !client.out.erase(0, static_cast<std::size_t>(*sent)).empty();
+void metrics_port::receive(connection& client) {
+    std::array<std::byte, 4096> chunk{};
+    const auto got = raftkit::receive_some(client.socket, chunk);
+    if (!got && got.why().code == raftkit::errc::busy) return;
+    if (!got) return disconnect(client);
+    client.input.append(raftkit::as_text({chunk.data(), static_cast<std::size_t>(*got)}));
+    read_request(client);
 }
 
-std::string metrics_port::response_for(std::string_view request) const {
-    const std::string_view request_line = request.substr(0, request.find_first_of(" ?", 4));
-    if (request_line == "GET /metrics")
-        return http_response("200 OK", "text/plain; version=0.0.4", metrics_());
-    if (request_line == "GET /readyz") return readiness_response(ready_());
-    return http_response(
-        "404 Not Found", "text/plain",
-        "this port serves only GET /metrics and GET /readyz; use the client port for "
-        "other requests\n");
+// A connection that waits for its response watches for `poll_out`, which keeps the event loop from
+// sleeping.
+void metrics_port::read_request(connection& client) {
+    using event = http::reader::event;
+    event next = client.input.next();
+    if (next == event::end) next = client.input.next();
+    const bool waits = next != event::need_more;
+    client.current = waits ? connection::stage::waiting : connection::stage::receiving;
+    loop_->change(client, waits ? raftkit::poll_out : raftkit::poll_in);
+}
+
+// Answers only one request per event-loop iteration, because each request can make the server
+// format all metrics. The connections take turns.
+void metrics_port::respond_to_next_client() {
+    const auto client =
+        std::ranges::find(connections_, connection::stage::waiting, &connection::current);
+    if (client == connections_.end()) return;
+    connections_.splice(connections_.end(), connections_, client);
+    const http::message_head& request = client->input.head();
+    const rejection& error = client->input.error();
+    client->keep_alive = allows_next_request(request);
+    http::append_response(client->out, request,
+                          error.status != 0 ? rejection_response(error) : response_for(request),
+                          client->keep_alive);
+    client->current = connection::stage::sending;
+    client->since = raftkit::monotonic_now();
+    send(*client);
+}
+
+http::response metrics_port::response_for(const http::message_head& request) const {
+    if (request.path() != "/metrics" && request.path() != "/readyz") {
+        return {404,
+                "this port serves only GET /metrics and GET /readyz; use the client port for "
+                "other requests\n"};
+    }
+    if (!is_get_or_head(request)) return wrong_method_response(request);
+    if (request.path() == "/readyz") return readiness_response(ready_());
+    return metrics_response(metrics_());
+}
+
+void metrics_port::send(connection& client) {
+    const raftkit::byte_span rest = raftkit::as_bytes(client.out);
+    const auto sent = raftkit::send_some(client.socket, {&rest, 1});
+    if (!sent) return disconnect(client);
+    if (!client.out.erase(0, static_cast<std::size_t>(*sent)).empty()) return;
+    if (client.keep_alive) return read_request(client);
+    if (client.input.is_idle()) return disconnect(client);
+    loop_->unwatch(client);
+    lingering_.add(*loop_, std::move(client.socket), status_linger_bytes);
 }
 
 // Closes the connection. `client` stays in `connections_` until the event-loop iteration ends,
@@ -94,7 +114,11 @@ void metrics_port::after_iteration(raftkit::instant now) {
     for (connection& each : connections_) {
         if (now - each.since >= connection_timeout) disconnect(each);
     }
-    connections_.remove_if([](const connection& each) { return !each.socket.is_open(); });
+    const auto is_closed = [](const connection& each) { return !each.socket.is_open(); };
+    connections_.remove_if(is_closed);
+    respond_to_next_client();
+    connections_.remove_if(is_closed);
+    lingering_.after_iteration(now);
     if (now < accept_again_at_) return;
     accept_again_at_ = raftkit::never;
     loop_->change(accept_watcher_, raftkit::poll_in);

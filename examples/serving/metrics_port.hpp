@@ -1,7 +1,6 @@
 #pragma once
-// The --metrics port, for Prometheus and readiness probes, which have no credentials. It answers
-// GET /metrics and GET /readyz. It serves one request per connection, and limits the number of
-// concurrent connections.
+// The --metrics port, for Prometheus and readiness probes, which have no credentials. It serves
+// /metrics and /readyz, and limits the number of connections and the work that they cause.
 
 #include <functional>
 #include <list>
@@ -10,15 +9,12 @@
 #include <raftkit/base/instant.hpp>
 #include <raftkit/io/socket.hpp>
 
+#include "http_reader.hpp"
+#include "lingering_sockets.hpp"
 #include "loop_handle.hpp"
-#include "readiness.hpp"
+#include "status_endpoints.hpp"
 
 namespace serving {
-
-/// Returns a complete HTTP response that closes the connection.
-std::string http_response(const char* status, const char* type, const std::string& body,
-                          const std::string& more_headers = "");
-std::string readiness_response(const readiness_report& now);
 
 class metrics_port {
 public:
@@ -28,18 +24,27 @@ public:
     void after_iteration(raftkit::instant now);
 
 private:
-    static constexpr std::size_t connections_max = 16, request_bytes_max = 16u << 10;
-    static constexpr raftkit::duration connection_timeout = raftkit::seconds(10);
+    static constexpr std::size_t connections_max = 16;
+    // The time for reading a response and sending the next request. It is longer than Prometheus's
+    // default scrape interval of one minute.
+    static constexpr raftkit::duration connection_timeout = raftkit::seconds(75);
 
     struct connection : callback_watcher {
+        enum class stage { receiving, waiting, sending };
+        stage current = stage::receiving;
         raftkit::tcp_socket socket;
         raftkit::instant since;
-        std::string in, out;
+        http::reader input{http::make_builtin_parser()};
+        std::string out;
+        bool keep_alive = false;
     };
 
     void accept();
-    bool serve(connection& client);  // returns false when the connection should be closed
-    std::string response_for(std::string_view request) const;
+    void receive(connection& client);
+    void read_request(connection& client);
+    void respond_to_next_client();
+    http::response response_for(const http::message_head& request) const;
+    void send(connection& client);
     void disconnect(connection& client);
 
     const loop_handle* loop_ = nullptr;
@@ -48,7 +53,9 @@ private:
     raftkit::tcp_socket listener_;
     callback_watcher accept_watcher_;
     raftkit::instant accept_again_at_ = raftkit::never;
-    std::list<connection> connections_;  // the oldest first
+    std::list<connection> connections_;  // The least recently accepted or served is first.
+    // The limit is low because this port may use the descriptors that `client_limit` reserves.
+    lingering_sockets lingering_{4};
 };
 
 }  // namespace serving

@@ -1,7 +1,5 @@
 #include "leader_link.hpp"
 
-#include <strings.h>
-
 #include <array>
 #include <cstring>
 
@@ -139,11 +137,7 @@ void leader_link::start_exchange(stage next, serving::secret text) {
     out_ = std::move(text);
     sent_ = 0;
     response_ = {};
-    header_.clear();
-    value_.clear();
-    value_began_ = response_complete_ = false;
-    http_parser_init(&parser_, HTTP_RESPONSE);
-    parser_.data = this;
+    input_.emplace(serving::http::make_beast_parser(serving::http::message_kind::response));
     send();
 }
 
@@ -158,86 +152,58 @@ void leader_link::send() {
 
 // ---- Receiving the response ----
 
-http_parser_settings leader_link::parser_callbacks() {
-    http_parser_settings settings;
-    http_parser_settings_init(&settings);
-    static constexpr auto self = [](http_parser* parser) -> leader_link& {
-        return *static_cast<leader_link*>(parser->data);
-    };
-    settings.on_header_field = [](http_parser* parser, const char* text, std::size_t size) {
-        if (self(parser).value_began_) self(parser).finish_header();
-        self(parser).header_.append(text, size);
-        return 0;
-    };
-    settings.on_header_value = [](http_parser* parser, const char* text, std::size_t size) {
-        self(parser).value_began_ = true;
-        self(parser).value_.append(text, size);
-        return 0;
-    };
-    settings.on_headers_complete = [](http_parser* parser) {
-        self(parser).finish_header();
-        // Reject an oversized response. This also rejects a response without Content-Length, for
-        // which the parser reports the maximum value.
-        return parser->content_length > response_bytes_max ? -1 : 0;
-    };
-    settings.on_body = [](http_parser* parser, const char* text, std::size_t size) {
-        self(parser).response_.body.append(text, size);
-        return 0;
-    };
-    settings.on_message_complete = [](http_parser* parser) {
-        self(parser).response_complete_ = true;
-        self(parser).keeps_alive_ = http_should_keep_alive(parser) != 0;
-        http_parser_pause(parser, 1);
-        return 0;
-    };
-    return settings;
-}
-
-void leader_link::finish_header() {
-    for (const char* each : {"Location", "WWW-Authenticate"}) {
-        if (strcasecmp(header_.c_str(), each) == 0)
-            response_.headers += std::string(each) + ": " + value_ + "\r\n";
-    }
-    header_.clear();
-    value_.clear();
-    value_began_ = false;
-}
-
 void leader_link::receive() {
-    static const http_parser_settings settings = parser_callbacks();
     static thread_local std::array<char, 64u << 10> chunk;  // shared by all links
     if (!channel_) return;
     const result<u64> got = channel_->read(std::as_writable_bytes(std::span(chunk)));
     if (!got && got.why().code == errc::busy) return;
     if (!got) return close(describe_error(got.why()));
-    const auto size = static_cast<std::size_t>(*got);
-    const std::size_t used = http_parser_execute(&parser_, &settings, chunk.data(), size);
-    // Reuse the connection only if the request was fully sent and nothing follows the response.
-    // Leftover bytes would be mistaken for part of the next request or response.
-    keeps_alive_ &= used == size && sent_ == out_.reveal().size() &&
-                    !channel_->has_unsent_output() && !channel_->at_end_of_stream();
-    if (response_complete_) return on_response_complete();
-    const http_errno why = HTTP_PARSER_ERRNO(&parser_);
-    if (why == HPE_CB_headers_complete) return close("the leader's response is larger than 5 MiB");
-    if (why != HPE_OK)
-        return close(std::string("the leader's response is not valid HTTP: ") +
-                     http_errno_description(why));
+    input_->append({chunk.data(), static_cast<std::size_t>(*got)});
+    read_response();
+}
+
+void leader_link::read_response() {
+    using event = serving::http::reader::event;
+    for (event next = input_->next(); next != event::need_more; next = input_->next()) {
+        const serving::http::message_head& head = input_->head();
+        if (next == event::error)
+            return close("the leader's response is not valid HTTP: " + input_->error().reason);
+        if (head.status < 200) continue;  // An interim response precedes the final one.
+        if (next == event::end) return on_response_complete();
+        if (next == event::head) take_head(head);
+        if (next == event::body) response_.body += input_->body();
+        if (head.content_length > response_bytes_max || response_.body.size() > response_bytes_max)
+            return close("the leader's response is larger than 5 MiB");
+    }
     if (channel_->at_end_of_stream()) close("the leader closed the connection");
 }
 
+void leader_link::take_head(const serving::http::message_head& head) {
+    response_.status = head.status;
+    for (const char* name : {"Location", "WWW-Authenticate"}) {
+        for (const std::string_view value : head.values_of(name))
+            response_.headers.append(name).append(": ").append(value).append("\r\n");
+    }
+}
+
 void leader_link::on_response_complete() {
-    if (stage_ == stage::probing && !keeps_alive_)
+    // Reuse the connection only if the request was fully sent and nothing follows the response.
+    // Leftover bytes would be mistaken for part of the next request or response.
+    const bool reusable = input_->head().keep_alive && input_->is_idle() &&
+                          sent_ == out_.reveal().size() && !channel_->has_unsent_output() &&
+                          !channel_->at_end_of_stream();
+    input_.reset();
+    if (stage_ == stage::probing && !reusable)
         return close("the leader does not keep the connection open");
     if (stage_ == stage::probing) return send_request(std::exchange(request_, {}));
     forwarded_response response = std::exchange(response_, {});
     response.outcome = forwarded_response::delivery::answered;
-    response.status = static_cast<int>(parser_.status_code);
     const auto on_response = std::exchange(request_.on_response, nullptr);
     out_ = {};
     stage_ = stage::idle;
     deadline_ = monotonic_now() + idle_timeout;
     // After a 401 the connection is unauthenticated, and the leader may close it at any time.
-    if (!keeps_alive_ || response.status == 401) close("");
+    if (!reusable || response.status == 401) close("");
     on_response(response);  // called last, because it may send the next request on this link
 }
 
@@ -257,6 +223,7 @@ void leader_link::close(const std::string& why) {
     stage_ = stage::closed;
     close_socket();
     out_ = {};
+    input_.reset();
     serving::release(response_.body);
     if (on_response) on_response(response);
 }

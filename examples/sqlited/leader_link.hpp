@@ -9,8 +9,6 @@
 // certificate. The link therefore sends GET /readyz first, so that a leader that rejects this node
 // cannot leave the outcome of a write unknown.
 
-#include <http_parser.h>
-
 #include <functional>
 #include <memory>
 #include <optional>
@@ -18,6 +16,7 @@
 #include <vector>
 
 #include <serving/certificates.hpp>
+#include <serving/http_reader.hpp>
 #include <serving/users.hpp>
 
 namespace sqlited {
@@ -78,11 +77,11 @@ private:
     void start_exchange(stage next, serving::secret text);
     void send();
     void receive();
+    void read_response();
+    void take_head(const serving::http::message_head& head);
     void on_response_complete();
     void close_socket();
     std::string describe_error(const raftkit::error& why) const;
-    void finish_header();
-    static http_parser_settings parser_callbacks();
 
     context context_;
     forwarded_request request_;
@@ -97,10 +96,8 @@ private:
 
     serving::secret out_;
     std::size_t sent_ = 0;
-    http_parser parser_{};
+    std::optional<serving::http::reader> input_;  // Set while a response is expected.
     forwarded_response response_;
-    std::string header_, value_;
-    bool value_began_ = false, response_complete_ = false, keeps_alive_ = false;
 };
 
 }  // namespace sqlited

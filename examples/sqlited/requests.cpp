@@ -528,14 +528,17 @@ void carry_out(session& from, request& asked) {
         if (!asked.whole) from.close_after_answer();  // the rest of the body is on its way
         return from.answer(400, error_json(why));
     }
-    std::string methods, paths;
+    std::string methods, allowed, paths;
     for (const route& each : routes) {
         if (asked.path() != each.path) continue;
         methods += (methods.empty() ? "" : " and ") + std::string(each.method);
+        allowed.append(allowed.empty() ? "Allow: " : ", ")
+            .append(each.method == "GET" ? "GET, HEAD" : each.method);
     }
     if (!methods.empty())
-        return from.answer(405,
-                           error_json("this path accepts " + methods + ", not " + asked.method));
+        return from.answer(
+            405, error_json("this path accepts " + methods + ", not " + from.head().method),
+            "application/json", allowed + "\r\n");
     for (const route& each : routes)
         paths += " " + std::string(each.method) + " " + std::string(each.path) + ",";
     paths.back() = '.';

@@ -1,11 +1,11 @@
 #include "session.hpp"
 
-#include <strings.h>
-
 #include <array>
+#include <limits>
 
 #include <raftkit/server_tools.hpp>
 #include <serving/client_sockets.hpp>
+#include <serving/http_response.hpp>
 
 #include "access.hpp"
 #include "requests.hpp"
@@ -17,14 +17,10 @@ namespace sqlited {
 namespace {
 
 constexpr std::size_t read_bytes = 64 * 1024;
-// A name and the longest password in base64, and much to spare.
-constexpr std::size_t authorization_bytes_max = 2048;
 constexpr std::size_t stranger_output_max = 64 * 1024;  // that it has not read
-constexpr std::string_view continue_text = "HTTP/1.1 100 Continue\r\n\r\n";
-
-void append_some(std::string& to, const char* text, std::size_t size) {
-    to.append(text, std::min(size, serving::header_value_bytes_max - to.size()));
-}
+constexpr std::size_t output_pause_bytes = 1u << 20;
+constexpr const char* body_too_large =
+    "the request body is larger than 4 MiB: only /db/load accepts a larger body";
 
 int hex_value(char of) {
     if (of >= '0' && of <= '9') return of - '0';
@@ -62,111 +58,17 @@ session::session(server& of, serving::channel link, raftkit::u64)
     : who(of.door(), raftkit::server_tools::remote_host(link.socket()), [this] { leave(); }),
       server_(&of),
       link_(std::move(link)),
-      handle_(std::make_shared<session*>(this)) {
+      handle_(std::make_shared<session*>(this)),
+      input_(serving::http::make_beast_parser(serving::http::message_kind::request)) {
     fd = link_.socket().fd();
     ready = [](raftkit::watcher& self, raftkit::u32 events) noexcept {
         static_cast<session&>(self).on_ready(events);
     };
-    http_parser_init(&parser_, HTTP_REQUEST);
-    parser_.data = this;
 }
 
 session::~session() { *handle_ = nullptr; }
 
 // ---- what comes ----
-
-http_parser_settings session::callbacks() {
-    http_parser_settings made;
-    http_parser_settings_init(&made);
-    static constexpr auto self = [](http_parser* parser) -> session& {
-        return *static_cast<session*>(parser->data);
-    };
-    made.on_message_begin = [](http_parser* parser) {
-        session& mine = self(parser);
-        mine.end_of_header();  // one behind the body of the request before
-        mine.asked_ = {};
-        mine.sender_ = {};
-        mine.refused_ = {};
-        mine.expects_ = false;
-        mine.authorization_ = {};
-        mine.logins_ = 0;
-        mine.reading_ = reading::headers;
-        return 0;
-    };
-    made.on_url = [](http_parser* parser, const char* text, std::size_t size) {
-        self(parser).asked_.target.append(text, size);
-        return 0;
-    };
-    made.on_header_field = [](http_parser* parser, const char* text, std::size_t size) {
-        session& mine = self(parser);
-        if (mine.value_began_) mine.end_of_header();
-        append_some(mine.header_, text, size);
-        return 0;
-    };
-    made.on_header_value = [](http_parser* parser, const char* text, std::size_t size) {
-        self(parser).take_value({text, size});
-        return 0;
-    };
-    made.on_headers_complete = [](http_parser* parser) {
-        self(parser).end_of_headers();
-        return 0;
-    };
-    made.on_body = [](http_parser* parser, const char* text, std::size_t size) {
-        return self(parser).take_body({text, size}) ? 0 : 1;
-    };
-    made.on_message_complete = [](http_parser* parser) {
-        session& mine = self(parser);
-        mine.asked_.whole = true;
-        mine.closing_ |= mine.last_request_ || http_should_keep_alive(parser) == 0;
-        http_parser_pause(parser, 1);  // the next request waits for this one's answer
-        return 0;
-    };
-    return made;
-}
-
-void session::take_value(std::string_view text) {
-    const bool first = !std::exchange(value_began_, true);
-    if (strcasecmp(header_.c_str(), "authorization") != 0)
-        return append_some(value_, text.data(), text.size());
-    if (reading_ == reading::headers && who.needs_login()) {  // not what comes behind a body
-        if (first && ++logins_ == 1)
-            authorization_ = serving::secret::with_room(authorization_bytes_max);
-        logins_ == 1 ? authorization_.add(text) : void(authorization_ = {});
-    }
-    raftkit::server_tools::wipe(in_.data() + (text.data() - in_.data()), text.size());
-}
-
-void session::end_of_header() {
-    sender_.record_header(header_, value_);
-    expects_ |= strcasecmp(header_.c_str(), "expect") == 0;
-    asked_.forwarded |= strcasecmp(header_.c_str(), forwarded_header) == 0;
-    header_.clear();
-    value_.clear();
-    value_began_ = false;
-}
-
-void session::end_of_headers() {
-    end_of_header();
-    asked_.method = http_method_str(static_cast<http_method>(parser_.method));
-    // Who offers another protocol, as Java's client does with HTTP/2, may be answered in this.
-    if (parser_.method != HTTP_CONNECT) parser_.upgrade = 0;
-    refused_ = check_request_origin(*this, asked_, sender_);
-    if (who.needs_login()) {
-        reading_ = reading::login;
-        return http_parser_pause(&parser_, 1);
-    }
-    reading_ = reading::body;
-    if (expects_ && refused_.status == 0) out_ += continue_text;
-}
-
-bool session::take_body(std::string_view text) {
-    if (reading_ != reading::body) {
-        dropped_ += text.size();
-        return true;
-    }
-    asked_.body.append(text);
-    return asked_.body.size() <= body_bytes_max;
-}
 
 void session::on_ready(raftkit::u32 events) {
     if (gone_) return;
@@ -183,7 +85,7 @@ void session::take_input() {
     static thread_local std::array<char, read_bytes> piece;        // all share it
     const raftkit::result<raftkit::u64> got =
         link_.read({reinterpret_cast<std::byte*>(piece.data()), read_bytes});
-    if (got) in_.append(piece.data(), static_cast<std::size_t>(*got));
+    if (got) input_.append({piece.data(), static_cast<std::size_t>(*got)});
     if (got && who.needs_login())
         raftkit::server_tools::wipe(piece.data(), static_cast<std::size_t>(*got));
     active |= bool(got);
@@ -198,89 +100,95 @@ void session::take_input() {
 
 void session::process() {
     if (std::exchange(processing_, true)) return;
-    while (!answering_ && !closing_ && !gone_ && !in_.empty()) {
-        answering_ = true;
-        if (!parse()) {
-            leave();
-        } else if (reading_ == reading::login) {
-            log_in();
-        } else {
-            go_on_with_request();
-        }
+    for (bool more = true; more && !answering_ && !closing_ && !gone_;) {
+        paused_ = reading_ == reading::head && out_.size() > output_pause_bytes;
+        more = !paused_ && take_event();
     }
     processing_ = false;
-    if (!answering_ && link_.at_end_of_stream()) {  // all that it has asked is answered
+    if (!answering_ && !paused_ && link_.at_end_of_stream()) {  // all that it has asked is answered
         closing_ = true;
         server_->flush_later(*this);
     }
     update_interest();
 }
 
-// False: a stranger has cost enough. A dropped body costs no memory, and does not count: who sends
-// all of it before it reads must still get its 401, within the time that strangers have.
-bool session::parse() {
-    static const http_parser_settings settings = callbacks();
-    dropped_ = 0;
-    const std::size_t used = http_parser_execute(&parser_, &settings, in_.data(), in_.size());
-    in_.erase(0, used);
-    if (HTTP_PARSER_ERRNO(&parser_) == HPE_PAUSED) http_parser_pause(&parser_, 0);
-    return who.count_input(used - std::min(used, dropped_)) &&
-           !(who.is_unauthenticated() && out_.size() > stranger_output_max);
+// Handles the reader's next event. Returns false if more input is needed.
+bool session::take_event() {
+    using event = serving::http::reader::event;
+    const event next = input_.next();
+    // A discarded body needs no memory, so it does not count against the limit before a login. A
+    // client that sends its whole body before it reads must still get its 401.
+    if (!who.count_input(input_.overhead_bytes()) ||
+        (who.is_unauthenticated() && out_.size() > stranger_output_max)) {
+        leave();
+        return false;
+    }
+    switch (next) {
+        case event::head: begin_request(); break;
+        case event::body: take_body(input_.body()); break;
+        case event::end:
+            asked_.whole = true;
+            if (std::exchange(reading_, reading::head) != reading::body_of_answered) run_handler();
+            break;
+        case event::error:
+            closing_ = true;
+            if (reading_ != reading::body_of_answered) reject(input_.error());
+            server_->flush_later(*this);
+            break;
+        case event::need_more:
+            if (reading_ == reading::body && asked_.body.size() >= piece_bytes &&
+                takes_pieces(asked_))
+                run_handler();
+            return false;
+    }
+    return true;
 }
 
-void session::log_in() {
-    // A foreign page gets no password tried.
-    if (refused_.status != 0 ||
-        who.log_in_with_header(authorization_.reveal(), [this] { admit(); }))
-        admit();
+void session::begin_request() {
+    asked_ = {};
+    asked_.method = head().method == "HEAD" ? "GET" : head().method;
+    asked_.target = head().target;
+    asked_.forwarded = !head().values_of(forwarded_header).empty();
+    answering_ = true;
+    // The origin is checked first, so that a foreign web page cannot try passwords.
+    serving::rejection rejected = check_request_origin(*this, asked_, head().sender);
+    if (rejected.status != 0 ||
+        who.log_in_with_header(authorization().reveal(), [this] { admit({}); }))
+        admit(std::move(rejected));
 }
 
-void session::admit() {
-    serving::rejection said = std::exchange(refused_, {});
-    if (said.status == 0) said = check_user_role(*this, asked_, logins_);
-    if (said.status != 0) {
+// Decides from the head alone whether the body is stored.
+void session::admit(serving::rejection rejected) {
+    if (rejected.status == 0) rejected = check_user_role(*this, asked_, head().authorization_count);
+    if (rejected.status != 0) {
         reading_ = reading::body_of_answered;
-        // Who waited for 100 Continue may send its body or not: nothing can follow that.
-        last_request_ = expects_ || http_should_keep_alive(&parser_) == 0;
-        return answer(said.status, error_json(said.reason), "application/json",
-                      said.status == 401 ? login_challenge : "");
+        // A client that waited for 100 Continue may or may not send its body now, so the start of
+        // its next request is unknown.
+        closing_ |= head().expects_continue;
+        return reject(rejected);
     }
     const bool user = who.current_role() != serving::role::none;
     reading_ = user ? reading::body : reading::dropped_body;
-    if (user && expects_) out_ += continue_text;
+    if (user && head().content_length > body_bytes_max && !takes_pieces(asked_))
+        return reject({413, body_too_large});
+    if (head().expects_continue) out_ += serving::http::continue_response;
     take_more();
 }
 
-void session::go_on_with_request() {
-    const http_errno why = HTTP_PARSER_ERRNO(&parser_);
-    const bool broken = why != HPE_OK || parser_.upgrade != 0;
-    // A request that is whole is dealt with once: an empty line behind it begins no other.
-    const reading was = asked_.whole ? std::exchange(reading_, reading::headers) : reading_;
-    if (was == reading::headers && !broken) {
-        answering_ = false;
-    } else if (was == reading::body_of_answered) {
-        closing_ |= broken;
-        end_of_answer();
-    } else if (refused_.status != 0 && (asked_.whole || broken || expects_)) {
-        closing_ |= broken || !asked_.whole;
-        const serving::rejection said = std::exchange(refused_, {});
-        answer(said.status, error_json(said.reason));
-    } else if (broken) {
-        closing_ = true;
-        asked_.method.clear();  // the request's before
-        const bool large = why == HPE_CB_body;
-        answer(
-            large ? 413 : 400,
-            error_json(
-                large ? "the request body is larger than 4 MiB: only /db/load accepts a larger body"
-                : parser_.upgrade != 0 ? "CONNECT is not supported: sqlited is not a proxy"
-                                       : http_errno_description(why)));
-    } else if (asked_.whole || (refused_.status == 0 && takes_pieces(asked_) &&
-                                asked_.body.size() >= piece_bytes)) {
-        run_guarded([this] { carry_out(*this, asked_); });
-    } else {
-        answering_ = false;  // more has to come
-    }
+void session::take_body(std::string_view data) {
+    if (reading_ != reading::body) return;
+    asked_.body.append(data);
+    if (asked_.body.size() > body_bytes_max) reject({413, body_too_large});
+}
+
+void session::run_handler() {
+    answering_ = true;
+    run_guarded([this] { carry_out(*this, asked_); });
+}
+
+void session::reject(const serving::rejection& why) {
+    answer(why.status, error_json(why.reason), "application/json",
+           why.status == 401 ? login_challenge : "");
 }
 
 void session::take_more() {
@@ -294,45 +202,42 @@ void session::unpark() {
 }
 
 void session::release_buffers() {
-    if (answering_ || !in_.empty() || !out_.empty()) return;
-    serving::release(in_);
+    if (answering_ || !out_.empty()) return;
+    input_.release_buffer();
     serving::release(out_);
     if (asked_.whole) serving::release(asked_.body);
 }
 
 // ---- what leaves ----
 
+// Returns whether a body must follow.
+bool session::append_head(int status, raftkit::u64 bytes, const char* type,
+                          std::string_view headers) {
+    // A response in the middle of a body ends the connection, because no handler takes the rest.
+    closing_ |= !head().keep_alive || reading_ == reading::body;
+    return serving::http::append_response_head(out_, head(), {status, bytes, type, headers},
+                                               !closing_);
+}
+
 void session::answer(int status, std::string_view body, const char* type,
                      const std::string& more_headers) {
     // pyrqlite does not read the body of an error. On the same connection, it would send its next
     // request, fail to read the response, and send that request again.
     if (status != 200 && server_->values().api == api_dialect::rqlite) close_after_answer();
-    out_ += "HTTP/1.1 " + std::to_string(status) + " " +
-            http_status_str(static_cast<http_status>(status)) + "\r\nContent-Type: " + type +
-            "\r\nContent-Length: " + std::to_string(body.size() + 1) + "\r\n" + more_headers +
-            (closing_ || last_request_ ? "Connection: close\r\n\r\n" : "\r\n");
-    if (asked_.method != "HEAD") out_.append(body).push_back('\n');
+    if (append_head(status, body.size() + 1, type, more_headers)) out_.append(body).push_back('\n');
     end_of_answer();
 }
 
 void session::begin_answer(raftkit::u64 bytes, const char* type) {
-    out_ += "HTTP/1.1 200 OK\r\nContent-Type: " + std::string(type) +
-            "\r\nContent-Length: " + std::to_string(bytes) + "\r\n\r\n";
+    streams_body_ = append_head(200, bytes, type, "");
 }
 
 void session::send_part(std::string_view bytes, std::function<void()> next) {
+    if (!streams_body_) return end_of_answer();
     out_.append(bytes);
     when_sent_ = std::move(next);
     if (!when_sent_) return end_of_answer();
     server_->flush_later(*this);
-}
-
-// A close with input unread would take the answer back. A user, or who has shaken hands, is worth
-// waiting for.
-void session::close_after_answer() {
-    if (asked_.whole || !(who.needs_login() || link_.secured())) return void(closing_ = true);
-    reading_ = reading::body_of_answered;
-    last_request_ = true;
 }
 
 void session::end_of_answer() {
@@ -362,7 +267,13 @@ void session::flush() {
     }
     serving::release_if_large(out_);
     if (!has_output() && when_sent_) std::exchange(when_sent_, nullptr)();
-    if (!has_output() && closing_ && !answering_) return leave();
+    if (paused_) process();
+    if (!has_output() && closing_ && !answering_) {
+        // The client may still be sending a database of any size.
+        if (!input_.is_idle() || serving::has_input(link_.socket()))
+            link_.linger_bytes = std::numeric_limits<raftkit::u64>::max();
+        return leave();
+    }
     update_interest();
 }
 
@@ -370,7 +281,7 @@ void session::update_interest() {
     if (gone_) return;
     server_->count_bytes(*this);
     if (server_->busy() && !std::exchange(parked_, true)) server_->park(*this);
-    const bool reads = !answering_ && !closing_ && !server_->busy();
+    const bool reads = !answering_ && !closing_ && !paused_ && !server_->busy();
     const raftkit::u32 wanted =
         (reads ? raftkit::poll_in : 0) | (has_output() ? raftkit::poll_out : 0);
     if (wanted != std::exchange(interest_, wanted)) server_->change(*this, wanted);

@@ -1,11 +1,9 @@
 #pragma once
-// One connection: HTTP/1.1 by Node's http-parser, a request at a time, whose body may be taken
-// while it comes and whose answer may be sent while it is made.
+// One client's HTTP connection. It handles one request at a time. A handler may take the body while
+// it arrives, and may send the response in parts.
 //
-//   headers ─▶ with users: the login, beside the loop ─┬─ body ─▶ the route ─▶ answer
-//                                                      └─ 401 or 403 at once; the body is dropped
-
-#include <http_parser.h>
+//   head ─▶ login, on another thread ─┬─ body ─▶ handler ─▶ response
+//                                     └─ rejection at once; the body is discarded
 
 #include <exception>
 #include <functional>
@@ -15,14 +13,15 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/poller.hpp>
-#include <serving/browser_rules.hpp>
 #include <serving/channel.hpp>
 #include <serving/client_auth.hpp>
+#include <serving/http_reader.hpp>
 
 #include "server.hpp"
 
 namespace sqlited {
 
+/// A request as its handler sees it. HEAD appears as GET, and the session omits the body.
 struct request {
     std::string method, target;        // GET, /db/query?level=none
     std::string body;                  // what has come of it; whoever takes some of it empties it
@@ -55,10 +54,12 @@ public:
     bool gone() const { return gone_; }
     bool flush_queued = false;
     void end() { leave(); }
-    bool waits() const { return answering_; }
+    /// Returns whether the client is waiting for the server. A client that does not read a streamed
+    /// response is not, so it can time out or be evicted.
+    bool waits() const { return answering_ && !when_sent_; }
     void release_buffers();
     std::size_t held() const {
-        return in_.capacity() + out_.capacity() + asked_.body.capacity() + link_.buffer_bytes();
+        return input_.memory() + out_.capacity() + asked_.body.capacity() + link_.buffer_bytes();
     }
     bool has_output() const { return !out_.empty() || link_.has_unsent_output(); }
     bool active = true;
@@ -95,7 +96,9 @@ public:
     std::string address_of(raftkit::node_id member) const {
         return server_->client_address(member, link_);
     }
-    const serving::secret& authorization() const { return authorization_; }  // of this request
+    /// Returns the head of the current request, which is valid until the request is answered.
+    const serving::http::message_head& head() const { return input_.head(); }
+    const serving::secret& authorization() const { return head().authorization; }
     void answer(int status, std::string_view body, const char* type = "application/json",
                 const std::string& more_headers = "");
     // The next part of the body was taken: send more, or end.
@@ -103,43 +106,35 @@ public:
     // An answer in parts: `next` is called when this one has left; the last one has none.
     void begin_answer(raftkit::u64 bytes, const char* type);
     void send_part(std::string_view bytes, std::function<void()> next);
-    void close_after_answer();
+    void close_after_answer() { closing_ = true; }
     void break_off() { leave(); }
 
 private:
     void on_ready(raftkit::u32 events);
     void take_input();
-    void take_value(std::string_view text);
-    void end_of_header();
-    void end_of_headers();
-    bool take_body(std::string_view text);
     void process();
-    bool parse();
-    void go_on_with_request();
-    void log_in();
-    void admit();
+    bool take_event();
+    void begin_request();
+    void admit(serving::rejection rejected);
+    void take_body(std::string_view data);
+    void run_handler();
+    void reject(const serving::rejection& why);
+    bool append_head(int status, raftkit::u64 bytes, const char* type, std::string_view headers);
     void end_of_answer();
     void fail_request(const std::exception& failure, std::size_t output_before);
     void update_interest();
     void leave();
-    static http_parser_settings callbacks();
 
     server* server_;
     serving::channel link_;
     handle handle_;
-    http_parser parser_{};
+    serving::http::reader input_;
     request asked_;
-    std::string header_, value_;  // the one that is being read, as far as it may count
-    bool value_began_ = false, expects_ = false;
-    serving::secret authorization_;
-    int logins_ = 0;  // lines of that name
-    enum class reading { headers, login, body, dropped_body, body_of_answered };
-    reading reading_ = reading::headers;
-    std::size_t dropped_ = 0;    // of a body, by the last call of the parser
-    bool last_request_ = false;  // the connection ends once that is whole
-    serving::sender_headers sender_;
-    serving::rejection refused_;
-    std::string in_, out_;
+    enum class reading { head, body, dropped_body, body_of_answered };
+    reading reading_ = reading::head;
+    std::string out_;
+    bool streams_body_ = false;  // Whether send_part() sends its bytes. It does not for HEAD.
+    bool paused_ = false;        // The next request waits until the client has read more output.
     std::function<void()> when_sent_;
     raftkit::u32 interest_ = raftkit::poll_in;
     bool answering_ = false;  // a request is under way: no more input is looked at

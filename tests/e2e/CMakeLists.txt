@@ -39,7 +39,7 @@ if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads expiry)
 endif()
 if(TARGET sqlited)
-    list(APPEND names sqlited sqlited_protected sqlited_rqlite)
+    list(APPEND names sqlited sqlited_protected sqlited_rqlite http_ports)
 endif()
 foreach(name IN LISTS names)
     add_test(NAME "e2e/${name}"
@@ -71,7 +71,7 @@ if(TARGET kvd_judge)
         ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>;KVD_INSPECT=$<TARGET_FILE:inspect>")
 endif()
 if(TARGET sqlited)
-    set_property(TEST "e2e/service" "e2e/sqlited" "e2e/sqlited_protected" "e2e/sqlited_rqlite" APPEND PROPERTY
-        ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")
+    set_property(TEST "e2e/service" "e2e/sqlited" "e2e/sqlited_protected" "e2e/sqlited_rqlite" "e2e/http_ports"
+        APPEND PROPERTY ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")
     set_tests_properties("e2e/sqlited" PROPERTIES COST 60)
 endif()

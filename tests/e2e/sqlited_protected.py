@@ -303,22 +303,23 @@ def test_strangers():
         # A body that was kept would be too large.
         assert node.http("GET /readyz", "none", large).status == 200
 
-        last = "GET /readyz HTTP/1.1\r\nConnection: close\r\n\r\n"
+        ready = "GET /readyz HTTP/1.1\r\nHost: a\r\n"
+        last = ready + "Connection: close\r\n\r\n"
         writer, admin = cluster.logins["write"] + "\r\n", cluster.logins["admin"] + "\r\n"
-        execute = "POST /db/execute HTTP/1.1\r\n"
+        execute = "POST /db/execute HTTP/1.1\r\nHost: a\r\n"
         body = "Content-Length: %d\r\n\r\n%s" % (len(INSERT), INSERT)
         expect = "Expect: 100-continue\r\n"
         chunks = "Transfer-Encoding: chunked\r\n\r\n2\r\n[]\r\n0\r\n"
         for text, statuses in (
                 (execute + expect + body + last, [401]),
-                ("GET /readyz HTTP/1.1\r\n" + expect + body + last, [200, 200]),
+                (ready + expect + body + last, [100, 200, 200]),
                 (execute + writer + writer + body + last, [401, 200]),
                 (execute + chunks + writer + "\r\n" + last, [401, 200]),
                 (execute + writer + expect + body + execute + body + last, [100, 200, 401, 200])):
             assert node.say(text)[0] == statuses, (text[:60], statuses)
         # An empty line behind a request is no reason to carry it out, be it refused or done.
-        for text in ("GET /db/backup HTTP/1.1\r\n\r\n", execute + writer + body,
-                     execute + admin + "Host: a\r\nOrigin: https://b\r\n" + body):
+        for text in ("GET /db/backup HTTP/1.1\r\nHost: a\r\n\r\n", execute + writer + body,
+                     execute + admin + "Origin: https://b\r\n" + body):
             with Watched(node.tls, cluster.context) as one:
                 one.send(text.encode() + b"\r\n")
                 one.fill()
@@ -328,7 +329,7 @@ def test_strangers():
         said = last_words(node.tls, cluster.context, (execute + writer + body).encode())
         assert said.startswith(b"HTTP/1.1 200"), said
 
-        probe = "GET /readyz HTTP/1.1\r\n%sFilling: " + "x" * 50000 + "\r\n\r\n"
+        probe = ready + "%sFilling: " + "x" * 50000 + "\r\n\r\n"
         for login, served in (("", 5), (writer, 8)):
             with Watched(node.tls, cluster.context) as one:
                 for count in range(1, served + 1):

@@ -111,7 +111,7 @@ def test_overview():
         assert get("/overview.json", Sec_Fetch_Site="cross-site")[0] == 403
         with leader.connect() as one:  # headers without an end
             try:
-                one.send(b"GET /overview HTTP/1.1\r\n" + b"x: " + b"y" * 70000)
+                one.send(b"GET /overview HTTP/1.1\r\n" + b"x: " + b"y" * 90000)
             except ConnectionError:
                 pass
             assert one.closed_by_peer()

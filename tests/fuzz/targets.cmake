@@ -33,6 +33,11 @@ if(SQLite3_FOUND AND nlohmann_json_FOUND)
     list(APPEND instrumented raftkit_sql_components)
 endif()
 
+# Without Boost, the target `http` checks only the built-in parser.
+if(TARGET serving_beast)
+    list(APPEND instrumented serving_beast)
+endif()
+
 if(RAFTKIT_BUILD_FUZZERS)
     if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
         message(FATAL_ERROR "raftkit: the fuzzer needs clang++-16, which includes libFuzzer.")

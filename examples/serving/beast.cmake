@@ -1,0 +1,10 @@
+# Defines the library serving_beast if Boost's headers are installed. sqlited, the unit tests and the fuzz
+# targets share it, so Boost.Beast is compiled only once.
+find_path(RAFTKIT_BEAST_INCLUDE boost/beast/http/basic_parser.hpp)
+mark_as_advanced(RAFTKIT_BEAST_INCLUDE)
+if(RAFTKIT_BEAST_INCLUDE AND NOT TARGET serving_beast)
+    add_library(serving_beast STATIC EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/http_beast_parser.cpp")
+    target_include_directories(serving_beast SYSTEM PRIVATE "${RAFTKIT_BEAST_INCLUDE}")
+    target_compile_features(serving_beast PRIVATE cxx_std_20)
+    target_compile_definitions(serving_beast INTERFACE SERVING_BEAST)
+endif()
