@@ -143,10 +143,11 @@ void replication_section(server& of, lines& out) {
         for (std::size_t at = 0; at < well.size(); ++at) {
             const auto [host, port] = out.reader.address_of(well[at]->id);
             const bool installs = well[at]->mode == raftkit::core::peer_mode::snapshotting;
-            out.add(("slave" + std::to_string(at)).c_str(),
-                    "ip=" + host + ",port=" + port +
-                        ",state=" + (installs ? "send_bulk" : "online") +
-                        ",offset=" + std::to_string(well[at]->match.value) + ",lag=0");
+            const raftkit::duration lag = of.lag_of(well[at]->match);
+            out.add(
+                ("slave" + std::to_string(at)).c_str(),
+                "ip=" + host + ",port=" + port + ",state=" + (installs ? "send_bulk" : "online") +
+                    ",offset=" + std::to_string(well[at]->match.value) + ",lag=" + in_seconds(lag));
         }
     } else {
         const auto [host, port] = out.reader.address_of(now.leader);

@@ -166,6 +166,10 @@ bool server::is_silent(raftkit::node_id member) const {
     return host_->view().is_unresponsive(member, status());
 }
 
+raftkit::duration server::lag_of(raftkit::index_t match) const {
+    return host_->commits.lag_of(match, raftkit::monotonic_now());
+}
+
 raftkit::u64 server::match_of(raftkit::node_id member) const {
     const raftkit::node_status now = status();
     for (raftkit::u32 at = 0; at < now.peer_count; ++at) {

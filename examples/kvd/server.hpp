@@ -91,6 +91,8 @@ public:
     std::string member_ids() const;                                         // 1,2,3
     std::size_t voters() const;
     bool is_silent(raftkit::node_id member) const;
+    /// Returns how long ago the first entry after `match` was committed, or 0 if there is none.
+    raftkit::duration lag_of(raftkit::index_t match) const;
     raftkit::u64 match_of(
         raftkit::node_id member) const;              // what it has of the log, as far as known
     raftkit::duration since_leader_changed() const;  // or since there is none

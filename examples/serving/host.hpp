@@ -41,6 +41,7 @@
 #include "client_memory.hpp"
 #include "client_sockets.hpp"
 #include "cluster_view.hpp"
+#include "commit_history.hpp"
 #include "library_options.hpp"
 #include "lingering_sockets.hpp"
 #include "member_changes.hpp"
@@ -187,6 +188,7 @@ public:
     bool serving = false, leading = false, removed = false;  // removed: it is no member any more
     bool caught_up_after_start = false;  ///< A copy of the field in `raftkit::node_status`.
     bool started_empty = false;          ///< Whether the log was empty when the node was opened.
+    commit_history commits;
 
 private:
     struct hearing : raftkit::watcher {
@@ -779,6 +781,7 @@ void host<Node, Server, Session>::turn_end() {
             listen(each, true);
     }
     look_after_clients(clock);
+    commits.record(now.commit, clock);
     snapshots_.after_iteration();
 }
 

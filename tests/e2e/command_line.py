@@ -9,7 +9,7 @@ import subprocess
 import urllib.request
 
 from support import (DEADLINE, FAULTS, KVD, NEVER, SHORT, TIMED, Closed, Cluster, Connection, Error, NotRun,
-                     case_seed, encode, folder, free_port, run, spawn, tests_of, wait_until)
+                     case_seed, encode, folder, free_port, info, run, spawn, tests_of, wait_until)
 
 TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z "
 GOOD = {"--id": "1", "--cluster": "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3",
@@ -561,6 +561,7 @@ def test_loading():
                      encode("INFO", "persistence"))
             assert [one.read() for _ in range(4)] == [loading, loading, loading, "PONG"]
             assert b"loading:1" in one.read()
+            assert node.raft()["applied_index"] == 0
             os.unlink(switch)
             wait_until(lambda: one.ask("GET", "k") == b"v", what="the end of the restore")
 
@@ -583,6 +584,25 @@ def test_full_disk():  # scenario I126
                 assert (one.ask("GET", "k%d" % k) is not None) == (reply == "OK"), (k, reply)
             os.unlink(switch)
             wait_until(lambda: one.ask("SET", "room", "v") == "OK", what="a write when there is room again")
+
+
+def test_replication_lag():
+    """INFO replication shows for how many seconds a follower with a full disk has lacked entries"""
+    with Cluster(3, ["--segment-bytes", 16384, "--snapshot-entries", 0]) as cluster:
+        leader, (behind, healthy) = cluster.leader(), cluster.followers()
+
+        def lag_of(node):
+            replicas = [line for line in info(leader, "replication").values() if ",port=%d," % node.client in line]
+            return int(replicas[0].split(",lag=")[1]) if replicas else -1
+
+        behind.stop()
+        switch = with_faults(behind)
+        with open(switch, "w") as file:
+            file.write("extend 28")
+        cluster.write(200, size=1000)
+        wait_until(lambda: lag_of(behind) >= 2 and lag_of(healthy) == 0, "the lag to grow")
+        os.unlink(switch)
+        wait_until(lambda: lag_of(behind) == 0, "the follower to catch up")
 
 
 def test_full_disk_at_first_start():

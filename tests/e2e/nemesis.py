@@ -377,7 +377,7 @@ class Hands:
         bad = [name for name in ("term", "commit_index", "applied_index", "snapshot_index", "first_log_index")
                if now[name] < before[name]]  # I-9
         if bad or not now["snapshot_index"] <= now["applied_index"] <= now["commit_index"] or \
-                now["first_log_index"] > now["snapshot_index"] + 1:
+                (now["applied_index"] and now["first_log_index"] > now["snapshot_index"] + 1):
             self.wrong.append("INFO of node %d: %s went back, or the order is wrong: %s, then %s" % (
                 node.id, bad, before, now))
 

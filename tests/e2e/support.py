@@ -402,7 +402,7 @@ class Node:
             name, value = line.split(":", 1)
             made[name] = int(value) if value.isdigit() and name != "members" else value
         assert made["snapshot_index"] <= made["applied_index"] <= made["commit_index"], made
-        assert made["first_log_index"] <= made["snapshot_index"] + 1, made
+        assert made["first_log_index"] <= made["snapshot_index"] + 1 or made["applied_index"] == 0, made
         return made
 
 
@@ -533,7 +533,7 @@ class Cluster:
 
     def caught_up(self, node):
         goal = self.leader().raft()["commit_index"]
-        # The index of a snapshot counts as applied while its state is still being loaded.
+        # Up to 0.2, the index of a snapshot counts as applied while its state is still being loaded.
         wait_until(lambda: node.raft()["applied_index"] >= goal and not node.loads(),
                    "node %d to apply %d" % (node.id, goal))
 

@@ -134,6 +134,11 @@ TEST_CASE("a node that is closed at any moment of its start is gone at once, and
         c.run(milliseconds(polls));
         if (c.status(1).phase == node_phase::serving) break;
         closed_in.insert(c.status(1).phase);
+        // Until the snapshot is loaded, none of its entries counts as applied.
+        const bool loaded = !c.values(1).empty();
+        CHECK((loaded || c.status(1).applied == index_t{}));
+        CHECK((c.status(1).phase < node_phase::replaying ||
+               c.status(1).applied >= ticket.id.at.index));
         c.node(1).close(c.now);
         CHECK(c.run_until([&] { return c.node(1).closed(); }, milliseconds(20)));
         CHECK(waiting.ends == 1);

@@ -42,8 +42,8 @@ struct memory_host : plain_log_host<Policies, Machine> {
 // Checks that the first, snapshot, applied and commit indexes of a status are in a consistent
 // order. This must be true after every poll.
 inline void check_order(const node_status& seen) {
-    // A node in the phase needs_install has no snapshot for its log to follow.
-    const bool begins = seen.first <= seen.newest_snapshot.at.index.next() ||
+    // A node reports no snapshot for its log to follow until its state machine has loaded one.
+    const bool begins = seen.first <= seen.newest_snapshot.at.index.next() || !seen.applied ||
                         seen.phase == node_phase::needs_install;
     const bool ordered = seen.snapshot <= seen.applied && seen.applied <= seen.commit &&
                          seen.newest_snapshot.at.index <= seen.applied && begins;

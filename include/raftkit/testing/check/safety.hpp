@@ -171,7 +171,8 @@ inline void safety::observe(node_id who, const core::status& now) {
     if (now.stable > now.last)
         broken(raft_rule::bounds, who, "the durable index exceeds the last index", now.stable);
     // Who lost his snapshots waits for one of the leader's.
-    if (now.first > now.snapshot.next() && !now.needs_install)
+    // A node reports 0 as its snapshot index and applied index until it has loaded its snapshot.
+    if (now.first > now.snapshot.next() && !now.needs_install && now.applied)
         broken(raft_rule::compaction, who, "there is a gap between the snapshot and the log",
                now.first);
     check_memory(who, now);

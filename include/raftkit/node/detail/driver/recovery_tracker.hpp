@@ -29,8 +29,9 @@ public:
     void start(const std::optional<snapshot_meta>& snapshot, auto&& enter) noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         serve_at_ = state_.core->status().commit;
+        awaits_state_ =
+            snapshot ? bool(snapshot->id.at.index) : state_.core->status().needs_install;
         if (!snapshot) return enter(node_phase::replaying);
-        restoring_ = bool(snapshot->id.at.index);
         progress_.bytes_total = snapshot->bytes;
         enter(node_phase::restoring);
         serve_at_ = std::max(serve_at_, snapshot->id.at.index);
@@ -42,6 +43,7 @@ public:
     error advance(auto& corruption, auto&& enter) noexcept {
         report_progress();
         const auto replay_after_install = [&] {
+            awaits_state_ = awaits_state_ && state_.core->status().needs_install;
             serve_at_ = std::max(serve_at_, state_.core->status().commit);
             enter(node_phase::replaying);
         };
@@ -53,7 +55,7 @@ public:
             if (snapshots_->installer.startup_failure())
                 return wait_for_leaders_snapshot(corruption, enter);
             if (snapshots_->installer.restoring_at_startup()) return {};
-            restoring_ = false;
+            awaits_state_ = false;
             enter(node_phase::replaying);
             snapshots_->installer.stable_reached(state_.core->status().stable);
         }
@@ -85,9 +87,8 @@ public:
 
     void describe(node_status& into) const noexcept {
         into.recovery = progress_;
-        // The snapshot that is being restored counts as applied, because its entries will never be
-        // applied one by one.
-        if (restoring_) into.applied = std::max(into.applied, into.snapshot);
+        // The core counts the compacted entries as applied from the start.
+        if (awaits_state_) into.applied = {};
     }
 
 private:
@@ -102,7 +103,6 @@ private:
             return corruption.reject(found, nullptr);
         snapshots_->abandon_startup_restore();
         corruption.report_repair(found);
-        restoring_ = false;
         enter(node_phase::needs_install);
         return {};
     }
@@ -129,7 +129,8 @@ private:
     const owned<Snapshots>& snapshots_;
     Notify notify_;
     index_t serve_at_, replay_from_;
-    bool restoring_ = false;  // The restore at startup has not finished.
+    // The node started with an empty state machine that needs a snapshot, and has not loaded one.
+    bool awaits_state_ = false;
     recovery_progress progress_;
     instant next_report_{}, phase_since_{};
 };

@@ -3,8 +3,8 @@
 // events that summarize an event-loop iteration.
 //
 // Invariants of a status: snapshot <= applied <= commit, and first <= snapshot + 1 unless a durable
-// state machine holds the entries before the log. A stopped node never appears as the leader.
-// Event loop only, except where stated.
+// state machine holds the entries before the log or the state machine still waits for a snapshot.
+// A stopped node never appears as the leader. Event loop only, except where stated.
 
 #include <atomic>
 #include <vector>
@@ -88,8 +88,8 @@ public:
     }
 
     /// Fills in the snapshot fields of `into`. `listing` holds the stored snapshots until the first
-    /// poll() passes them to `snapshots`. A snapshot from the leader is reported only once the
-    /// state machine has been restored from it.
+    /// poll() passes them to `snapshots`. A snapshot is reported only once the state machine has
+    /// reached its index.
     static void describe_snapshots(node_status& into, const auto* snapshots,
                                    const std::optional<std::vector<snapshot_manifest>>& listing) {
         into.commit = std::max(into.commit, into.applied);
