@@ -126,7 +126,7 @@ TEST_CASE("a leader uses leases only if they were enabled when it started") {
     }
 }
 
-TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are in flight") {
+TEST_CASE("one ReadIndex request covers all earlier reads") {
     // raft-rs #427: the follower sends its request to the leader, not to a quorum.
     running_cluster c;
     c.at(c.lead).heard.drops_extension_messages = true;
@@ -135,9 +135,9 @@ TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are i
         for (int k = 0; k < 10; ++k) reads.push_back(std::make_unique<recording_read>(c, c.other));
         c.run(milliseconds(3));
     }
-    CHECK(messages_sent_by<core::read_ask>(c, c.other).size() == 2);
+    CHECK(messages_sent_by<core::read_ask>(c, c.other).size() == 5);
     const auto answers = messages_sent_by<core::read_tell>(c, c.lead);
-    REQUIRE(answers.size() == 2);
+    REQUIRE(answers.size() == 5);
     const auto served = [&] {
         c.run(milliseconds(3));
         return std::count_if(reads.begin(), reads.end(),
@@ -149,6 +149,20 @@ TEST_CASE("one ReadIndex request covers all earlier reads, and at most two are i
     CHECK(served() == 10);
     send_as(c, c.lead, c.other, messages_sent_by<core::read_tell>(c, c.lead).back());
     CHECK(served() == 50);
+}
+
+TEST_CASE("a follower sends no more unanswered ReadIndex requests than a leader accepts") {
+    running_cluster c;
+    c.at(c.lead).heard.drops_extension_messages = true;
+    std::vector<std::unique_ptr<recording_read>> reads;
+    for (int turn = 0; turn < 150; ++turn) {
+        reads.push_back(std::make_unique<recording_read>(c, c.other));
+        c.run(milliseconds(1));
+    }
+    CHECK(messages_sent_by<core::read_ask>(c, c.other).size() <= 32);
+    send_as(c, c.lead, c.other, messages_sent_by<core::read_tell>(c, c.lead).back());
+    c.at(c.lead).heard.drops_extension_messages = false;
+    CHECK(c.run_until([&] { return reads.back()->ends != 0; }));
 }
 
 TEST_CASE(

@@ -10,47 +10,19 @@
 #include <raftkit/snapshot/store/file.hpp>
 
 #include <node/support/cluster.hpp>
+#include <node/support/pattern_machine.hpp>
 #include <support/heap.hpp>
 
 using namespace node_tests;
 
 namespace {
 
-// A state of any size that takes no memory.
-struct pattern {
-    struct image {
-        u64 at, end;
-        result<image_step> next(std::span<std::byte> into) noexcept {
-            const u64 size = std::min<u64>(end - at, into.size());
-            std::fill_n(into.begin(), size, mark_of(at));
-            at += size;
-            return image_step{static_cast<u32>(size), at == end, at == end};
-        }
-    };
-    struct writer {
-        pattern* into;
-        u64 seen = 0;
-        result<void> write(const chunk& piece) noexcept {
-            const byte_span got = piece.bytes.bytes();
-            if (!got.empty() && got.front() != mark_of(piece.offset))
-                return error{errc::corrupt, 0, "another chunk"};
-            seen += got.size();
-            return {};
-        }
-        void commit() noexcept { into->bytes = seen; }
-    };
-    static std::byte mark_of(u64 offset) noexcept { return std::byte(offset / 4096 % 251); }
-    void apply(command_range, reply_sink&) noexcept {}
-    result<image> capture() noexcept { return image{0, bytes}; }
-    result<writer> restore(const snapshot_meta&) noexcept { return writer{this}; }
-    u64 bytes = 0;
-};
 struct rules : test_policies {
     compaction::to_snapshot compaction{};
     retention::newest retention{1};
 };
 struct pattern_host : plain_log_host<rules> {
-    pattern make_machine() const { return {state_bytes}; }
+    pattern_machine make_machine() const { return {state_bytes}; }
     file_snapshots make_store() const { return file_snapshots(directory); }
     u64 state_bytes = 0;
     std::string directory;
@@ -89,7 +61,8 @@ struct couple : basic_cluster<pattern_host> {
 
 TEST_CASE("a save, a transfer and an install need so many chunks of memory, however large it is") {
     const snapshot_options numbers;
-    const u64 chunks = numbers.snapshot_disk_depth + numbers.snapshot_window_chunks + 1;
+    const u32 window = detail::chunk_window::limit_for(numbers.snapshot_chunk_bytes);
+    const u64 chunks = numbers.snapshot_disk_depth + window + 1;
     const u64 most = chunks * numbers.snapshot_chunk_bytes + (1u << 20);
     for (const u64 size : {u64{8} << 20, u64{48} << 20}) {
         CAPTURE(size);

@@ -208,6 +208,27 @@ TEST_CASE("a save that goes on and on rests, so that the log is known without it
     CHECK(longest <= milliseconds(100));
 }
 
+TEST_CASE("a send overtakes a slowed save, and both stay within the busy rate") {
+    for (const u64 busy : {u64{200} << 20, u64{40} << 20}) {
+        CAPTURE(busy);
+        throttle::adaptive pace{.busy_bytes_per_second = busy, .log = {.rate = 0}};
+        const u64 least = pace.least_bytes_per_second;
+        instant save_at = at(seconds(1)), send_at = save_at;
+        u64 saved = 0, sent = 0;
+        while (std::min(save_at, send_at) < at(seconds(11))) {
+            const bool sends = send_at < save_at;
+            instant& due = sends ? send_at : save_at;
+            due = pace.admit({sends ? bulk_use::send : bulk_use::save, chunk, true}, due);
+            (sends ? sent : saved) += chunk / 10;
+        }
+        const u64 limit = std::min(busy, least * throttle::adaptive::send_factor);
+        CHECK(saved >= least / 100 * 90);
+        CHECK(saved <= least / 100 * 105);
+        CHECK(saved + sent >= limit / 100 * 95);
+        CHECK(saved + sent <= limit / 100 * 105);
+    }
+}
+
 TEST_CASE("adaptive refuses what would stop a save, or mean nothing") {
     CHECK(throttle::adaptive{.least_bytes_per_second = 4095}.validate().why().code ==
           errc::invalid_option);

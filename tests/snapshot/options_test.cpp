@@ -23,7 +23,6 @@ TEST_CASE("a row out of its range is named and never clamped") {
     using o = snapshot_options;
     CHECK(refused([](o& x) { x.snapshot_chunk_bytes = 4095; }) == "snapshot_chunk_bytes");
     CHECK(refused([](o& x) { x.snapshot_chunk_bytes = (1u << 20) + 1; }) == "snapshot_chunk_bytes");
-    CHECK(refused([](o& x) { x.snapshot_window_chunks = 0; }) == "snapshot_window_chunks");
     CHECK(refused([](o& x) { x.snapshot_window_chunks = 65; }) == "snapshot_window_chunks");
     CHECK(refused([](o& x) { x.snapshot_initial_credit = 65; }) == "snapshot_initial_credit");
     CHECK(refused([](o& x) { x.snapshot_disk_depth = 0; }) == "snapshot_disk_depth");

@@ -206,6 +206,7 @@ private:
         index_t barrier;     // first entry of this term
         read_queue reads;
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;
+        instant send_at = never;  // When entries that pacing has held back are due.
         bool heartbeat_due = false;
         bool lease_revoked = false;
         bool resigning = false;

@@ -11,6 +11,7 @@
 
 #include <raftkit/base/detail/one_of.hpp>
 #include <raftkit/core/detail/link_activity.hpp>
+#include <raftkit/core/detail/window_pacing.hpp>
 #include <raftkit/core/log_tail.hpp>
 #include <raftkit/core/status.hpp>
 
@@ -30,8 +31,16 @@ public:
     }
     bool empty() const noexcept { return sent_.empty(); }
     u64 bytes() const noexcept { return bytes_; }
-    void push(index_t last, u32 bytes) noexcept {
-        sent_.push_back({last, bytes});
+    /// Returns the time until which new entries are collected into one AppendEntries, so that the
+    /// window does not fill up within a round trip. Requires fits().
+    instant next_send_at(u32 messages_max) const noexcept {
+        if (sent_.size() < unpaced_messages) [[likely]]
+            return long_ago;
+        return detail::paced_send_time(sent_.front().at, sent_.back().at,
+                                       messages_max - sent_.size());
+    }
+    void push(index_t last, u32 bytes, instant now = {}) noexcept {
+        sent_.push_back({last, bytes, now});
         bytes_ += bytes;
     }
     void free_through(index_t stored) noexcept {
@@ -46,9 +55,13 @@ public:
     }
 
 private:
+    // A local network rarely has this many messages in flight, so its messages are not delayed.
+    static constexpr u32 unpaced_messages = 64;
+
     struct entry {
         index_t last;
         u32 bytes;
+        instant at;
     };
     ring<entry> sent_;
     u64 bytes_ = 0;
@@ -113,7 +126,7 @@ public:
         const probing* probe = mode_.get_if<probing>();
         return probe != nullptr && !probe->waiting;
     }
-    void sent(const run_view& entries) noexcept {
+    void sent(const run_view& entries, instant now = {}) noexcept {
         RAFTKIT_ASSERT(entries.first == next_);
         if (probing* probe = mode_.get_if<probing>()) {
             probe->waiting = true;
@@ -121,7 +134,7 @@ public:
             return;
         }
         next_ = entries.end_index();
-        window_.push(entries.last(), entries.bytes);
+        window_.push(entries.last(), entries.bytes, now);
     }
     void heartbeat_passed() noexcept {
         if (probing* probe = mode_.get_if<probing>()) probe->waiting = false;

@@ -1,7 +1,8 @@
 #pragma once
 // How fast bulk bytes (saves, transfers, restores) may go. An unlimited save beside a busy log on
 // one disk costs 21 to 75 times the p99.9 of a commit; 200 MB/s cost 1.4 to 3.3 times. A throttle
-// never sleeps: it names the instant at which the bytes may go, and those instants never fall.
+// never sleeps: it names the instant at which the bytes may go. Those instants never fall, except
+// that a send may overtake other work.
 
 #include <algorithm>
 #include <limits>
@@ -99,14 +100,20 @@ struct log_pulse {
 // be `log_slowdown_percent` longer than without bulk bytes. Each request is asked for alone, so a
 // save slows down with the chunk after the first proposal and is free again with the chunk after
 // the last.
+//
+// Sends have priority, because a follower that gets its snapshot more slowly than the log grows
+// never catches up. They only read the disk, so they may use `send_factor` times the current rate,
+// and they do not wait behind a save. `busy_bytes_per_second` limits the sum of all work.
 struct adaptive {
     u64 busy_bytes_per_second = 200u << 20;  // at most
     u64 least_bytes_per_second = 16u << 20;  // whatever the log takes: a save must end, too
     u32 log_slowdown_percent = 10;
     log_pulse log{};  // state, all that follows
     pace line{};
+    pace total{};  ///< Paces all work, whereas `line` paces only the work that is not a send.
 
     static constexpr duration slack = milliseconds(10);
+    static constexpr u64 send_factor = 8;
 
     result<void> validate() const noexcept {
         if (busy_bytes_per_second < pace::rate_min) {
@@ -124,11 +131,17 @@ struct adaptive {
         return std::min(std::max(log.rate, least_bytes_per_second), busy_bytes_per_second);
     }
     constexpr instant admit(const bulk_request& asked, instant now) noexcept {
-        if (const duration rest = asked.log_busy ? log.rest(now) : duration{}; rest > duration{})
-            line.departs = std::max(line.departs, now + rest);
-        const duration length = pace::time_for(asked.bytes, rate());
-        const instant go =
-            asked.log_busy ? line.depart(now, slack, length) : line.depart(now, {}, {});
+        const auto depart = [&](pace& queue, u64 bytes_per_second) {
+            if (!asked.log_busy) return queue.depart(now, {}, {});
+            return queue.depart(now, slack, pace::time_for(asked.bytes, bytes_per_second));
+        };
+        const bool capped = rate() > busy_bytes_per_second / send_factor;
+        instant go = depart(total, capped ? busy_bytes_per_second : rate() * send_factor);
+        if (asked.use != bulk_use::send) {
+            const duration rest = asked.log_busy ? log.rest(now) : duration{};
+            if (rest > duration{}) line.departs = std::max(line.departs, now + rest);
+            go = std::max(go, depart(line, rate()));
+        }
         log.departed(go);
         return go;
     }

@@ -15,7 +15,10 @@ enum class on_busy : u8 { join, refuse, queue };
 // a disk.
 struct snapshot_options {
     u32 snapshot_chunk_bytes = 256u << 10;
-    u32 snapshot_window_chunks = 8;   // receiver: wants outstanding, the bound of its memory
+    /// The number of chunks that a receiver keeps outstanding, which bounds its memory use. If 0,
+    /// the number adapts to the round-trip time and the bandwidth, up to 8 MiB or 8 chunks,
+    /// whichever is more.
+    u32 snapshot_window_chunks = 0;
     u32 snapshot_initial_credit = 8;  // sender: pieces unasked; 0: the receiver pulls them all
     u32 snapshot_disk_depth = 4;      // sender: chunks being read, over all peers
     u32 snapshot_sends_max = 4;       // sender: transfers at once

@@ -11,8 +11,8 @@
 // the store but not yet published. Only the other chunks are requested.
 //
 // Invariants:
-// - At most `snapshot_window_chunks` slots exist, and every chunk below `next_chunk_` without a
-//   slot is in the store. Memory use is therefore independent of the size that a manifest claims.
+// - At most window_limit() slots exist, and every chunk below `next_chunk_` without a slot is in
+//   the store. Memory use is therefore independent of the size that a manifest claims.
 // - A chunk is accepted only if it has a slot and its position and length match the manifest.
 // - The store flags a received snapshot as `installing` until the durable log reaches its index,
 //   because a crash before that leaves a log that ends before the snapshot.
@@ -33,6 +33,7 @@
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 #include <raftkit/snapshot/copy_plan.hpp>
+#include <raftkit/snapshot/detail/chunk_window.hpp>
 #include <raftkit/snapshot/install_rules.hpp>
 #include <raftkit/snapshot/jobs/receive_job.hpp>
 #include <raftkit/snapshot/manifest.hpp>
@@ -158,6 +159,7 @@ public:
         if (got.status != errc::ok) return fail(status_for(got.status), out);
         const std::optional<transfer_chunk> place = chunks_.find(got.section, got.offset);
         if (!place || got.bytes.size != place->bytes) return drop();
+        ++arrivals_;
         const auto at = detail::first_where(
             slots_, [&](const slot& each) { return each.place.number == place->number; });
         if (at == slots_.end() || at->state != slot::requested) {
@@ -173,6 +175,8 @@ public:
             place->offset + place->bytes == manifest_.sections[place->section].bytes;
         made.end = place->number + 1 == chunks_.count();
         at->state = slot::buffered;
+        if (!at->repeated && !may_come_unrequested(place->number))
+            window_.measure(now - at->requested_at, arrivals_ - at->arrivals_before);
         if (!at->repeated) {
             const duration waited = now - std::max(at->requested_at, progress_at_);
             base_timeout_ = std::max(retry_after_, waited * 2);
@@ -346,6 +350,7 @@ private:
         // True if the chunk was requested more than once. The reply is then not used to measure
         // latency, because it may answer any of the requests.
         bool repeated = false;
+        u64 arrivals_before = 0;  // The value of `arrivals_` at `requested_at`.
     };
     // The first chunks follow their offer immediately. They often arrive in the same event-loop
     // iteration, before the core has passed the offer to the receiver.
@@ -403,6 +408,7 @@ private:
         chunks_ = transfer_chunks(manifest_.sections, manifest_.chunk_bytes);
         next_chunk_ = chunks_stored_ = bytes_stored_ = 0;
         timeout_ = base_timeout_ = retry_after_;
+        window_ = detail::chunk_window(manifest_.chunk_bytes);
         if (chunks_.count() <= credit_) plan_.clear();  // Every chunk is already in flight.
         // The leader sends the first chunks without a request. They get slots too, so that they are
         // requested if they are lost.
@@ -584,8 +590,18 @@ private:
         run_job(command_t::publish, out);
     }
 
+    bool window_adapts() const noexcept { return options_.snapshot_window_chunks == 0; }
+    u32 window_limit() const noexcept {
+        return window_adapts() ? window_.limit() : options_.snapshot_window_chunks;
+    }
     bool window_has_space() const noexcept {
-        return slots_.size() < options_.snapshot_window_chunks;
+        const bool adapts = window_adapts() && !may_come_unrequested(next_chunk_);
+        return slots_.size() < (adapts ? window_.size() : window_limit());
+    }
+    // The first chunks may be in flight even if `credit_` is 0, because the core clears the credit
+    // of an offer that it has delayed. They need slots at once, and their latency means nothing.
+    bool may_come_unrequested(u64 number) const noexcept {
+        return number < std::max<u64>(credit_, options_.snapshot_initial_credit);
     }
 
     void fill_window(instant now, snapshot_actions& out) {
@@ -605,6 +621,7 @@ private:
     void request_chunk(slot& one, instant now, snapshot_actions& out) {
         const transfer_chunk& place = one.place;
         one.requested_at = now;
+        one.arrivals_before = arrivals_;
         one.source = holders_.empty() ? leader_ : holders_[place.number % holders_.size()];
         const snapshot_want request{term_, id(), place.section, place.offset, place.bytes};
         out.bulk.push_back({{one.source, incarnation_, request}, {}});
@@ -760,6 +777,8 @@ private:
     detail::lean_vector<section_plan> plan_;
     copy_progress copying_;
     transfer_chunks chunks_;
+    detail::chunk_window window_;
+    u64 arrivals_ = 0;  // The number of chunks that have arrived, including duplicates.
     detail::lean_vector<slot> slots_;
     detail::lean_vector<chunk> buffered_;  // Received, but not yet passed to the job.
     u64 next_chunk_ = 0;                   // The first chunk that has never had a slot.

@@ -60,6 +60,10 @@ struct recorder {
     // If true, the transport behaves as in release 0.2: it accepts only the data directory that it
     // knows for a peer, until the configuration records another one.
     bool enforces_known_directory = false;
+    // If set, these functions take the outgoing messages, and pass them to the hub later.
+    std::function<void(const envelope&)> carry_message;
+    std::function<void(const bulk_envelope&)> carry_bulk;
+    std::function<void(const core::note_envelope&)> carry_note;
 };
 struct listener {
     recorder* to = nullptr;
@@ -188,12 +192,12 @@ struct recording_transport : inproc_transport {
             to->offered_first = offer->first;
         if (const auto* done = std::get_if<snapshot_done>(&mail.body))
             to->busy += done->status == install_status::busy;
-        inproc_transport::send(mail);
+        to->carry_message ? to->carry_message(mail) : inproc_transport::send(mail);
     }
     void send(const bulk_envelope& mail) noexcept {
         to->pieces += std::holds_alternative<snapshot_piece>(mail.body);
         hub->wake(mail.peer);
-        inproc_transport::send(mail);
+        to->carry_bulk ? to->carry_bulk(mail) : inproc_transport::send(mail);
     }
     void announce_program(const core::about& self) noexcept {
         to->program = self;
@@ -203,7 +207,8 @@ struct recording_transport : inproc_transport {
     void send_note(const core::note_envelope& mail) noexcept {
         to->notes.push_back(mail);
         hub->wake(mail.peer);
-        if (!to->drops_extension_messages) inproc_transport::send_note(mail);
+        if (to->drops_extension_messages) return;
+        to->carry_note ? to->carry_note(mail) : inproc_transport::send_note(mail);
     }
     void know(node_id peer, u64 incarnation) noexcept {
         if (incarnation == 0) {

@@ -26,7 +26,7 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
             for (progress& each : office->peers) each.heartbeat_passed();
             touch();
         }
-        if (now_ >= office->notice_at) touch();
+        if (now_ >= earliest(office->notice_at, office->send_at)) touch();
         if (options_.check_quorum && now_ >= office->quorum_at) check_quorum();
         if (leading() != nullptr) advance_transfer();
         return;

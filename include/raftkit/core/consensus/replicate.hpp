@@ -168,6 +168,7 @@ template <class Unused>
         office->reads.wants_round() || (office->heartbeat_due && options_.lease_reads);
     if (round_begins) office->reads.begin_round(now_);
     const bool notice_due = now_ >= office->notice_at;
+    office->send_at = never;
     bool behind = false;
     const auto untold = [commit = commit_](const progress& each) {
         return each.told_commit < commit && each.told_commit < each.next().previous() &&
@@ -253,6 +254,12 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
             request_load(each);
             break;
         }
+        // Pacing delays a batch as a whole, even if the batch needs several messages.
+        const instant due = each.window().next_send_at(options_.inflight_messages_max);
+        if (due > now_ && !sent) [[unlikely]] {
+            office.send_at = earliest(office.send_at, due);
+            break;
+        }
         send_append(office, each,
                     log_.tail().take(each.cursor, log_.last_index(),
                                      {~u32{0}, options_.message_bytes_max}));
@@ -279,7 +286,7 @@ inline void basic_consensus<Unused>::send_append(leader_state& office, progress&
     send_now<append_request>(each.id, hard_.term, log_id{before, log_.term_at(before)}, commit_,
                              log_.last_index(), office.reads.round(), entries);
     each.told_commit = std::min(commit_, entries.empty() ? before : entries.last());
-    each.sent(entries);
+    each.sent(entries, now_);
 }
 
 // Asks whether the peer's log matches up to the entry before `next`.

@@ -188,7 +188,7 @@ inline instant basic_consensus<Unused>::deadline() const noexcept {
     instant next = never;
     if (const leader_state* office = leading()) {
         next = earliest(next, office->heartbeat_at);
-        next = earliest(next, office->notice_at);
+        next = earliest(next, earliest(office->notice_at, office->send_at));
         if (options_.check_quorum) next = earliest(next, office->quorum_at);
         if (office->transfer) next = earliest(next, office->transfer->deadline);
     } else {

@@ -11,7 +11,7 @@ RAFTKIT_INLINE result<void> snapshot_options::validate(const core::options& besi
         return detail::option_errors.snapshot_chunk_bytes.with(snapshot_chunk_bytes,
                                                                beside.message_bytes_max);
     }
-    if (count_is_bad(snapshot_window_chunks, 1))
+    if (count_is_bad(snapshot_window_chunks, 0))
         return detail::option_errors.snapshot_window_chunks.with(snapshot_window_chunks);
     if (count_is_bad(snapshot_initial_credit, 0))
         return detail::option_errors.snapshot_initial_credit.with(snapshot_initial_credit);

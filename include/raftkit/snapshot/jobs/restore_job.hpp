@@ -20,6 +20,7 @@
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/delta.hpp>
+#include <raftkit/snapshot/detail/heap_growth.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 #include <raftkit/snapshot/options.hpp>
 #include <raftkit/snapshot/read_through.hpp>
@@ -115,6 +116,7 @@ error restore_job<Writer, Store>::fill() noexcept {
         result<chunk> moved = next_chunk(*reader_, place_, chunk_bytes_);
         if (!moved) return moved.why();
         bytes += moved->bytes.size();
+        detail::grow_heap_ahead(moved->bytes.size());
         result<void> written =
             detail::call_machine([&] { return writer_->write(*moved); },
                                  [this] {

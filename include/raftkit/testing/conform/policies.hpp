@@ -265,13 +265,14 @@ void corruption(Report&& report, const Policy& policy) {
 }
 
 // A throttle answers with an instant that never falls, never lies before now, and always comes.
+// Sends may overtake other work, so their instants are compared only with each other.
 template <class Report, class Make>
 void throttle(Report&& report, Make&& make) {
     bool rises = true, not_before_now = true, comes = true;
     for (u64 seed = 1; seed <= 20; ++seed) {
         prng random(seed);
         auto asked = make();
-        instant now = instant{} + seconds(1), last{};
+        instant now = instant{} + seconds(1), last_send{}, last_other{};
         for (int i = 0; i < 500; ++i) {
             const bulk_request want{static_cast<bulk_use>(random.below(5)),
                                     static_cast<u32>(random.below(1u << 20)),
@@ -279,6 +280,7 @@ void throttle(Report&& report, Make&& make) {
             if constexpr (log_watching_throttle<decltype(asked)>)
                 asked.log_synced(microseconds(static_cast<i64>(random.below(20'000))), now);
             const instant go = asked.admit(want, now);
+            instant& last = want.use == bulk_use::send ? last_send : last_other;
             rises = rises && go >= last;
             not_before_now = not_before_now && go >= now;
             comes = comes && go < now + minutes(60);

@@ -254,7 +254,7 @@ inline seat_plan cluster::draw_seat(u64 id) const {
     options.founds_cluster = !world_.plan.founds_on_request;
     options.lease_reads = world_.plan.lease_reads;
     options.snapshot_chunk_bytes = 4096;
-    options.snapshot_window_chunks = one_of(dice, {1U, 2U, 8U});
+    options.snapshot_window_chunks = one_of(dice, {1U, 2U, 0U});
     options.snapshot_initial_credit = one_of(dice, {0U, 1U, 8U});
     options.snapshot_lease = seconds(5);
     options.snapshot_fallback = dice.below(2) == 0;

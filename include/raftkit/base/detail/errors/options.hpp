@@ -138,7 +138,7 @@ inline constexpr struct option_error_group : error_group {
     cause snapshot_staging_ttl{"snapshot_staging_ttl: not negative",
         "snapshot_staging_ttl% must not be negative"};
     cause snapshot_window_chunks{"snapshot_window_chunks: 1 to 64",
-        "snapshot_window_chunks% must be between 1 and 64"};
+        "snapshot_window_chunks% must be between 1 and 64, or 0 for an adaptive window"};
     cause spare_segments{"spare_segments: 1 to 8", "spare_segments% must be between 1 and 8"};
     cause sync_inline_max{"sync_inline_max: not negative", "sync_inline_max% must not be negative"};
     cause tail_bytes_max{"tail_bytes_max: at least inflight_bytes_max and one block",

@@ -6,17 +6,22 @@
 //     └─▶ collected ─▶ request n ─▶ reply to n or to a later request ─▶ served at the read index
 //                          └─ timeout or new leader: send the next request
 //
+// Two requests may be in flight at any time. On a long round trip, further requests are spread over
+// that round trip, so that a new read does not have to wait for the reply to an earlier request.
+//
 // Invariants: a request covers every read collected before it was sent, so a reply also covers the
 // reads of all earlier requests, whichever leader sends it. The staleness of a reply is measured on
 // this node's clock from the time its request was sent, so the clocks of different nodes are never
 // compared. Event loop only.
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include <raftkit/base/assert.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/core/detail/window_pacing.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -89,9 +94,15 @@ public:
 
 private:
     static constexpr instant long_ago{-(i64{1} << 62)};
-    static constexpr u32 in_flight_max = 2;
-    // The maximum size of `open_`, and also of `replies_`.
+    static constexpr u32 unpaced_max = 2;
+    // A paced request is sent only while fewer requests are open. A leader accepts this many.
+    static constexpr std::size_t paced_max = 32;
+    // On a local network, this interval lets many reads share each request.
+    static constexpr duration paced_interval_min = milliseconds(1);
+    // The maximum size of `replies_`.
     static constexpr std::size_t remembered_max = 16;
+    // The reply to a forgotten request is useless, so retries need places beyond `paced_max`.
+    static constexpr std::size_t open_max = paced_max + remembered_max;
 
     struct request {
         u64 number;
@@ -110,6 +121,13 @@ private:
     }
     bool has_waiting_reads() const noexcept {
         return some_of(open_, [](const request& each) { return each.chain != nullptr; });
+    }
+    // Returns the time at which another request may be sent although `unpaced_max` are in flight.
+    instant next_paced_at() const noexcept {
+        if (open_.empty() || open_.size() >= paced_max) return never;
+        const instant newest = open_.back().sent_at;
+        return std::max(newest + paced_interval_min,
+                        paced_send_time(open_.front().sent_at, newest, paced_max - open_.size()));
     }
     void forget_oldest() noexcept;
 
@@ -154,8 +172,8 @@ inline std::optional<u64> read_index_requests::next(node_id leader, instant now,
     const bool wanted = std::exchange(wants_refresh_, false) || collected_reads_ != nullptr ||
                         (in_flight == 0 && has_waiting_reads());
     if (!wanted && in_flight == 0) open_.clear();
-    if (!wanted || in_flight >= in_flight_max) return std::nullopt;
-    if (open_.size() == remembered_max) forget_oldest();
+    if (!wanted || (in_flight >= unpaced_max && now < next_paced_at())) return std::nullopt;
+    if (open_.size() == open_max) forget_oldest();
     open_.push_back(
         {next_number_, leader, now, now + timeout, true, std::exchange(collected_reads_, nullptr)});
     last_sent_at_ = now;
@@ -197,6 +215,7 @@ inline instant read_index_requests::deadline() const noexcept {
     if (idle()) return never;
     instant due = deadline_;
     if (collected_reads_ == nullptr && !has_waiting_reads()) return due;
+    if (collected_reads_ != nullptr) due = earliest(due, next_paced_at());
     for (const request& each : open_) {
         if (each.lost_at != long_ago) due = earliest(due, each.lost_at);
     }
