@@ -14,8 +14,7 @@ namespace {
 struct certificate_chain {
     folder files;
     certificate root = issue({.to = 3650 * day, .subject = "root"}, nullptr);
-    certificate intermediate =
-        issue({.from = -400 * day, .to = 5 * day, .subject = "between"}, &root);
+    certificate intermediate = issue({.to = 5 * day, .subject = "between"}, &root);
     certificate leaf = issue({.names = name_of_node(1), .to = 365 * day}, &intermediate);
 
     // Loads credentials whose certificate file holds the leaf certificate followed by `sent`, and
@@ -79,10 +78,23 @@ TEST_CASE("the thresholds of expiry warnings are relative to the lifetime, up to
 
 TEST_CASE("a short-lived certificate does not hide an intermediate CA that is due for renewal") {
     certificate_chain given;
+    given.intermediate = issue({.from = -400 * day, .to = 5 * day, .subject = "old"}, &given.root);
     given.leaf = issue({.names = name_of_node(1), .from = 0, .to = day}, &given.intermediate);
     const tls::credentials keys = given.load(given.intermediate.pem(), given.root.pem());
     REQUIRE(keys.warnings().size() == 1);
     CHECK(keys.warnings().front().c_str() == Contains("its intermediate CA"));
+}
+
+TEST_CASE("a fresh short-lived intermediate CA warns only if it cuts a certificate's life short") {
+    certificate_chain given;
+    given.intermediate = issue({.from = 0, .to = 2 * day, .subject = "short"}, &given.root);
+    for (const i64 days : {1, 365}) {
+        given.leaf =
+            issue({.names = name_of_node(1), .from = 0, .to = days * day}, &given.intermediate);
+        const tls::credentials keys = given.load(given.intermediate.pem(), given.root.pem());
+        CHECK(keys.warnings().size() == (days == 1 ? 0 : 1));
+        CHECK(keys.in_force()->endings().front().is_urgent(tls::seconds_now()) == (days != 1));
+    }
 }
 
 TEST_CASE("an intermediate CA in the CA file is not hidden by the root beside it") {

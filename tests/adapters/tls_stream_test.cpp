@@ -355,7 +355,7 @@ TEST_CASE("a certificate that peers would reject warns at startup and is rejecte
 
 TEST_CASE("a warning is issued 30 days before a certificate or its CA expires") {
     cluster net;
-    const certificate ca = issue({.from = -300 * day, .to = 50 * day, .subject = "short"}, nullptr);
+    const certificate ca = issue({.to = 50 * day, .subject = "short"}, nullptr);
     const auto keys =
         keys_of(net.files_of(1, issue({name_of_node(1)}, &ca), ca.pem() + net.ca.pem()));
     CHECK(keys.warnings(tls::seconds_now() + 19 * day).empty());

@@ -68,8 +68,9 @@ struct ending {
     /// The subject name of the certificate that expires at `not_after`, if that is an intermediate
     /// CA in the certificate file. Otherwise it is empty.
     std::string intermediate{};
-    /// The start of the validity of the certificate that expires at `not_after`.
-    i64 not_before = 0;
+    /// The lifetime, in seconds, of the certificate that expires at `not_after`. For a CA it is at
+    /// least the leaf's lifetime, because the operator does not expect to renew sooner than that.
+    i64 lifetime = 0;
 
     /// Returns whether the certificate should have been renewed by `now`: less than 30 days and
     /// less than a quarter of its lifetime remain. Automatic renewal usually happens earlier.
@@ -79,8 +80,7 @@ struct ending {
 
 private:
     bool is_in_last(i64 now, i64 days, i64 lifetime_divisor) const noexcept {
-        return not_after - now <
-               std::min(days * 86'400, (not_after - not_before) / lifetime_divisor);
+        return not_after - now < std::min(days * 86'400, lifetime / lifetime_divisor);
     }
 };
 
@@ -360,8 +360,10 @@ inline verdict context::own_fault(const std::string& own_name, i64 now) const {
 inline std::vector<ending> context::chain_endings() const {
     std::vector<ending> all;
     const auto add = [&](const std::string& file, const X509* each, std::string intermediate) {
-        all.push_back({file, inner::expiry_of(each), std::move(intermediate),
-                       seconds_of(X509_get0_notBefore(each))});
+        const i64 not_after = inner::expiry_of(each);
+        i64 lifetime = not_after - seconds_of(X509_get0_notBefore(each));
+        if (!all.empty()) lifetime = std::max(lifetime, all.front().lifetime);
+        all.push_back({file, not_after, std::move(intermediate), lifetime});
     };
     if (leaf() == nullptr) return all;
     add(from_.cert_file, leaf(), "");
