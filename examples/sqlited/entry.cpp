@@ -8,7 +8,7 @@ namespace {
 
 constexpr u8 entry_version = 1;
 constexpr entry_kind newest_kind = entry_kind::load_commit;
-constexpr u32 known_flags = static_cast<u32>(request_flags::independent);
+constexpr request_flags newest_flag = request_flags::without_foreign_keys;
 
 template <class Integer>
 void put(std::string& into, Integer value) {
@@ -34,12 +34,12 @@ std::optional<entry> decode_entry(raftkit::byte_span bytes) noexcept {
     const comparison_step step{in.take_u8()};
     in.take_u8();
     const u32 spare = in.take_u32();
-    const u32 flags = kind < entry_kind::request ? 0 : spare;
+    const request_flags flags{kind < entry_kind::request ? 0 : spare};
     const surroundings around{in.take<raftkit::i64>(), in.take_u64(), in.take_u64()};
     const raftkit::byte_span body = in.take_bytes(in.left());
-    if (!in.ok() || version != entry_version || kind > newest_kind || (flags & ~known_flags) != 0)
+    if (!in.ok() || version != entry_version || kind > newest_kind || flags > newest_flag)
         return std::nullopt;
-    return entry{kind, step, request_flags{flags}, around, body};
+    return entry{kind, step, flags, around, body};
 }
 
 std::string entry_of(entry_kind kind, const surroundings& around, std::string_view body,

@@ -27,11 +27,13 @@ enum class entry_kind : u8 {
     load_commit,  ///< The end of an upload under the rules of 0.3: u64 upload id | u64 bytes.
 };
 
-/// The options of a `request` entry, as bits.
+/// The options of a `request` entry. An entry has at most one of them.
 enum class request_flags : u32 {
     none = 0,
     /// Each statement commits or fails by itself, and an error does not stop the later statements.
     independent = 1,
+    /// The statements form one transaction that ignores foreign keys. The setting does not change.
+    without_foreign_keys = 2,
 };
 
 /// A decoded log entry, whose `body` refers to the encoded bytes.

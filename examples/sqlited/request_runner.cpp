@@ -61,6 +61,7 @@ public:
           db_(file.writer()),
           at_(at),
           independent_(request.flags == request_flags::independent),
+          without_foreign_keys_(request.flags == request_flags::without_foreign_keys),
           items_(json::parse(raftkit::as_text(request.body), nullptr, false)),
           outcomes_(items_.size()),
           initial_settings_(settings),
@@ -116,17 +117,22 @@ private:
         return check(db_.run(sql));
     }
 
+    void use_settings() {
+        const replay::pause unrestricted;
+        replicated_settings values = settings_;
+        if (without_foreign_keys_) values[foreign_keys_setting] = false;
+        changed_connection_ = true;
+        check(apply_settings(db_, values));
+    }
+
     void begin() {
         const replay::pause unrestricted;
         if (!check(db_.run("BEGIN IMMEDIATE"))) return;
-        if (!file_.has_settings() || changed_connection_) {
-            changed_connection_ = true;
-            if (!check(store_settings(db_, initial_settings_))) return;
-            if (!check(apply_settings(db_, initial_settings_))) return;
-        }
+        settings_ = initial_settings_;
+        if (!file_.has_settings() && !check(store_settings(db_, settings_))) return;
+        if (!file_.has_settings() || changed_connection_ || without_foreign_keys_) use_settings();
         check(file_.set_position(at_));
         sqlite3_set_last_insert_rowid(db_.get(), 0);
-        settings_ = initial_settings_;
         savepoints_.clear();
         in_unit_ = begun_ = deferring_ = false;
     }
@@ -235,13 +241,10 @@ private:
         switch (requested.what) {
             case control::none: break;
             case control::defer_foreign_keys: deferring_ = true; break;
-            case control::change_setting: {
-                const replay::pause unrestricted;
+            case control::change_setting:
                 settings_[requested.setting] = requested.value;
-                changed_connection_ = true;
-                check(apply_settings(db_, settings_));
+                use_settings();
                 break;
-            }
             case control::begin:
                 if (in_client_transaction())
                     return "cannot start a transaction within a transaction";
@@ -287,7 +290,7 @@ private:
     const state_file& file_;
     const connection& db_;
     const log_id at_;
-    const bool independent_;
+    const bool independent_, without_foreign_keys_;
     const json items_;
     std::vector<outcome> outcomes_;
     const replicated_settings initial_settings_;

@@ -64,9 +64,13 @@ std::string explain_unbound_name(const std::string& reply) {
                       failure.value("statement", -1));
 }
 
+request_flags flags_of(const statement_call& call) {
+    if (call.independent) return request_flags::independent;
+    return call.without_foreign_keys ? request_flags::without_foreign_keys : request_flags::none;
+}
+
 void log_statements(session& from, const request& asked, const statement_call& call) {
-    propose_statements(from.host(), call.statements,
-                       call.independent ? request_flags::independent : request_flags::none,
+    propose_statements(from.host(), call.statements, flags_of(call),
                        from.continuation([asked, format = call.format](session& to, error why,
                                                                        const std::string& reply) {
                            why ? answer_error(to, asked, why)

@@ -40,6 +40,8 @@ struct statement_call {
     bool independent = false;
     /// Turns the results, or the error of a statement, into the response. It may run on any thread.
     std::function<http_reply(std::string_view reply)> format;
+    /// Whether a write ignores foreign keys. Requires that `independent` is false.
+    bool without_foreign_keys = false;
 };
 
 /// Executes `call` through the log and responds. A follower passes `asked` to the leader instead.

@@ -45,7 +45,8 @@ statement_call make_call(const request& req, batch translated) {
         body += '}';
         return http_reply{200, std::move(body)};
     };
-    return {std::move(translated.statements), translated.independent, format};
+    return {std::move(translated.statements), translated.independent, format,
+            translated.without_foreign_keys};
 }
 
 batch translate_body(const request& req) {

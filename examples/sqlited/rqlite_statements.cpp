@@ -21,6 +21,12 @@ namespace {
 constexpr const char* invalid_parameters =
     "the values of a statement must be either positional, or named in one object. Each value must "
     "be a number, a string, a boolean, null or a list of bytes";
+constexpr const char* schema_table_error =
+    "the SQL script sets writable_schema, as a dump with virtual tables does, so it cannot run on "
+    "the existing database: build a database from it with sqlite3, and send that file";
+constexpr const char* missing_commit_error =
+    "the SQL script does not commit its transaction, so it may be truncated: send the complete "
+    "script";
 
 bool is_any_keyword(std::string_view token, std::initializer_list<std::string_view> keywords) {
     return std::ranges::any_of(keywords, [&](std::string_view keyword) {
@@ -129,13 +135,12 @@ std::string& sql_in(json& item) {
     return (item.is_array() ? item[0] : item).get_ref<std::string&>();
 }
 
-// A dump switches foreign keys off and wraps itself in a transaction. The pragma would change a
-// replicated setting for all clients, and the request already is a transaction.
-bool is_dump_wrapper(std::string_view sql) {
+// Returns the value that `sql` assigns to the pragma `name`, or "" for any other statement.
+std::string_view assigned_value(std::string_view sql, std::string_view name) {
     sql_tokens tokens(sql);
-    const std::string_view first = tokens.next();
-    return is_any_keyword(first, {"BEGIN", "COMMIT", "END"}) ||
-           (is_any_keyword(first, {"PRAGMA"}) && is_any_keyword(tokens.next(), {"foreign_keys"}));
+    if (!is_any_keyword(tokens.next(), {"PRAGMA"}) || !token_equals(tokens.next(), name)) return {};
+    tokens.next();  // This is "=" or "(".
+    return tokens.next();
 }
 
 batch malformed(std::string why) {
@@ -188,10 +193,23 @@ batch translate_script(std::string_view script) {
     if (script.find('\0') != script.npos || !is_valid_utf8(script))
         return malformed("the SQL script contains a NUL byte or invalid UTF-8: load a SQLite file");
     json statements = json::array({"PRAGMA defer_foreign_keys = ON"});
-    for (const std::string_view sql : split_script(script)) {
-        if (!is_dump_wrapper(sql)) statements.emplace_back(sql);
-    }
     batch result;
+    bool in_transaction = false;
+    for (const std::string_view sql : split_script(script)) {
+        if (!assigned_value(sql, "writable_schema").empty()) return malformed(schema_table_error);
+        // The request already is a transaction, and the pragma must not affect other clients.
+        const std::string_view first = sql_tokens(sql).next();
+        const std::string_view foreign_keys = assigned_value(sql, "foreign_keys");
+        if (is_any_keyword(first, {"BEGIN", "COMMIT", "END"})) {
+            in_transaction = is_any_keyword(first, {"BEGIN"});
+        } else if (!foreign_keys.empty()) {
+            result.without_foreign_keys |=
+                is_any_keyword(foreign_keys, {"OFF", "0", "NO", "FALSE"});
+        } else {
+            statements.emplace_back(sql);
+        }
+    }
+    if (in_transaction) return malformed(missing_commit_error);
     result.statements = json_text(statements);
     result.group_sizes = {statements.size()};
     result.read_only = false;

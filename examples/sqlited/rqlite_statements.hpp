@@ -19,6 +19,8 @@ struct batch {
     /// Whether all statements appear to be queries. This only selects the connection: a write that
     /// is mistaken for a query fails on the read-only connection.
     bool read_only = true;
+    /// Whether the statements come from a dump that switches foreign keys off.
+    bool without_foreign_keys = false;
 };
 
 /// Returns whether `body` starts like SQL rather than like JSON or a database file.

@@ -64,7 +64,7 @@ result<void> store_settings(const connection& db, const replicated_settings& val
 }
 
 result<void> apply_settings(const connection& db, const replicated_settings& values) {
-    static_assert(replicated_pragmas[0] == "foreign_keys");
+    static_assert(foreign_keys_setting == 0 && replicated_pragmas[0] == "foreign_keys");
     sqlite3_db_config(db.get(), SQLITE_DBCONFIG_ENABLE_FKEY, values[0] ? 1 : 0, nullptr);
     std::string sql;
     for (std::size_t index = 1; index < values.size(); ++index)

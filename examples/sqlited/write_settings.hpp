@@ -24,6 +24,8 @@ inline constexpr write_setting fixed_settings[] = {{"synchronous", "1"}, {"trust
 /// The pragmas that a request can change.
 inline constexpr std::array<std::string_view, 3> replicated_pragmas = {
     "foreign_keys", "recursive_triggers", "legacy_alter_table"};
+/// The index of `foreign_keys` in `replicated_pragmas`.
+inline constexpr std::size_t foreign_keys_setting = 0;
 /// The values of `replicated_pragmas`, in the same order.
 using replicated_settings = std::array<bool, replicated_pragmas.size()>;
 

@@ -56,6 +56,20 @@ def test_statements():
         assert node.http("GET", "/db/query?q=SELECT+'%ff'")[0] == 400
 
 
+def test_dump_ignores_foreign_keys():
+    """a dump can fill a table before it creates the referenced one, and foreign keys are on again afterwards"""
+    with RqliteCluster(1, RQLITE) as cluster:
+        node = cluster.leader()
+        node.results("/db/execute", "CREATE TABLE earlier(a)")
+        status, _, body = node.http("POST", "/db/load", """PRAGMA foreign_keys=OFF; BEGIN TRANSACTION;
+            CREATE TABLE sale(shop REFERENCES shop); INSERT INTO sale VALUES(1);
+            CREATE TABLE shop(id INTEGER PRIMARY KEY); INSERT INTO shop VALUES(1); COMMIT;""")
+        assert status == 200 and node.rows("SELECT * FROM sale") == [[1]], body
+        assert node.http("POST", "/db/load", "PRAGMA foreign_keys=OFF; INSERT INTO sale VALUES(2)")[0] == 200
+        assert node.results("/db/execute", "INSERT INTO sale VALUES(3)") == [{"error": "FOREIGN KEY constraint failed"}]
+        assert node.rows("SELECT * FROM sale") == [[1], [2]]
+
+
 def test_unread_error():
     """a client that leaves an error's body unread, as pyrqlite does, can send its next request"""
     with RqliteCluster(1, RQLITE) as cluster:

@@ -80,7 +80,7 @@ TEST_CASE("only the entry kinds of 0.3 have flags, and an unknown flag stops the
     CHECK_FALSE(database::check_command(raftkit::as_bytes(old), 0));
     CHECK(database::check_command(raftkit::as_bytes(current), 0));
     CHECK_FALSE(database::check_command(raftkit::as_bytes(current), 1));
-    old[4] = current[4] = 3;
+    old[4] = current[4] = 4;
     CHECK(decode_entry(raftkit::as_bytes(old))->flags == request_flags::none);
     CHECK_FALSE(decode_entry(raftkit::as_bytes(current)));
 }

@@ -51,6 +51,14 @@ TEST_CASE("a request is read-only if all of its statements are queries") {
 TEST_CASE("a dump does not switch foreign keys off for other clients") {
     CHECK(translate_script("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nA;\nCOMMIT;\n")
               .statements == R"(["PRAGMA defer_foreign_keys = ON","A"])");
+    CHECK(translate_script("PRAGMA foreign_keys = 0; A").without_foreign_keys);
+    CHECK(!translate_script("PRAGMA foreign_keys = ON; A").without_foreign_keys);
+}
+
+TEST_CASE("a truncated script, or one that edits the schema table, is rejected with the reason") {
+    CHECK(translate_script("BEGIN; A;").error.find("truncated") != std::string::npos);
+    CHECK(translate_script("BEGIN; PRAGMA writable_schema=ON; COMMIT;").error.find("virtual") !=
+          std::string::npos);
 }
 
 TEST_CASE("cells are written as rqlite writes them") {
