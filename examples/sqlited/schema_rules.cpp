@@ -95,8 +95,8 @@ result<std::string> objection_to_shadow_triggers(const connection& on) {
 }
 
 // These functions embed an argument differently if it is the result of another JSON function.
-// SQLite still knows that about a value that is being stored, but not about a value read from a row.
-// It therefore cannot find the row's index entry again, and every node would stop with
+// SQLite still knows that about a value that is being stored, but not about a value read from a
+// row. It therefore cannot find the row's index entry again, and every node would stop with
 // SQLITE_CORRUPT. `call` looks like "json_array(-1)".
 bool depends_on_json_subtype(std::string_view call) {
     constexpr std::string_view endings[] = {"_quote(", "_array(",  "_object(",
