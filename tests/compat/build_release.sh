@@ -12,10 +12,14 @@ fi
 mkdir -p "$into"
 cd "$into"
 git -C "$kit" archive "$commit" include examples/kvd examples/serving | tar -x
+rm -f examples/serving/{certificates,handshakes}.cpp # The kvd of 0.2 is built without TLS.
 
-# One unoptimized translation unit builds in a fraction of the time. Two files are compiled separately,
+# One unoptimized translation unit builds in a fraction of the time. A few files are compiled separately,
 # because their file-local names clash with those of others.
 sources=(together.cpp examples/kvd/resp.cpp examples/kvd/local_commands.cpp)
+for source in examples/serving/{overview_page,users}.cpp; do
+    if [[ -e $source ]]; then sources+=("$source"); fi
+done
 for source in examples/kvd/*.cpp examples/serving/*.cpp; do
     [[ " ${sources[*]} " == *" $source "* ]] || echo "#include \"$source\""
 done >together.cpp
@@ -24,4 +28,4 @@ for source in "${sources[@]}"; do
     objects+=("${source//\//_}.o")
     "$@" -std=c++20 -DNDEBUG -Iinclude -Iexamples -c "$source" -o "${objects[-1]}"
 done
-"${@: -1}" "${objects[@]}" -pthread -o kvd
+"${@: -1}" "${objects[@]}" -pthread -lcrypt -o kvd

@@ -64,11 +64,15 @@ if(TARGET kvd_judge)
 endif()
 # Among the first, for it compiles: beside tests that mostly wait.
 if(TARGET kvd_judge)
-    add_test(NAME e2e/upgrade
-        COMMAND bash "${PROJECT_SOURCE_DIR}/tests/compat/upgrade.sh" "${CMAKE_CURRENT_BINARY_DIR}/ac834ba"
-            "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
-    set_tests_properties(e2e/upgrade PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77 COST 100
-        ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>;KVD_INSPECT=$<TARGET_FILE:inspect>")
+    set(upgrade_suites upgrade upgrade_from_0_2)
+    set(upgrade_commits ac834ba c5f929ca)
+    foreach(name commit IN ZIP_LISTS upgrade_suites upgrade_commits)
+        add_test(NAME e2e/${name}
+            COMMAND bash "${PROJECT_SOURCE_DIR}/tests/compat/upgrade.sh" ${name} "${CMAKE_CURRENT_BINARY_DIR}/${commit}"
+                "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
+        set_tests_properties(e2e/${name} PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77 COST 100
+            ENVIRONMENT "KVD_JUDGE=$<TARGET_FILE:kvd_judge>;KVD_INSPECT=$<TARGET_FILE:inspect>")
+    endforeach()
 endif()
 if(TARGET sqlited)
     set_property(TEST "e2e/service" "e2e/sqlited" "e2e/sqlited_protected" "e2e/sqlited_rqlite" "e2e/http_ports"

@@ -120,13 +120,14 @@ def test_incremental_snapshots():
         cluster.start()
         cluster.caught_up(leader)
         check(leader)
-        with Cluster(1, ["--begin-with", places[1]]) as restored:
+        with Cluster(1, ["--begin-with", places[1]], SHORT) as restored:
             check(restored.leader())
             assert restored.leader().ask("PEXPIRE", "lease", 1) == 1
             wait_until(lambda: restored.leader().ask("GET", "lease") is None, "the key to expire")
         status, _, remarks = inspect("export", leader.data, backup + ".old", "--level", "1")
         assert status == 0 and "never expire" in remarks, remarks
-        with Cluster(1, ["--begin-with", inspect("import", backup + ".old", backup + ".1")[1].split(":")[0]]) as old:
+        imported = inspect("import", backup + ".old", backup + ".1")[1].split(":")[0]
+        with Cluster(1, ["--begin-with", imported], SHORT) as old:
             assert [old.leader().ask("DBSIZE"), old.leader().ask("TTL", "lease")] == [1012, -1]
 
 
