@@ -32,12 +32,12 @@ inline constexpr std::string_view migration_templates[] = {
     "ALTER TABLE %T ADD x%n DEFAULT %n CHECK (x%n IS NOT 2)",
     "ALTER TABLE %T RENAME c TO d|\nALTER TABLE %T RENAME d TO c",
     "ALTER TABLE %T DROP x%n",
-    "CREATE TRIGGER u_%T AFTER UPDATE ON %T WHEN new.id < 3 BEGIN "
-    "UPDATE %T SET c = json_object('n', new.id) WHERE id = new.id + 1; END",
-    "CREATE TRIGGER i_%T AFTER INSERT ON %T BEGIN INSERT INTO search VALUES(new.a); "
-    "REPLACE INTO boxes VALUES(%n, 0, %n); END",
-    "CREATE TRIGGER d_%T BEFORE DELETE ON %T BEGIN DELETE FROM search WHERE search MATCH '%w'; "
-    "SELECT raise(ROLLBACK, 'protected') WHERE old.id = 1; END",
+    ("CREATE TRIGGER u_%T AFTER UPDATE ON %T WHEN new.id < 3 BEGIN "
+     "UPDATE %T SET c = json_object('n', new.id) WHERE id = new.id + 1; END"),
+    ("CREATE TRIGGER i_%T AFTER INSERT ON %T BEGIN INSERT INTO search VALUES(new.a); "
+     "REPLACE INTO boxes VALUES(%n, 0, %n); END"),
+    ("CREATE TRIGGER d_%T BEFORE DELETE ON %T BEGIN DELETE FROM search WHERE search MATCH '%w'; "
+     "SELECT raise(ROLLBACK, 'protected') WHERE old.id = 1; END"),
     "DROP TRIGGER i_%T",
     "CREATE VIEW v%n AS SELECT json_group_array(json_array(id)) AS j FROM %T",
     "CREATE VIEW v%n AS SELECT highlight(search, 0, '<', '>') FROM search WHERE body MATCH '%w'",
