@@ -2,7 +2,7 @@
 """Measures what key expiry costs in a cluster of three kvd nodes.
 
 The benchmark compares the p99 latency of other requests before and during the expiry of many keys. With --against, it
-also compares SET without an expiry time with another kvd program. The environment variable KVD names the kvd program."""
+instead compares SET without an expiry time with another kvd. The environment variable KVD names the kvd program."""
 
 import argparse
 import csv
@@ -27,8 +27,9 @@ def send_for_each_key(cluster: Cluster, keys: int, command: bytes, argument: byt
 
 def run_clients(cluster: Cluster, requests: int, *arguments: str) -> list[dict[str, str]]:
     """Runs redis-benchmark with 50 clients, and returns its row for each command."""
-    output = subprocess.run(["redis-benchmark", "-p", str(cluster.clients[cluster.leader()]), "-n", str(requests), "--csv",
-                             *arguments], capture_output=True, text=True, check=True).stdout
+    port = cluster.clients[cluster.leader()]
+    output = subprocess.run(["redis-benchmark", "-p", str(port), "-n", str(requests), "--csv", *arguments],
+                            capture_output=True, text=True, check=True).stdout
     return list(csv.DictReader(output.splitlines()))
 
 
@@ -85,7 +86,8 @@ def measure_plain_set(options: argparse.Namespace) -> None:
             rates: dict[Cluster, list[float]] = {kvd: [], baseline: []}
             for number in range(options.rounds):
                 for cluster in (kvd, baseline) if number % 2 else (baseline, kvd):
-                    (row,) = run_clients(cluster, requests, "-t", "set", "-d", "128", "-r", "100000", "-P", str(pipeline))
+                    (row,) = run_clients(cluster, requests, "-t", "set", "-d", "128", "-r", "100000",
+                                         "-P", str(pipeline))
                     rates[cluster].append(float(row["rps"]))
             compare(f"SET without expiry, pipelines of {pipeline}", "requests/s", "higher", ("kvd", rates[kvd]),
                     ("baseline", rates[baseline]), 1)

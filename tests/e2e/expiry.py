@@ -44,7 +44,7 @@ def test_ttl_of_an_idle_leader():
 
 
 def test_watch():
-    """EXEC notices another connection's write, also through ONCE on a pipeline; a closed connection frees its watches"""
+    """EXEC notices another connection's write, also with ONCE in a pipeline; a closed connection frees its watches"""
     with Cluster(1) as cluster:
         node = cluster.leader()
         session = node.ask("ONCE", "BEGIN")
@@ -97,7 +97,8 @@ def test_incremental_snapshots():
         assert inspect("export", leader.data, backup)[0] == 0
         places = [inspect("import", each, each + ".store")[1].split(":")[0] for each in (full, backup)]
         difference = inspect("diff", *places)[1]
-        assert difference.count("+ newest") == 2 and "1 added, 0 removed, 0 changed, 1011 unchanged" in difference, difference
+        assert difference.count("+ newest") == 2, difference
+        assert "1 added, 0 removed, 0 changed, 1011 unchanged" in difference, difference
         assert inspect("extract", leader.data, backup + ".files")[0] == 0
         assert inspect("verify", leader.data)[0] == 0
 
@@ -191,7 +192,7 @@ class Counter(Client):
 
 def test_locks_and_counters_under_leader_kills():
     """locks exclude each other and a WATCH-based counter is linearizable while leaders are killed"""
-    with Cluster(options=["--snapshot-entries", 300, "--trailing", 30, "--segment-bytes", 16384], election=SHORT) as cluster:
+    with Cluster(3, ["--snapshot-entries", 300, "--trailing", 30, "--segment-bytes", 16384], SHORT) as cluster:
         wait_until(lambda: cluster.leader().ask("TYPE", "k") == "none", "the agreement")
         history, stop = History(os.path.join(cluster.folder, "history")), threading.Event()
         lockers = [Locker(number, 1, cluster.nodes, history, stop) for number in (1, 2, 3)]
