@@ -43,6 +43,24 @@ TEST_CASE(
     CHECK_FALSE(of.pins.pinned(id_of(20)));
 }
 
+TEST_CASE("a slow disk does not shrink the adaptive window, which stays within its limit") {
+    constexpr u64 chunks = 600;
+    follower of(0);
+    of.leader_has(20, {text_of(64 * chunks)});
+    of.offer();
+    u64 writes = 0, slots_most = 0;
+    // Each write takes four round trips, however many chunks it has.
+    for (; of.received == 0 && writes < chunks; ++writes) {
+        slots_most = std::max<u64>(slots_most, of.it.outstanding());
+        of.advance(milliseconds(20));
+        for (const wanted& each : of.wants()) of.answer(each);
+        of.advance(milliseconds(60));
+        of.work_off(1);
+    }
+    CHECK(writes <= chunks / 16);
+    CHECK(slots_most == detail::chunk_window::limit_for(64));
+}
+
 TEST_CASE("at most a window of chunks is asked for or in memory, whatever the size") {
     // requirement: peak memory <= window x chunk
     follower of(3);

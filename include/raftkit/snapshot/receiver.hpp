@@ -595,8 +595,12 @@ private:
         return window_adapts() ? window_.limit() : options_.snapshot_window_chunks;
     }
     bool window_has_space() const noexcept {
-        const bool adapts = window_adapts() && !may_come_unrequested(next_chunk_);
-        return slots_.size() < (adapts ? window_.size() : window_limit());
+        if (slots_.size() >= window_limit()) return false;
+        if (!window_adapts() || may_come_unrequested(next_chunk_)) return true;
+        // The adaptive size describes the link, so chunks that wait for the disk do not count.
+        u32 requested = 0;
+        for (const slot& each : slots_) requested += each.state == slot::requested ? 1 : 0;
+        return requested < window_.size();
     }
     // The first chunks may be in flight even if `credit_` is 0, because the core clears the credit
     // of an offer that it has delayed. They need slots at once, and their latency means nothing.
