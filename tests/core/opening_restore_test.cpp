@@ -114,3 +114,22 @@ TEST_CASE("until its snapshot is restored a node neither campaigns nor applies, 
         CHECK(core::invariants::check(one.node) == nullptr);
     }
 }
+
+TEST_CASE("the only voter leads as soon as its snapshot is restored, without an election timeout") {
+    core::recovered found = restarted::found(false);
+    found.base.members = found.snapshot->members = voters(1);
+    core::consensus node(identity{7, 1, {1}, 0}, {}, std::move(found), 1);
+    const auto run_without_time_passing = [&node] {
+        node.advance({});
+        while (node.has_effects()) {
+            const effects& out = node.take_effects();
+            if ((out.has & effects::persisting) != 0) node.persisted(out.persist.id);
+        }
+    };
+    run_without_time_passing();
+    REQUIRE_FALSE(node.leads());
+
+    node.snapshot_restored(*node.accepted());
+    run_without_time_passing();
+    CHECK(node.leads());
+}

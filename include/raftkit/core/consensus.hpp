@@ -270,6 +270,7 @@ private:
     bool waits_to_bootstrap() const noexcept;
     bool may_acknowledge() const noexcept;
     void try_join() noexcept;
+    void campaign_now_if_only_voter() noexcept;
     void record_campaign(node_id by) noexcept;
     bool accepts_sender(const envelope& mail) noexcept;
     bool accepts_new_incarnation(const envelope& mail) noexcept;

@@ -16,7 +16,7 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
         started_ = true;
         timer_.restart(now_, options_, random_);
         if (options_.lease_reads) refuse_votes_until_ = now_ + promised();
-        if (is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
+        campaign_now_if_only_voter();
     }
     introduce_self();
     if (leader_state* office = leading()) {
@@ -42,6 +42,13 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     if (hurries != 0 && role() == role_kind::pre_candidate)
         timer_.hurry(now_, options_.heartbeat_interval, hurries - 1);
     touch();
+}
+
+// The only voter has no leader to wait for, so it skips the election timeout. Call this whenever a
+// condition that kept a starting node from campaigning ends.
+template <class Unused>
+inline void basic_consensus<Unused>::campaign_now_if_only_voter() noexcept {
+    if (started_ && is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
 }
 
 template <class Unused>

@@ -94,7 +94,7 @@ inline void basic_consensus<Unused>::try_join() noexcept {
     }
     book_.joined = true;
     book_changed();
-    if (started_ && is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
+    campaign_now_if_only_voter();
 }
 
 // Records that the node `by` is campaigning or leading. A voter campaigns only if it was told to

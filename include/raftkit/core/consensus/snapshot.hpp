@@ -250,6 +250,7 @@ inline void basic_consensus<Unused>::snapshot_restored(accepted_install what) no
         applied_ = handed_ = std::max(handed_, id.at.index);
         apply_cursor_ = {handed_.next(), 0, 0, 0};
         commit_ = std::max(commit_, std::min(id.at.index, log_.last_index()));
+        campaign_now_if_only_voter();
         return;
     }
     if (!flow_.is(id) || flow_.step != install_step::restoring) return;
@@ -290,6 +291,7 @@ inline bool basic_consensus<Unused>::restore_instead(const snapshot_meta* older)
     } else {
         newest_.reset();
         opening_restore_ = false;
+        campaign_now_if_only_voter();
     }
     return true;
 }
