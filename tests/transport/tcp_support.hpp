@@ -89,6 +89,7 @@ struct basic_node {
     void process_ended(node_id peer, u64 process) noexcept {
         ended += std::to_string(peer.value) + ":" + std::to_string(process) + " ";
     }
+    void message_arriving(node_id peer, u64 bytes) noexcept { arriving_bytes[peer.value] += bytes; }
 
     void drain() { transport.drain(*this); }
     std::string address() const { return transport.listening_at(); }
@@ -110,7 +111,8 @@ struct basic_node {
     std::map<u64, core::about> programs;
     std::vector<core::note_envelope> notes;
     std::string ended;
-    bool distrusts = false;  // every append
+    std::map<u64, u64> arriving_bytes;  // The reported bytes of unfinished messages, by peer.
+    bool distrusts = false;             // every append
 };
 
 using tcp_node = basic_node<tcp_transport>;

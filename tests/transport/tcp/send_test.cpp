@@ -30,6 +30,33 @@ TEST_CASE("nodes send and receive entries larger than their own command_bytes_ma
     CHECK(a.states == "2+");
 }
 
+TEST_CASE("the bytes of an unfinished message are reported, except on the bulk lane") {
+    network net;
+    tcp_node& node = net.add(who(1));
+    block_pool pool;
+    run_builder builder(pool);
+    const std::string text(4000, 'x');
+    const run_view one = builder.append({{1}, {1}}, entry_kind::command, as_bytes(text), 0);
+    encoded_frame append;
+    REQUIRE(encode(envelope{{1}, 0, append_request{{1}, {}, {}, {}, 0, one}}, append));
+
+    raw_peer bulk(node);
+    bulk.say_hello(3, 1, wire_lane::bulk);
+    REQUIRE(net.until([&] { return bulk.listen() && !bulk.received.empty(); }));
+    bulk.put(append.head_span().first(8));
+    raw_peer control(node);
+    control.say_hello(2, 1);
+    REQUIRE(net.until([&] { return node.states == "2+"; }));
+    control.put(append.head_span());
+    control.put(append.tail.bytes().first(1000));
+    REQUIRE(net.until([&] { return node.arriving_bytes[2] >= 1000; }));
+    CHECK(node.mail.empty());
+    control.put(append.tail.bytes().subspan(1000));
+    REQUIRE(net.until([&] { return node.has("append " + text); }));
+    CHECK(node.arriving_bytes[2] < append.size());
+    CHECK(node.arriving_bytes[3] == 0);
+}
+
 TEST_CASE("frames that wait for a flush do not take buffer space from a later large frame") {
     network net;
     tcp_options small;
