@@ -80,6 +80,7 @@ struct noting_transport : inproc_transport {
         inproc_transport::drain(sink);
         if constexpr (core::note_sink<Sink>) {
             if (how == note_defect::sees_crashes) sink.process_ended({1}, 1);
+            sink.message_arriving({1}, 1);  // The manual tells custom transports to call this.
         }
     }
     note_defect how;

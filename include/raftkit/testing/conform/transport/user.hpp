@@ -223,6 +223,8 @@ public:
         kept_of_notes.push_back(core::keep_bytes(notes.back().body));
     }
     void process_ended(node_id, u64 process) noexcept { ended.push_back(process); }
+    /// Ignores the progress of an unfinished message, which a transport may report at any time.
+    void message_arriving(node_id, u64) noexcept {}
 
     // How often these words came.
     std::size_t heard(const std::string& words) const {
