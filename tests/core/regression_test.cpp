@@ -174,6 +174,52 @@ TEST_CASE("one command larger than tail_bytes_max does not close the intake for 
     }
 }
 
+TEST_CASE("a follower whose state machine lags is sent about one message per heartbeat") {
+    core::options numbers;
+    numbers.message_bytes_max = 64U << 10;
+    lone leader(joined(3), numbers);
+    numbers.inflight_bytes_max = numbers.tail_resident_bytes = numbers.tail_bytes_max = block_bytes;
+    lone follower(joined(3), numbers);
+    follower.node.advance({});
+    win_with_one_vote(leader);
+    // Each core knows the other one as node 2. Returns the number of messages with entries.
+    const auto exchange = [&] {
+        u32 with_entries = 0;
+        for (int round_trip = 0; round_trip < 20; ++round_trip) {
+            for (const envelope& each : std::exchange(leader.sent, {})) {
+                const auto* append = std::get_if<append_request>(&each.body);
+                if (append == nullptr || each.peer != node_id{2}) continue;
+                with_entries += append->entries.empty() ? 0U : 1U;
+                follower.hear(2, *append);
+            }
+            for (const envelope& each : std::exchange(follower.sent, {})) leader.hear(2, each.body);
+        }
+        return with_entries;
+    };
+    const auto heartbeat = [&] {
+        leader.hear_stored(3, leader.node.status().last.value);
+        leader.node.advance(leader.node.deadline() + numbers.heartbeat_interval);
+        leader.turn();
+        return exchange();
+    };
+    const std::vector<std::byte> command(50'000);
+    for (int count = 0; count < 40; ++count) {
+        REQUIRE(leader.node.propose(entry_kind::command, command));
+        leader.turn();
+        leader.hear_stored(3, leader.node.status().last.value);
+        (void)exchange();
+    }
+    const index_t last = leader.node.status().last;
+    REQUIRE(follower.node.status().last.value + 10 < last.value);
+    for (int beat = 0; beat < 3; ++beat) CHECK(heartbeat() == 1);
+
+    for (int beat = 0; beat < 40 && follower.node.status().last < last; ++beat) {
+        follower.node.applied(follower.handed);
+        (void)heartbeat();
+    }
+    CHECK(follower.node.status().last == last);
+}
+
 TEST_CASE("a transfer ends well when its target is heard as leader first") {
     lone leader(joined(2));
     win_with_one_vote(leader);

@@ -122,7 +122,7 @@ public:
     peer_mode mode() const noexcept { return static_cast<peer_mode>(mode_.index()); }
 
     bool may_send(u32 messages_max, u64 bytes_max) const noexcept {
-        if (is_replicating()) return window_.fits(messages_max, bytes_max);
+        if (is_replicating()) return window_.fits(single_message_ ? 1 : messages_max, bytes_max);
         const probing* probe = mode_.get_if<probing>();
         return probe != nullptr && !probe->waiting;
     }
@@ -136,6 +136,9 @@ public:
         next_ = entries.end_index();
         window_.push(entries.last(), entries.bytes, now);
     }
+    /// Limits the window to one message until the peer stores more entries. The reply to an empty
+    /// probe does not show that the peer has space, and a peer without space drops a whole window.
+    void limit_to_single_message() noexcept { single_message_ = true; }
     void heartbeat_passed() noexcept {
         if (probing* probe = mode_.get_if<probing>()) probe->waiting = false;
         load_paused = false;
@@ -147,6 +150,7 @@ public:
         window_.free_through(stored);
         if (stored <= match_) return false;
         match_ = stored;
+        single_message_ = false;
         if (next_ <= match_) move_next(match_.next());
         if (is_probing()) become_replicating();
         RAFTKIT_ASSERT(match_ < next_);
@@ -204,6 +208,7 @@ private:
     index_t lacks_;        // a snapshot at or above this index; 0: none
     snapshotting beside_;  // its shipment
     inflight_window window_;
+    bool single_message_ = false;
 };
 
 }  // namespace core

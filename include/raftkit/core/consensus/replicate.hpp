@@ -280,8 +280,10 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
 template <class Unused>
 inline void basic_consensus<Unused>::send_append(leader_state& office, progress& each,
                                                  const run_view& entries) noexcept {
-    if (entries.bytes > probe_bytes_max && each.is_probing()) [[unlikely]]
+    if (entries.bytes > probe_bytes_max && each.is_probing()) [[unlikely]] {
+        each.limit_to_single_message();
         return send_empty_probe(office, each);
+    }
     const index_t before = entries.first.previous();
     send_now<append_request>(each.id, hard_.term, log_id{before, log_.term_at(before)}, commit_,
                              log_.last_index(), office.reads.round(), entries);
