@@ -166,7 +166,7 @@ session::flow session::dispatch_once(words args) {
         }
     }
     if (!why.empty()) {
-        if (exec) drop_transaction();
+        if (transaction_) drop_transaction();
         fail(why);
         return flow::on;
     }
@@ -188,7 +188,7 @@ session::flow session::dispatch_once(words args) {
     request& req = add_request(request::what_for::once);
     if (!settles && op->rejection.empty())
         op->rejection = write_once_entry(commands, exec, req.appends);
-    if (exec) drop_transaction();
+    if (transaction_) drop_transaction();
     op->id = line.key;
     op->key = op->id.to_request_key();
     op->key.in_order = in_order;

@@ -62,6 +62,15 @@ def test_watch():
         wait_until(lambda: info(node, "clients")["total_watched_keys"] == "0", "the watch to be released")
 
 
+def test_settle_keeps_watches():
+    """ONCE ... EXEC outside a transaction only settles a request, so the connection keeps its watches"""
+    with Cluster(1) as cluster, cluster.leader().connect() as one:
+        for session, error in ((one.ask("ONCE", "BEGIN"), "NEVER"), ("malformed", "ERR")):
+            assert [one.ask("WATCH", "k"), one.ask("SET", "k", 1)] == ["OK", "OK"]
+            assert one.ask("ONCE", session, 1, "EXEC").startswith(error)
+            assert [one.ask("MULTI"), one.ask("INCR", "k"), one.ask("EXEC")] == ["OK", "QUEUED", None]
+
+
 def test_failed_watch():
     """a transaction is aborted after a WATCH that failed, unless the client has repeated that WATCH"""
     with Cluster() as cluster:
