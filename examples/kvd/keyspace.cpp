@@ -179,7 +179,7 @@ void entry_writer::add(raftkit::u8 code, words args) {
 }
 
 void entry_writer::add_watches(const watch_list& watches) {
-    if (watches.keys.empty()) return;
+    if (watches.empty()) return;
     std::vector<std::byte> indexes(watches.keys.size() * sizeof(raftkit::u64));
     std::byte* at = indexes.data();
     std::vector<std::string_view> args;
@@ -188,6 +188,10 @@ void entry_writer::add_watches(const watch_list& watches) {
         args.insert(args.end(), {key, raftkit::as_text({at, sizeof index})});
         at += sizeof index;
     }
+    // A failed watch of any key aborts the transaction.
+    std::array<std::byte, sizeof watch_list::failed> failed{};
+    raftkit::store_le(failed.data(), watch_list::failed);
+    if (watches.exceeded_limit) args.insert(args.end(), {"", raftkit::as_text(failed)});
     add(watch_check_code, args);
 }
 

@@ -87,7 +87,7 @@ void session::run_transaction() {
     transaction_ = false;
     if (!why.empty()) {
         fail(why);
-    } else if (!watches_.keys.empty() || std::any_of(commands.begin(), commands.end(), needs_log)) {
+    } else if (!watches_.empty() || std::any_of(commands.begin(), commands.end(), needs_log)) {
         start_write(request::what_for::write, &commands, nullptr, {});
         if (!commands.empty())
             requests_.back()->slot = slot_of(*commands[0].row, views(commands[0].args));

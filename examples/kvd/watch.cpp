@@ -14,9 +14,10 @@ session::flow session::start_watch(const command_row& row, words args) {
     for (const std::string_view key : args.subspan(1))
         bytes += watches_.keys.contains(key) ? 0 : watch_list::bytes_of(key);
     if (bytes > watch_list::bytes_max) {
+        watches_.exceeded_limit = true;
         fail(
-            "ERR the watched keys of this connection would exceed 512 KiB: watch fewer keys, or "
-            "send UNWATCH first");
+            "ERR the watched keys of this connection would exceed 512 KiB, so its next EXEC will "
+            "return nil: send UNWATCH, and watch fewer keys");
         return flow::on;
     }
     // As in Redis, watching a key again does not hide a change since its first WATCH.
@@ -54,7 +55,8 @@ void session::release_watches() {
     // A WATCH that is in progress here belongs to a closed connection, and its index is unknown.
     std::erase_if(watches_.keys,
                   [](const auto& watch) { return watch.second == watch_list::in_progress; });
-    if (watches_.keys.empty()) return;
+    watches_.exceeded_limit = false;
+    if (watches_.empty()) return;
     entry_writer entry;
     entry.begin(protocol, true);
     entry.add_watches(std::exchange(watches_, {}));

@@ -20,9 +20,14 @@ struct watch_list {
     /// Returns the space that a watched key needs in a log entry, with its index and two lengths.
     static std::size_t bytes_of(std::string_view key) { return key.size() + 16; }
 
+    /// Returns true if EXEC does not depend on any WATCH.
+    bool empty() const { return keys.empty() && !exceeded_limit; }
+
     /// For each key, the log index of its WATCH.
     std::map<std::string, raftkit::u64, std::less<>> keys;
     std::size_t bytes = 0;
+    /// True if a WATCH was rejected because of `bytes_max`. The next transaction is then aborted.
+    bool exceeded_limit = false;
 };
 
 }  // namespace kvd

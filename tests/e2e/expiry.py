@@ -56,10 +56,22 @@ def test_watch():
                 commands = [("WATCH", "k", "other"), ("MULTI",), ("INCR", "n"), ("ONCE", session, number, "EXEC")]
                 one.send(b"".join(encode(*words) for words in commands))
                 assert [one.read() for _ in commands] == ["OK", "OK", "QUEUED", expected]
-            assert "512 KiB" in one.ask("WATCH", "x" * 600000)
             assert one.ask("WATCH", "abandoned") == "OK"
             assert info(node, "clients")["total_watched_keys"] == "1"
         wait_until(lambda: info(node, "clients")["total_watched_keys"] == "0", "the watch to be released")
+
+
+def test_watch_over_the_limit():
+    """a WATCH that exceeds the size limit aborts the next transaction, unless UNWATCH comes first"""
+    with Cluster(1) as cluster, cluster.leader().connect() as one:
+        def increment(*exec_words):
+            assert [one.ask("MULTI"), one.ask("INCR", "n")] == ["OK", "QUEUED"]
+            return one.ask(*exec_words, "EXEC")
+        for count, prefix in enumerate(((), ("ONCE", one.ask("ONCE", "BEGIN"), 1)), 1):
+            assert "512 KiB" in one.ask("WATCH", "n", "x" * 600000)
+            assert [increment(*prefix), increment()] == [None, [count]]
+        assert "512 KiB" in one.ask("WATCH", "n", "x" * 600000)
+        assert [one.ask("UNWATCH"), increment()] == ["OK", [3]]
 
 
 def test_settle_keeps_watches():
