@@ -184,10 +184,12 @@ private:
         changed_connection_ |= changed_schema_;
         const int number = static_cast<int>(index);
         if (replay::must_abort()) return reject(replay::refusal(), number);
-        if (!replay::refusal().empty()) {
-            made.why = replay::refusal();
-        } else if (is_local_failure(made.failed)) {
+        // A refusal counts only if it made the statement fail. PRAGMA table_list compiles each view
+        // that this connection has not used yet, and ignores the errors.
+        if (is_local_failure(made.failed)) {
             failure_ = error_of(made.failed);
+        } else if (made.failed != SQLITE_OK && !replay::refusal().empty()) {
+            made.why = replay::refusal();
         } else if (made.failed != SQLITE_OK && starts_with_keyword(item, "VACUUM")) {
             made.why = vacuum_error;
         }

@@ -94,13 +94,14 @@ result<std::string> objection_to_shadow_triggers(const connection& on) {
                                         "allowed, because it could corrupt the index");
 }
 
-// These functions embed an argument differently if it is the result of another JSON function.
+// These functions treat an argument differently if it is the result of another JSON function.
 // SQLite still knows that about a value that is being stored, but not about a value read from a
 // row. It therefore cannot find the row's index entry again, and every node would stop with
 // SQLITE_CORRUPT. `call` looks like "json_array(-1)".
 bool depends_on_json_subtype(std::string_view call) {
     constexpr std::string_view endings[] = {"_quote(", "_array(",  "_object(",
                                             "_set(",   "_insert(", "_replace("};
+    if (call.starts_with("subtype(")) return true;
     return call.starts_with("json") && std::ranges::any_of(endings, [&](std::string_view ending) {
                return call.find(ending) != call.npos;
            });
@@ -111,7 +112,7 @@ bool depends_on_json_subtype(std::string_view call) {
 result<std::string> objection_to_json_indexes(const connection& on) {
     const auto candidates = on.number(
         "SELECT count(*) FROM sqlite_schema WHERE type IN ('table', 'index') AND "
-        "sql LIKE '%json%(%'");
+        "(sql LIKE '%json%(%' OR sql LIKE '%subtype%(%')");
     if (!candidates) return candidates.why();
     if (*candidates == 0) return std::string();
     const auto program = on.prepare("EXPLAIN REINDEX");

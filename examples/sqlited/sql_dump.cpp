@@ -62,6 +62,7 @@ result<std::unique_ptr<dump_loader>> dump_loader::open(const std::string& path,
                 ";PRAGMA user_version = 0");  // This writes the first page.
     if (done) done = prepare_replay(*db);
     if (done) done = allow_extensions_in_schema(*db);
+    if (done) done = disable_unreplicated_tables(*db);
     if (!done) return done.why();
     return std::make_unique<dump_loader>(std::move(*db), around);
 }

@@ -169,6 +169,23 @@ bool is_allowed_in_query(const sql_action& action) {
     }
 }
 
+raftkit::result<void> disable_unreplicated_tables(const connection& writer) {
+    static constexpr sqlite3_module failing = [] {
+        sqlite3_module made{};
+        made.xConnect = [](sqlite3*, void*, int, const char* const*, sqlite3_vtab**, char** why) {
+            *why = sqlite3_mprintf("%s", table_refusal);
+            return SQLITE_ERROR;
+        };
+        return made;
+    }();
+    for (const std::string_view name : unreplicated_tables) {
+        const int code =
+            sqlite3_create_module(writer.get(), std::string(name).c_str(), &failing, nullptr);
+        if (code != SQLITE_OK) return error_of(code);
+    }
+    return {};
+}
+
 bool is_replicated_module(std::string_view name) {
     return std::ranges::any_of(replicated_modules,
                                [&](std::string_view each) { return token_equals(name, each); });

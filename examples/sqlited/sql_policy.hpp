@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "connection.hpp"
+
 namespace sqlited {
 
 /// The arguments of SQLite's authorizer callback. Each pointer may be null.
@@ -49,6 +51,11 @@ sql_verdict check_write(const sql_action& action);
 sql_verdict check_dump(const sql_action& action);
 /// Returns whether a query on a read-only connection may use the operation.
 bool is_allowed_in_query(const sql_action& action);
+
+/// Makes every use of `sqlite_stmt` and `dbstat` fail on `writer`. The authorizer alone does not
+/// suffice, because SQLite does not report the columns of a USING clause or a NATURAL JOIN. Call
+/// this only for a database that entries of 0.3 write.
+raftkit::result<void> disable_unreplicated_tables(const connection& writer);
 
 /// Returns whether sqlited replicates virtual tables of this module.
 bool is_replicated_module(std::string_view name);

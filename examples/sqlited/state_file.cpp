@@ -156,6 +156,7 @@ result<void> state_file::reconnect(sql_rules rules) {
         return done;
     if (settings_ || rules != sql_rules::of_0_2) {
         if (auto done = allow_extensions_in_schema(writer_); !done) return done;
+        if (auto done = disable_unreplicated_tables(writer_); !done) return done;
     }
     if (!previous.is_open()) {
         const result<bool> has_position = writer_.has_table("raftkit_position");

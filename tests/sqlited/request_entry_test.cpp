@@ -146,6 +146,8 @@ TEST_CASE("an index that SQLite would corrupt is rejected before a later stateme
         CAPTURE(definition);
         CHECK(mentions(use_index(definition), "an index cannot depend on json_"));
     }
+    CHECK(mentions(node.request("DROP TABLE t", "CREATE TABLE s(a, b AS (subtype(a)) UNIQUE)"),
+                   "an index cannot depend on subtype()"));
     CHECK(succeeded(use_index("(kept, json_array_length(a), a || 'json_set(')")));
     CHECK(mentions(
         upload(node, foreign_file("CREATE TABLE u(a, b AS (json_object('k', a)) UNIQUE)"), 5000),
@@ -224,6 +226,27 @@ TEST_CASE("the order of SQLite's table list does not depend on an upload before 
         }
         restarted.start();
         CHECK(restarted.request("PRAGMA table_list") == running.request("PRAGMA table_list"));
+    }
+}
+
+TEST_CASE("listing the tables succeeds whether or not the connection has already used a view") {
+    const folder place("views");
+    member node(place.path);
+    node.request("CREATE VIEW about AS SELECT sqlite_version()");
+    const std::string on_new_connection = node.request("PRAGMA table_list");
+    CHECK(succeeded(on_new_connection));
+    CHECK(node.request("PRAGMA table_list") == on_new_connection);
+    CHECK(mentions(node.request("SELECT * FROM about"), "can differ between nodes"));
+}
+
+TEST_CASE("a join cannot read the tables that describe the process") {
+    const folder place("joins");
+    member node(place.path);
+    for (const std::string sql : {"SELECT 1 FROM (SELECT 1 AS run) JOIN sqlite_stmt USING (run)",
+                                  "SELECT 1 FROM (SELECT 1 AS pageno) NATURAL JOIN DBSTAT"}) {
+        CAPTURE(sql);
+        CHECK(mentions(node.request(sql), "can differ between nodes"));
+        CHECK(mentions(upload(node, "BEGIN;" + sql + ";COMMIT;"), "can differ between nodes"));
     }
 }
 
