@@ -57,10 +57,12 @@ std::string read_flag(const request& form, const std::string& name, bool& into) 
 }
 
 // Returns a callback that sends the HTTP response when the operation completes. It uses status 409
-// for a failure that a retry cannot fix, because 503 makes clients retry.
-server::answered answer_when_done(session& client, const request& req) {
-    return client.continuation([req](session& waiter, raftkit::error why, const std::string&) {
-        if (!why) return waiter.answer(200, "{}");
+// for a failure that a retry cannot fix, because 503 makes clients retry. `success_body`, if given,
+// provides the body of a 200.
+server::answered answer_when_done(session& client, const request& req,
+                                  std::string (*success_body)(const server&) = nullptr) {
+    return client.continuation([=](session& waiter, raftkit::error why, const std::string&) {
+        if (!why) return waiter.answer(200, success_body ? success_body(waiter.host()) : "{}");
         if (why.where == raftkit::core::no_majority_answers) {
             return waiter.answer(
                 409, error_json(serving::no_quorum_text(why.detail, "GET /nodes", "force=true")));
@@ -69,6 +71,16 @@ server::answered answer_when_done(session& client, const request& req) {
             return waiter.answer(409, error_json(to_string(why)));
         answer_error(waiter, req, why);
     });
+}
+
+// Nodes of 0.2 support feature level 2 but not the SQL of 0.3, so raising the level can succeed
+// without enabling that SQL.
+std::string raised_level_body(const server& host) {
+    const raftkit::configuration* const members = host.members();
+    if (members == nullptr || members->commands >= database::commands) return "{}";
+    return R"({"warning":"the feature level was raised, but the SQL features of 0.3 are still )"
+           R"(disabled, because a member runs an older sqlited: upgrade every member, then send )"
+           R"(this request again"})";
 }
 
 void change_member(session& client, const request& req, member_change how) {
@@ -131,7 +143,7 @@ void raise_level(session& client, request& req) {
     if (!why.empty()) return client.answer(400, error_json(why));
     why = serving::take_number(form.parameter("level"), 2, raftkit::core::level_newest, level);
     if (!why.empty()) return client.answer(400, error_json("level: " + why));
-    client.host().raise_level(answer_when_done(client, req));
+    client.host().raise_level(answer_when_done(client, req, raised_level_body));
 }
 
 void transfer_leadership(session& client, request& req) {
