@@ -16,8 +16,8 @@ GARBAGE = [
     b"*2147483648\r\n", b"*99999999999999999999\r\n", b"*1\r\n$536870913\r\n",
     b"*1\r\n$99999999999999999999\r\n", b"\"unbalanced\r\n", b"GET \"a\"b\r\n", b"SET a 'b\r\n",
     b"*1\r\n\r\n", b"*2\r\n$3\r\nGET\r\n$-1\r\n",
-    # A browser posts wherever a page tells it to.
-    b"POST / HTTP/1.1\r\nHost: x\r\n\r\nSET k other\r\n", b"Host: x\r\nSET k other\r\n",
+    # Fragments of a browser's request. Unlike Redis, kvd answers a complete one (PAGES) in HTTP.
+    b"POST /\r\nSET k other\r\n", b"Host: x\r\nSET k other\r\n",
     b"SET a foo'bar\r\n", b"SET a b\"c d\"\r\nGET a\r\n", b"MULTI\r\nSET k other\r\nEXEC x\r\n",
     b"SCAN 18446744073709551616\r\n", b"COMMAND INFO nope\r\n",
     # These are fine, and are here to show that the comparison sees answers too.
