@@ -70,10 +70,12 @@ void leader_link::on_ready() {
     if (stage_ == stage::probing || stage_ == stage::requesting) receive();
 }
 
+// With --api rqlite, a leader that is not ready would respond with 503 and close the connection.
+// `noleader` prevents that, and the native API ignores it.
 void leader_link::start_probe() {
     start_exchange(
         stage::probing,
-        serving::secret("GET /readyz HTTP/1.1\r\nHost: " + request_.address + "\r\n\r\n"));
+        serving::secret("GET /readyz?noleader HTTP/1.1\r\nHost: " + request_.address + "\r\n\r\n"));
 }
 
 #if defined(SERVING_TLS)

@@ -40,7 +40,8 @@ struct forwarded_request {
 
 class leader_link : serving::callback_watcher {
 public:
-    /// The maximum size of the leader's response. It is large enough for the response to any write.
+    /// The maximum size of the leader's response. The response to a write can exceed it only
+    /// with --api rqlite.
     static constexpr std::size_t response_bytes_max = 5u << 20;
     static constexpr raftkit::duration idle_timeout = raftkit::seconds(10);
 

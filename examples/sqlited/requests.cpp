@@ -1,7 +1,9 @@
 #include "requests.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <span>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -442,6 +444,17 @@ const route* find_route(std::span<const route> table, const request& asked) {
     return nullptr;
 }
 
+// Returns one route for each method and path that `dialect` serves.
+std::vector<route> routes_of(api_dialect dialect) {
+    std::vector<route> all(std::begin(routes), std::end(routes));
+    if (dialect != api_dialect::rqlite) return all;
+    for (const route& each : rqlite_routes) {
+        if (std::ranges::find(routes, each.path, &route::path) == std::end(routes))
+            all.push_back(each);
+    }
+    return all;
+}
+
 }  // namespace
 
 void execute_statements(session& from, const request& asked, statement_call call) {
@@ -532,8 +545,9 @@ void carry_out(session& from, request& asked) {
         if (!asked.whole) from.close_after_answer();  // the rest of the body is on its way
         return from.answer(400, error_json(why));
     }
+    const std::vector<route> available = routes_of(dialect);
     std::string methods, allowed, paths;
-    for (const route& each : routes) {
+    for (const route& each : available) {
         if (asked.path() != each.path) continue;
         methods += (methods.empty() ? "" : " and ") + std::string(each.method);
         allowed.append(allowed.empty() ? "Allow: " : ", ")
@@ -543,7 +557,7 @@ void carry_out(session& from, request& asked) {
         return from.answer(
             405, error_json("this path accepts " + methods + ", not " + from.head().method),
             "application/json", allowed + "\r\n");
-    for (const route& each : routes)
+    for (const route& each : available)
         paths += " " + std::string(each.method) + " " + std::string(each.path) + ",";
     paths.back() = '.';
     from.answer(404, error_json("unknown path. The API has these endpoints:" + paths));

@@ -135,12 +135,9 @@ void handle_query(session& client, request& req) {
 
 void handle_request(session& client, request& req) {
     batch translated = translate_body(req);
-    if (!translated.error.empty() || translated.read_only) {
-        // Under its own path, a follower knows that it may safely repeat the request.
-        request query = req;
-        query.target.replace(0, req.path().size(), "/db/query");
-        return run_queries(client, query, std::move(translated));
-    }
+    req.read_only = translated.read_only;
+    if (!translated.error.empty() || req.read_only)
+        return run_queries(client, req, std::move(translated));
     if (client.who.current_role() < serving::role::write) {
         return client.answer(403, error_json("user " + client.who.name() +
                                              " has the role read, and this request contains a "

@@ -1,6 +1,7 @@
 #include "rqlite_statements.hpp"
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <optional>
 #include <utility>
@@ -138,9 +139,21 @@ std::string& sql_in(json& item) {
 // Returns the value that `sql` assigns to the pragma `name`, or "" for any other statement.
 std::string_view assigned_value(std::string_view sql, std::string_view name) {
     sql_tokens tokens(sql);
-    if (!is_any_keyword(tokens.next(), {"PRAGMA"}) || !token_equals(tokens.next(), name)) return {};
-    tokens.next();  // This is "=" or "(".
-    return tokens.next();
+    if (!is_any_keyword(tokens.next(), {"PRAGMA"})) return {};
+    std::string_view found = tokens.next();
+    if (tokens.next() == ".") {  // The name follows a schema.
+        found = tokens.next();
+        tokens.next();  // This is "=" or "(".
+    }
+    return token_equals(found, name) ? tokens.next() : std::string_view();
+}
+
+// Returns the meaning of a boolean pragma's value, which may be quoted.
+std::optional<bool> parse_pragma_boolean(std::string_view token) {
+    const auto matches = [&](std::string_view word) { return token_equals(token, word); };
+    if (std::ranges::any_of(std::array{"ON", "1", "YES", "TRUE"}, matches)) return true;
+    if (std::ranges::any_of(std::array{"OFF", "0", "NO", "FALSE"}, matches)) return false;
+    return std::nullopt;
 }
 
 batch malformed(std::string why) {
@@ -203,8 +216,9 @@ batch translate_script(std::string_view script) {
         if (is_any_keyword(first, {"BEGIN", "COMMIT", "END"})) {
             in_transaction = is_any_keyword(first, {"BEGIN"});
         } else if (!foreign_keys.empty()) {
-            result.without_foreign_keys |=
-                is_any_keyword(foreign_keys, {"OFF", "0", "NO", "FALSE"});
+            const std::optional<bool> enabled = parse_pragma_boolean(foreign_keys);
+            if (!enabled) return malformed("PRAGMA foreign_keys must be set to ON or OFF");
+            result.without_foreign_keys |= !*enabled;
         } else {
             statements.emplace_back(sql);
         }

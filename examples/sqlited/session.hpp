@@ -28,6 +28,8 @@ struct request {
     bool whole = false;                // all of it has come
     bool forwarded = false;            // another node has passed it on
     raftkit::u64 load = 0, taken = 0;  // for one that is taken in pieces: which, and how much of it
+    /// Whether the handler has found only queries in a request whose path also accepts writes.
+    bool read_only = false;
 
     std::string_view path() const { return std::string_view(target).substr(0, target.find('?')); }
     // Decoded; empty if it is not there.

@@ -21,15 +21,15 @@ bool speaks_rqlite(session& client) { return client.host().values().api == api_d
 // could not forward the request, or "" if such requests are never forwarded.
 void redirect(session& client, const std::string& target, const std::string& address,
               const std::string& forward_error) {
+    // rqlite's clients expect 301 for a request that is never forwarded. Other clients need 307,
+    // because they would repeat a POST as a GET after a 301.
+    const bool as_rqlite = speaks_rqlite(client) && forward_error.empty();
     std::string text = "this node is not the leader: send the request to " + address +
-                       ", or follow redirects (curl " +
+                       ", or follow redirects (curl " + (as_rqlite ? "--post301 " : "") +
                        (client.who.needs_login() ? "--location-trusted)" : "-L)");
     if (!forward_error.empty())
         text += ". This node could not forward the request: " + forward_error;
     const std::string scheme = client.link().secured() ? "https://" : "http://";
-    // rqlite's clients expect 301 for a request that is never forwarded. Other clients need 307,
-    // because they would repeat a POST as a GET after a 301.
-    const bool as_rqlite = speaks_rqlite(client) && forward_error.empty();
     client.answer(as_rqlite ? 301 : 307, error_json(text), "application/json",
                   "Location: " + scheme + address + target +
                       (as_rqlite ? "\r\nCache-Control: no-store\r\n" : "\r\n"));
@@ -121,7 +121,7 @@ void forward_or_redirect(session& client, const request& req, raftkit::node_id l
                 (secured ? "--tls-client-peers" : "--client-peers") +
                 " does not list the leader's address, and the leader has announced none"));
     }
-    const forwarding kind = rules_of(req).passed_on;
+    const forwarding kind = req.read_only ? forwarding::of_query : rules_of(req).passed_on;
     const bool forwards = speaks_rqlite(client) ? !has_parameter(req.target, "redirect")
                                                 : secured && client.who.needs_login();
     if (kind == forwarding::none || !forwards)

@@ -2,8 +2,8 @@
 // Handles a request that only the leader can execute but that reached another node. Clients drop
 // their credentials when they follow a redirect, so this node itself forwards a small authenticated
 // request that arrived over TLS. Other requests are redirected with HTTP status 307. In rqlite's
-// dialect, this node forwards every request that it can. The result of
-// forwarding decides the response:
+// dialect, this node forwards every request that it can. The result of forwarding decides the
+// response:
 //
 //   not sent ─▶ 307      answered ─▶ that answer      no answer ─▶ a query: 307; a change: 504
 

@@ -53,6 +53,8 @@ def test_statements():
         assert node.rows("SELECT name FROM sqlite_master WHERE type = 'table'") == [["t"]]
         assert node.http("POST", "/db/load", "SELECT 1;" * 400000)[0] == 413
         assert node.http("GET", "/db/backup?fmt=sql")[0] == 400
+        status, headers, _ = node.http("GET", "/db/request")
+        assert (status, headers.get("Allow")) == (405, "POST")
         assert node.http("GET", "/db/query?q=SELECT+'%ff'")[0] == 400
 
 
@@ -114,8 +116,8 @@ def test_forwarding():
         status, headers, _ = follower.http("GET", "/db/query?level=none&freshness=1s&q=SELECT+1")
         assert (status, headers["Sqlited-Answered-By"]) == (200, str(leader.id))
         address = "http://127.0.0.1:%d" % leader.client
-        status, headers, _ = follower.http("POST", "/db/execute?redirect", "DELETE FROM t")
-        assert (status, headers["Location"]) == (301, address + "/db/execute?redirect")
+        status, headers, body = follower.http("POST", "/db/execute?redirect", "DELETE FROM t")
+        assert (status, headers["Location"]) == (301, address + "/db/execute?redirect") and b"--post301" in body
         assert follower.raft()["store"]["leader"]["node_id"] == str(leader.id)
         listed = json.loads(follower.http("GET", "/nodes?ver=2")[2])["nodes"]
         assert [node["api_addr"] for node in listed if node["leader"]] == [address]
@@ -132,6 +134,24 @@ def test_forwarding():
             status, body = follower.post("/db/execute", ["DELETE FROM t"])
         assert status == 200 and body["error"].startswith("unknown outcome"), body
         assert body["results"] == [{"error": body["error"]}]
+
+
+def test_forwarded_transaction_of_queries():
+    """queries in /db/request?transaction have the same results through a follower as on the leader"""
+    with RqliteCluster(2, RQLITE) as cluster:
+        for node in (cluster.leader(), cluster.followers()[0]):
+            results = node.results("/db/request?transaction&level=weak", "SELECT 1; SELECT 2", "SELECT 3")
+            assert [each.get("values") for each in results] == [[[2]], [[3]]], results
+
+
+def test_forwarding_to_unready_node():
+    """a follower forwards a request even if the other node's /readyz responds with 503"""
+    with RqliteCluster(2, RQLITE) as cluster, RqliteCluster(2, RQLITE, start=False) as incomplete:
+        leader, follower, unready = cluster.leader(), cluster.followers()[0], incomplete.nodes[0].start()
+        assert unready.http("GET", "/readyz")[0] == 503
+        assert follower.order("/nodes/client-peers", "list=%d=127.0.0.1:%d" % (leader.id, unready.client)) == (200, "")
+        status, headers, body = follower.http("POST", "/db/execute", "CREATE TABLE t(a)")
+        assert (status, headers.get("Sqlited-Answered-By")) == (503, str(leader.id)), body
 
 
 def test_rqlite_js():

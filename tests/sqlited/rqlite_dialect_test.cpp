@@ -55,6 +55,15 @@ TEST_CASE("a dump does not switch foreign keys off for other clients") {
     CHECK(!translate_script("PRAGMA foreign_keys = ON; A").without_foreign_keys);
 }
 
+TEST_CASE("a script can switch foreign keys off with a schema name or a quoted value") {
+    for (const char* sql : {"PRAGMA main.foreign_keys = OFF; A", "PRAGMA foreign_keys('off'); A"}) {
+        const batch script = translate_script(sql);
+        CHECK(script.without_foreign_keys);
+        CHECK(script.statements == R"(["PRAGMA defer_foreign_keys = ON","A"])");
+    }
+    CHECK(!translate_script("PRAGMA foreign_keys = of; A").error.empty());
+}
+
 TEST_CASE("a truncated script, or one that edits the schema table, is rejected with the reason") {
     CHECK(translate_script("BEGIN; A;").error.find("truncated") != std::string::npos);
     CHECK(translate_script("BEGIN; PRAGMA writable_schema=ON; COMMIT;").error.find("virtual") !=
