@@ -156,6 +156,17 @@ std::optional<bool> parse_pragma_boolean(std::string_view token) {
     return std::nullopt;
 }
 
+// Returns whether `sql` creates or fills one of sqlited's own tables, as a dump of a backup does.
+bool restores_internal_table(std::string_view sql) {
+    sql_tokens tokens(sql);
+    if (!is_any_keyword(tokens.next(), {"CREATE", "INSERT"}) ||
+        !is_any_keyword(tokens.next(), {"TABLE", "INTO"}))
+        return false;
+    const std::string_view table = tokens.next();
+    return token_equals(table, "raftkit_position") || token_equals(table, "raftkit_settings") ||
+           token_equals(table, "raftkit_load");
+}
+
 batch malformed(std::string why) {
     batch result;
     result.error = std::move(why);
@@ -219,7 +230,7 @@ batch translate_script(std::string_view script) {
             const std::optional<bool> enabled = parse_pragma_boolean(foreign_keys);
             if (!enabled) return malformed("PRAGMA foreign_keys must be set to ON or OFF");
             result.without_foreign_keys |= !*enabled;
-        } else {
+        } else if (!restores_internal_table(sql)) {
             statements.emplace_back(sql);
         }
     }

@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import socket
+import sqlite3
 import subprocess
 import threading
 
@@ -70,6 +71,21 @@ def test_dump_ignores_foreign_keys():
         assert node.http("POST", "/db/load", "PRAGMA foreign_keys=OFF; INSERT INTO sale VALUES(2)")[0] == 200
         assert node.results("/db/execute", "INSERT INTO sale VALUES(3)") == [{"error": "FOREIGN KEY constraint failed"}]
         assert node.rows("SELECT * FROM sale") == [[1], [2]]
+
+
+def test_dump_of_backup():
+    """a dump of a backup can be loaded, although it contains sqlited's own tables"""
+    with RqliteCluster(1, RQLITE) as cluster:
+        node, path = cluster.leader(), os.path.join(folder(), "backup.sqlite")
+        node.results("/db/execute", "CREATE TABLE t(a)", "INSERT INTO t VALUES(7)")
+        with open(path, "wb") as file:
+            file.write(node.http("GET", "/db/backup")[2])
+        with contextlib.closing(sqlite3.connect(path)) as backup:
+            dump = "\n".join(backup.iterdump())
+        node.results("/db/execute", "DROP TABLE t")
+        body = node.http("POST", "/db/load", dump)[2]
+        assert "raftkit_position" in dump and b"error" not in body, body
+        assert node.rows("SELECT a FROM t") == [[7]]
 
 
 def test_unread_error():
