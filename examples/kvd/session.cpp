@@ -76,12 +76,18 @@ void session::take_input() {
 void session::process() {
     if (processing_ || gone_) return;
     processing_ = true;
+    http_deferred_ = false;
     while ((!closing_ || parsed_) && !asked_apart()) {
         if (http_ || (!parsed_ && switch_to_http())) {
             if (full()) break;
-            if (take_http_event()) continue;
-            closing_ |= end_of_input_;
-            break;
+            if (!take_http_event()) {
+                closing_ |= end_of_input_;
+                break;
+            }
+            // `full()` does not bound the work: HEAD /metrics is costly, but has a short response.
+            http_deferred_ = !http_->is_idle() && !server_->has_time();
+            if (http_deferred_) break;
+            continue;
         }
         if (!parsed_) {
             if (requests_.size() >= requests_max || full() || server_->busy()) break;
@@ -360,9 +366,9 @@ void session::update_interest(bool flush_follows) {
     if (gone_) return;
     if ((held_back_ || no_room()) && !std::exchange(parked_, true)) server_->park(*this);
     const bool later = parsed_ || closing_ || end_of_input_ || requests_.size() >= requests_max ||
-                       full() || no_room() || asked_apart();
+                       full() || no_room() || asked_apart() || http_deferred_;
     const bool left_for_later = !requests_.empty() && requests_.front()->confirmed && !held_back_;
-    const bool waits_to_send = (has_output() || left_for_later) && !flush_follows;
+    const bool waits_to_send = (has_output() || left_for_later || http_deferred_) && !flush_follows;
     const raftkit::u32 wanted =
         (later ? 0 : raftkit::poll_in) | (waits_to_send ? raftkit::poll_out : 0);
     if (wanted == interest_) return;

@@ -205,6 +205,7 @@ private:
     once_key last_once_;
     once_sequence once_run_;
     std::unique_ptr<serving::http::reader> http_;  // Null while the client speaks RESP.
+    bool http_deferred_ = false;  // Pipelined requests wait for the next event-loop iteration.
     std::shared_ptr<bool> reloading_;
 };
 

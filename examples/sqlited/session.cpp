@@ -101,7 +101,7 @@ void session::take_input() {
 void session::process() {
     if (std::exchange(processing_, true)) return;
     for (bool more = true; more && !answering_ && !closing_ && !gone_;) {
-        paused_ = reading_ == reading::head && out_.size() > output_pause_bytes;
+        paused_ = reading_ == reading::head && must_flush_first();
         more = !paused_ && take_event();
     }
     processing_ = false;
@@ -110,6 +110,13 @@ void session::process() {
         server_->flush_later(*this);
     }
     update_interest();
+}
+
+// Returns whether the next request must wait for flush(). The size of the output alone does not
+// bound the work in one event-loop iteration: HEAD /metrics is costly, but has a short response.
+bool session::must_flush_first() {
+    return out_.size() > output_pause_bytes ||
+           (!out_.empty() && !input_.is_idle() && !server_->has_time());
 }
 
 // Handles the reader's next event. Returns false if more input is needed.

@@ -115,6 +115,7 @@ private:
     void on_ready(raftkit::u32 events);
     void take_input();
     void process();
+    bool must_flush_first();
     bool take_event();
     void begin_request();
     void admit(serving::rejection rejected);
@@ -136,7 +137,7 @@ private:
     reading reading_ = reading::head;
     std::string out_;
     bool streams_body_ = false;  // Whether send_part() sends its bytes. It does not for HEAD.
-    bool paused_ = false;        // The next request waits until the client has read more output.
+    bool paused_ = false;        // The next request waits until earlier output has been sent.
     std::function<void()> when_sent_;
     raftkit::u32 interest_ = raftkit::poll_in;
     bool answering_ = false;  // a request is under way: no more input is looked at

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import os
 import socket
+import time
 
 from protection import basic, new_user, write
 from sqlited import SqlCluster
@@ -74,6 +75,23 @@ def test_probes():
             assert client.read_head()[0] == 404
             client.send(b"GET /readyz HTTP/1.0\r\n\r\n")
             assert client.read_last_response()[0] == 200
+
+
+def test_costly_pipeline():
+    """every port spreads a pipeline of costly requests over several event-loop iterations, and answers them all"""
+    count = 1400  # A server receives so many requests in one read.
+
+    def responds_before_finishing(client):
+        start = time.monotonic()
+        client.send((b"HEAD /metrics HTTP/1.1\r\n" + HOST + b"\r\n") * count)
+        assert client.read_head()[0] == 200  # A server sends its responses at the end of an iteration.
+        first = time.monotonic() - start
+        assert [client.read_head()[0] for _ in range(count - 1)] == [200] * (count - 1)
+        return first < max(0.05, (time.monotonic() - start) / 4)
+
+    for port in every_port():
+        with Client(port) as client:
+            wait_until(lambda: responds_before_finishing(client), "an early response on port %d" % port)
 
 
 def test_malformed_requests():
