@@ -244,8 +244,11 @@ TEST_CASE(
               now.stable = {9};
           }).find("the durable index exceeds the last index") != std::string::npos);
     CHECK(seen([](core::status& now) {
+              now.applied = {1};
               now.first = {2};
           }).find("there is a gap between the snapshot and the log") != std::string::npos);
+    // A node that is still loading its snapshot reports neither that nor an applied index.
+    CHECK(seen([](core::status& now) { now.first = {2}; }).empty());
 }
 
 TEST_CASE("I-12: more bytes under way to a peer than the window allows are seen") {
