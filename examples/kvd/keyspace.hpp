@@ -58,8 +58,8 @@ public:
 
     const database& contents() const { return data_; }
     const raftkit::persistent_map& values() const { return data_.values(); }
-    // What a command without effects would answer; a reader's door into the same handlers. `now` is
-    // the replicated clock as of the last applied entry.
+    // Runs a read-only command and writes its reply. `now` is the replicated clock as of the last
+    // applied entry.
     void run(const command_row& row, words args, reply_writer& reply, raftkit::instant now) const;
 
 private:
