@@ -98,6 +98,15 @@ template <class S>
 concept storage_scrub = requires(S& s) {
     { s.scrub() } -> scrub_reader;
 };
+// A storage with one of the next two members must wake the node when it has something to report.
+template <class S>
+concept storage_wants_compaction = requires(const S& s) {
+    { s.wants_compaction() } -> std::convertible_to<bool>;
+};
+template <class S>
+concept storage_take_damage = requires(S& s) {
+    { *s.take_damage() } -> std::convertible_to<damage>;
+};
 
 }  // namespace need
 

@@ -17,6 +17,7 @@
 // docs/reference/concepts.md describes every member, the optional ones too.
 
 #include <raftkit/concepts/storage.hpp>
+#include <raftkit/core/idle.hpp>
 #include <raftkit/core/note.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -98,6 +99,15 @@ concept transport_send_note = requires(T& t, const core::note_envelope& e) {
 template <class T>
 concept transport_notes =
     transport_drain<T> && transport_announce_program<T> && transport_send_note<T>;
+// A transport that many Raft groups share, and that sends the heartbeats of idle ones. Its drain()
+// also delivers core::peer_heard and core::peer_congested.
+template <class T>
+concept transport_shared =
+    transport_drain<T> && requires(T& t, node_id peer, const core::heartbeat_state& state) {
+        { t.reaches(peer) } -> std::convertible_to<bool>;
+        { t.allows_idle() } -> std::convertible_to<bool>;
+        t.report(state);
+    };
 
 }  // namespace need
 

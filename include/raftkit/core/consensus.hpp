@@ -13,6 +13,7 @@
 #include <raftkit/core/effects.hpp>
 #include <raftkit/core/election.hpp>
 #include <raftkit/core/fence.hpp>
+#include <raftkit/core/idle.hpp>
 #include <raftkit/core/in_place.hpp>
 #include <raftkit/core/introduction.hpp>
 #include <raftkit/core/log.hpp>
@@ -36,9 +37,11 @@ template <class = void>
 class basic_consensus {
 public:
     // Requires: `found` passed reconcile() without damage, `numbers` passed validate().
-    basic_consensus(const identity& who, const options& numbers, recovered&& found,
-                    u64 seed) noexcept;
+    // A hosted group passes its host's memory as `shared`, and uses it until stop() or destruction.
+    basic_consensus(const identity& who, const options& numbers, recovered&& found, u64 seed,
+                    shared_blocks* shared = nullptr) noexcept;
     basic_consensus(basic_consensus&&) = delete;
+    ~basic_consensus() { log_.tail().count_in(nullptr); }
 
     // Inputs: each changes the state and adds to the pending effects.
     void advance(instant now) noexcept;  // the only notion of time
@@ -115,6 +118,19 @@ public:
     void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
     void stop(error why) noexcept;
     result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
+
+    // Inputs that only a hosted group receives.
+    /// Records a batched heartbeat or its reply. Returns true if it came from this node's leader.
+    bool heard(const peer_heard& batch) noexcept;
+    /// Stops or resumes sending entries to a peer. Heartbeats are sent in either case.
+    void congested(const peer_congested& report) noexcept;
+    /// Decides whether this node is an idle leader, and returns what the host may do in its name.
+    /// `reaches(peer)` is the host's view of each peer. Call it after every event-loop iteration.
+    template <class Reaches>
+    heartbeat_state update_idle(bool allowed, Reaches reaches) noexcept;
+    /// Evicts every entry that is durable, applied and sent. Requires that the effects that were
+    /// taken last have been carried out.
+    void release_memory() noexcept;
 
     // Questions.
     bool admits(node_id from, term_t term,
@@ -211,6 +227,7 @@ private:
         bool lease_revoked = false;
         bool resigning = false;
         bool leaving = false;  // some peer is
+        bool idle = false;     // The host sends the heartbeats to the reachable peers.
         std::optional<transfer_state> transfer;
     };
     // What the follower owes its leader: one reply a poll, a watermark.
@@ -352,6 +369,14 @@ private:
     void evict() noexcept;
     progress* peer(node_id id) noexcept;
 
+    // consensus/hosted.hpp
+    bool has_nothing_to_do(leader_state& office) const noexcept;
+    void send_idle_heartbeats(leader_state& office) noexcept;
+    bool is_congested(node_id id) const noexcept {
+        return !congested_.empty() && detail::is_among(id, congested_);
+    }
+    bool host_memory_is_full() const noexcept { return shared_ != nullptr && shared_->is_full(); }
+
     // consensus/read.hpp
     void confirm_reads() noexcept;
     void fail_reads(leader_state& office) noexcept;
@@ -404,7 +429,8 @@ private:
     peer_book book_;
     detail::lean_vector<node_id> book_order_;  // the book's ids in the order of their arrival
     fence_state fence_;
-    block_pool pool_;  // before everything that holds its blocks
+    shared_blocks* shared_;  // Null unless this is a hosted group.
+    block_pool pool_;        // before everything that holds its blocks
     run_builder builder_;
     log log_;
     configuration_history members_;
@@ -442,6 +468,7 @@ private:
     bool unnamed_learners_ = false;  // some learner's incarnation is not in the configuration
     detail::lean_vector<std::pair<node_id, term_t>> introduced_;
     instant introduce_at_{};
+    duration founding_pause_{};   // The time between the introductions of a hosted founder.
     bool founding_seen_ = false;  // Another founder has campaigned.
     bool superseded_ = false;
     u64 unlisted_leader_ = 0;  // the leader's incarnation, if the configuration names another
@@ -453,6 +480,12 @@ private:
     std::optional<snapshot_meta> newest_;         // newest durable snapshot
     index_t machine_base_;          // the last base for which the machine stood in; else 0
     bool opening_restore_ = false;  // the start plan's restore is not finished
+
+    detail::lean_vector<node_id> congested_;
+    // A command, a read or a rejected batch keeps a leader from being idle for a while.
+    // update_idle() notes the time, because `now_` is out of date between the polls of an idle node.
+    bool had_request_ = false;
+    instant last_request_at_ = long_ago;
 
     error stopped_;
     u64 rejected_ = 0, elections_ = 0, leaderships_ = 0;
@@ -482,4 +515,5 @@ RAFTKIT_NAMESPACE_END
 #include <raftkit/core/consensus/read.hpp>
 #include <raftkit/core/consensus/change.hpp>
 #include <raftkit/core/consensus/snapshot.hpp>
+#include <raftkit/core/consensus/hosted.hpp>
 // clang-format on

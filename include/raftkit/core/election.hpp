@@ -29,6 +29,10 @@ public:
     }
     // The leader was heard: the same timeout begins again. It is drawn anew when it runs out.
     void put_off(instant now) noexcept { deadline_ = now + timeout_; }
+    /// Restarts the timeout as of `heard_at`, a time in the past, unless it already ends later.
+    void put_off_if_later(instant heard_at) noexcept {
+        deadline_ = std::max(deadline_, heard_at + timeout_);
+    }
     void run_out(instant now) noexcept { deadline_ = now; }
     // The leader has crashed: this timeout ends after `wait`, and `again` more may be cut short.
     // One that hesitates leaves the election to the others.

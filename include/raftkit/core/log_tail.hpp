@@ -40,6 +40,13 @@ public:
     u64 block_bytes_held() const noexcept { return held_; }
     bool resident(index_t at) const noexcept { return at >= first() && at <= last_; }
 
+    /// Makes `shared` count the blocks that this tail holds, or ends the counting if it is null.
+    void count_in(shared_blocks* shared) noexcept {
+        uncount();
+        counted_in_ = shared;
+        recount();
+    }
+
     // Requires: the view follows last(). Takes a reference only if it does not extend the last run.
     void append(const run_view& next) noexcept {
         RAFTKIT_ASSERT(next.count > 0 && next.first == last_.next());
@@ -90,6 +97,7 @@ public:
     // Forgets entries >= from. What is cut may still be lent to an open batch: it waits until
     // `lent` completes.
     void truncate(index_t from, ticket lent) noexcept {
+        uncount();
         joint_ = {};
         ++generation_;
         while (!runs_.empty() && runs_.back().view().first >= from) {
@@ -110,6 +118,7 @@ public:
     }
     // Everything goes; the next entry is base + 1.
     void reset(index_t base, ticket lent) noexcept {
+        uncount();
         joint_ = {};
         ++generation_;
         while (!runs_.empty()) {
@@ -117,21 +126,18 @@ public:
             runs_.pop_back();
         }
         bytes_ = 0;
-        held_ = 0;
         first_ = base.next();
         last_ = base;
     }
     // Drops whole runs that end at or below `upto`, while more than `resident_max` bytes of blocks
     // are held.
     void evict(index_t upto, u64 resident_max) noexcept {
-        while (held_ > resident_max && runs_.size() > 1 && runs_.front().view().last() <= upto) {
-            const block* owner = runs_.front().view().owner;
-            const u32 capacity = owner->capacity;  // the block may die with its last run
-            bytes_ -= runs_.front().view().bytes;
-            runs_.pop_front();
-            first_ = runs_.front().view().first;
-            if (runs_.front().view().owner != owner) held_ -= capacity;
-        }
+        while (held_ > resident_max && runs_.size() > 1 && runs_.front().view().last() <= upto)
+            evict_first_run();
+    }
+    /// Drops all runs that end at or below `upto`, including the newest one.
+    void evict_all(index_t upto) noexcept {
+        while (!runs_.empty() && runs_.front().view().last() <= upto) evict_first_run();
     }
     bool has_buried() const noexcept { return !buried_.empty(); }
     [[gnu::noinline]] void release_buried(ticket completed) noexcept {
@@ -145,26 +151,40 @@ private:
     };
 
     [[gnu::noinline]] void append_run(const run_view& next) noexcept {
-        if (runs_.empty()) {
-            held_ = next.owner->capacity;
-            first_ = next.first;
-        } else if (runs_.back().view().owner != next.owner) {
-            held_ += next.owner->capacity;
-        }
+        if (runs_.empty()) first_ = next.first;
+        if (runs_.empty() || runs_.back().view().owner != next.owner) hold(*next.owner);
         runs_.push_back(run(next));
+    }
+    void evict_first_run() noexcept {
+        const run gone = std::move(runs_.front());
+        runs_.pop_front();
+        bytes_ -= gone.view().bytes;
+        first_ = gone.view().end_index();
+        if (runs_.empty() || runs_.front().view().owner != gone.view().owner)
+            let_go(*gone.view().owner);
     }
 
     void bury(run gone, ticket lent) noexcept { buried_.push_back({std::move(gone), lent}); }
 
-    void recount() noexcept {
-        held_ = 0;
+    // Consecutive runs in one block count as one holder of that block.
+    void hold(const block& owner) noexcept {
+        held_ += owner.capacity;
+        if (counted_in_ != nullptr) counted_in_->count(owner);
+    }
+    void let_go(const block& owner) noexcept {
+        held_ -= owner.capacity;
+        if (counted_in_ != nullptr) counted_in_->uncount(owner);
+    }
+    void for_each_held(void (log_tail::*visit)(const block&) noexcept) noexcept {
         const block* before = nullptr;
         for (u64 slot = runs_.first(); slot != runs_.end(); ++slot) {
             const block* owner = runs_[slot].view().owner;
-            if (owner != before) held_ += owner->capacity;
+            if (owner != before) (this->*visit)(*owner);
             before = owner;
         }
     }
+    void uncount() noexcept { for_each_held(&log_tail::let_go); }
+    void recount() noexcept { for_each_held(&log_tail::hold); }
 
     // Makes slot and offset right for at.index; the run that holds it.
     const run_view& place(log_cursor& at) noexcept {
@@ -228,6 +248,7 @@ private:
     index_t first_, last_;  // resident; first_ is last_ + 1 when nothing is
     u64 bytes_ = 0;         // of records
     u64 held_ = 0;          // of blocks
+    shared_blocks* counted_in_ = nullptr;
     u32 generation_ = 1;
     struct {
         index_t index;

@@ -8,6 +8,7 @@
 #include <raftkit/base/buffer.hpp>
 #include <raftkit/core/configuration.hpp>
 #include <raftkit/core/record.hpp>
+#include <raftkit/core/shared_blocks.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -166,7 +167,10 @@ namespace detail {
 // frozen prefix is already on its way to peers and disk. Owned by the raft context.
 class run_builder {
 public:
-    explicit run_builder(block_pool& pool) noexcept : pool_(&pool) {}
+    /// If `shared` is not null, the builder borrows a slice from it for each batch, and does not
+    /// use `pool`.
+    explicit run_builder(block_pool& pool, core::shared_blocks* shared = nullptr) noexcept
+        : pool_(&pool), shared_(shared) {}
     run_builder(run_builder&&) = delete;
     ~run_builder() {
         if (open_ != nullptr) release_block(open_);
@@ -180,7 +184,7 @@ public:
         const u32 stamp = unix_ns != 0 ? record_stamp_bytes : 0;
         const u32 payload = static_cast<u32>(frame.size() + body.size()) + stamp;
         const u32 bytes = record_bytes(payload);
-        if ((open_ == nullptr || open_->capacity - used_ < bytes) && !begin_block(bytes)) return {};
+        if (end_ - used_ < bytes && !begin_block(bytes)) return {};
         std::byte* start = open_->bytes() + used_;
         if (stamp != 0) store_le(start + record_header_bytes, unix_ns);
         std::byte* const behind_stamp = start + record_header_bytes + stamp;
@@ -198,24 +202,44 @@ public:
     // alone. That leaves at most half of a block unused.
     void end_batch() noexcept {
         const u64 bytes = std::exchange(batch_bytes_, 0);
-        if (open_ == nullptr || bytes <= open_->capacity - used_ || bytes > used_) return;
-        release_block(std::exchange(open_, nullptr));
+        if (open_ == nullptr) return;
+        if (shared_ != nullptr) previous_batch_bytes_ = bytes;
+        if (shared_ != nullptr || (bytes > end_ - used_ && bytes <= used_)) end_block();
     }
 
 private:
     [[gnu::noinline]] bool begin_block(u32 bytes) noexcept {
+        if (shared_ != nullptr) return borrow_slice(bytes);
         block* fresh = pool_->acquire(bytes > block_bytes ? bytes : block_bytes);
         if (fresh == nullptr) return false;
         if (open_ != nullptr) release_block(open_);
         open_ = fresh;
         used_ = 0;
+        end_ = fresh->capacity;
         return true;
+    }
+    // Other groups may append between two proposals of this batch, and each slice becomes a message
+    // of its own. The slice is therefore as large as the previous batch, and doubles if needed.
+    bool borrow_slice(u32 bytes) noexcept {
+        if (open_ != nullptr) end_block();
+        const auto lent = shared_->borrow(bytes, std::max(batch_bytes_, previous_batch_bytes_));
+        if (lent.owner == nullptr) return false;
+        open_ = lent.owner;
+        used_ = lent.begin;
+        end_ = lent.end;
+        return true;
+    }
+    [[gnu::noinline]] void end_block() noexcept {
+        shared_ != nullptr ? shared_->give_back({open_, used_, end_}) : release_block(open_);
+        open_ = nullptr;
+        used_ = end_ = 0;
     }
 
     block_pool* pool_;
+    core::shared_blocks* shared_;
     block* open_ = nullptr;
-    u32 used_ = 0;
-    u64 batch_bytes_ = 0;
+    u32 used_ = 0, end_ = 0;  // The free space of `open_` that this builder may fill.
+    u64 batch_bytes_ = 0, previous_batch_bytes_ = 0;
 };
 
 RAFTKIT_NAMESPACE_END

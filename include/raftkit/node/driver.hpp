@@ -59,6 +59,7 @@ public:
         if (parts_.inbox.take_nudge()) apply_cancellations_and_options();
         if (parts_.core) parts_.core->advance(parts_.now);
         (void)take_input();
+        take_storage_requests();
         if (parts_.now >= apply_.next_read_timeout()) parts_.queue.expire_reads(parts_.now);
 
         more_work_ = true;
@@ -76,6 +77,7 @@ public:
             if (parts_.transport_open)
                 peers_.announce(duties_.can_lead(), duties_.agreed(), duties_.wants_traits());
         }
+        report_to_host();
         status_.report_commit();
         if (status_.publish_is_due()) publish();
         return deadline();
@@ -257,6 +259,35 @@ private:
         detail::storage_adapter::limit_batches(parts_.storage, parts_.options.persist_batches_max);
         if (parts_.transport_open)
             detail::transport_adapter::set_frame_limits(parts_.transport, parts_.options);
+    }
+
+    // ---- hosted groups ----
+
+    // A log that many groups share asks them to shrink it, and reports corruption that it found.
+    void take_storage_requests() noexcept {
+        if constexpr (need::storage_wants_compaction<typename types::storage>) {
+            if (parts_.core && parts_.storage_open && parts_.storage.wants_compaction())
+                snapshots_->scheduler.log_over_budget();
+        }
+        if constexpr (need::storage_take_damage<typename types::storage>) {
+            if (!parts_.core || !parts_.storage_open) return;
+            if (const auto found = parts_.storage.take_damage()) log_damaged(*found);
+        }
+    }
+
+    // Frees the memory that this group no longer needs, and tells a shared transport whether it may
+    // send or answer heartbeats in this node's name. A leader with pending operations is not idle,
+    // because some of them are retried on each heartbeat instead of having a timer.
+    void report_to_host() noexcept {
+        if constexpr (need::transport_shared<typename types::transport>) {
+            if (!parts_.core || !parts_.transport_open) return;
+            auto& transport = parts_.transport;
+            const bool may_idle =
+                transport.allows_idle() && !parts_.closing && parts_.operations == 0;
+            transport.report(parts_.core->update_idle(
+                may_idle, [&transport](node_id peer) { return bool(transport.reaches(peer)); }));
+            parts_.core->release_memory();
+        }
     }
 
     // ---- the core's effects ----

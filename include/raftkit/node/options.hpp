@@ -33,6 +33,10 @@ struct options {
 };
 }  // namespace member_care
 
+namespace hosting {
+struct group_resources;  // node/group_resources.hpp
+}
+
 struct node_options : core::options, snapshot_options {
     identity who;                            // cluster 0: computed from the bootstrap list
     std::optional<configuration> bootstrap;  // used once, on an empty store
@@ -52,6 +56,9 @@ struct node_options : core::options, snapshot_options {
     // it by itself: until then the earlier program can come back.
     duration level_after = minutes(24 * 60);
     member_care::options care{};
+    /// The memory and quota that the groups of a host share. The host sets this, and reconfigure()
+    /// keeps the initial value. Null for a single node.
+    hosting::group_resources* resources = nullptr;
 
     // invalid_option; `where` names the row.
     result<void> validate() const noexcept;

@@ -43,6 +43,30 @@ private:
     detail::worker* worker_ = nullptr;
 };
 
+namespace hosting {
+
+/// A thread_executor whose copies share one thread, so that many nodes can each use a copy as their
+/// `work_on` policy. The thread starts with the first job, and exits with the last copy.
+class shared_executor {
+public:
+    shared_executor();
+    shared_executor(const shared_executor& other) noexcept;
+    shared_executor& operator=(const shared_executor& other) noexcept;
+    /// Waits until the jobs that were given to this copy have run.
+    ~shared_executor();
+
+    /// Queues `job`. Thread-safe.
+    void run(operation& job) noexcept;
+
+private:
+    void release() noexcept;
+
+    raftkit::detail::worker* worker_;
+    u64 last_job_ = 0;  // The worker's number for this copy's newest job. Its mutex protects this.
+};
+
+}  // namespace hosting
+
 RAFTKIT_NAMESPACE_END
 
 #if RAFTKIT_BODIES

@@ -25,6 +25,16 @@ public:
     // drive polls).
     result<void> open() noexcept { return waker_.open(); }
 
+    /// Makes producers call `callback(context)` instead of signalling a descriptor, so open() is
+    /// not needed. After each may_sleep() that returned true, the first producer calls it once, on
+    /// that producer's thread. The callback must not block or call the node.
+    ///
+    /// Call it on the event loop, before the first may_sleep().
+    void on_wake(void (*callback)(void*) noexcept, void* context) noexcept {
+        on_wake_ = callback;
+        on_wake_context_ = context;
+    }
+
     // Any thread. One of the events; a template, so that who never posts does not compile it.
     template <class Event>
     void post(Event&& what) noexcept {
@@ -107,7 +117,8 @@ private:
     void wake_sleeper() noexcept {
         // Sequentially consistent like the store before it and like both sides of may_sleep(): one
         // of the two sees the other. (Thread sanitizer knows no fences.)
-        if (sleeping_.load(std::memory_order_seq_cst) && sleeping_.exchange(false)) waker_.wake();
+        if (!sleeping_.load(std::memory_order_seq_cst) || !sleeping_.exchange(false)) return;
+        on_wake_ != nullptr ? on_wake_(on_wake_context_) : waker_.wake();
     }
 
     std::mutex guard_;
@@ -115,6 +126,8 @@ private:
     std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};
     std::atomic<operation*> submitted_{nullptr};
     waker waker_;
+    void (*on_wake_)(void*) noexcept = nullptr;
+    void* on_wake_context_ = nullptr;
 };
 
 template <class E>

@@ -39,6 +39,7 @@
 #include <raftkit/snapshot/options.hpp>
 #include <raftkit/snapshot/pins.hpp>
 #include <raftkit/snapshot/read_through.hpp>
+#include <raftkit/snapshot/send_quota.hpp>
 #include <raftkit/snapshot/transfer_chunks.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -123,6 +124,8 @@ public:
     sender(sender&&) = delete;
 
     void reconfigure(const snapshot_options& options) noexcept { options_ = options; }
+    /// Makes transfers also wait for a slot of `quota`, which must outlive the sender.
+    void share_quota(hosting::send_quota& quota) noexcept { quota_ = &quota; }
 
     /// Starts a transfer, unless a suitable one is already running. Returns false if no stored
     /// snapshot is new enough. The caller must then save one and call resume_transfers().
@@ -313,7 +316,7 @@ public:
         return count;
     }
     /// Calls `visit(node_id, const snapshot_meta&)` for each transfer that has a snapshot, but is
-    /// queued because `snapshot_sends_max` transfers are running.
+    /// queued because `snapshot_sends_max` transfers are running or the host's quota is used up.
     template <class Visit>
     void each_queued(Visit visit) const {
         for (const auto& each : transfers_) {
@@ -363,6 +366,7 @@ private:
         std::optional<u32> steps;
         instant offer_at = never;
         duration offer_gap;
+        hosting::send_quota::claim quota_slot;
         send_job<Store> job;
     };
     // Bounds the queued reads of one transfer. It equals the largest valid
@@ -423,6 +427,9 @@ private:
         for (auto& each : transfers_) {
             if (each->phase != phase_t::queued || sending() >= options_.snapshot_sends_max)
                 continue;
+            // A peer that requests chunks is already installing, and its own quota limits that.
+            const bool limited = quota_ != nullptr && !each->started_by_peer;
+            if (limited && !each->quota_slot.acquire(*quota_, each->to, port_)) continue;
             each->phase = phase_t::opening;
             each->job.id = each->id();
             pins_->lease(each->to, each->id(), now);
@@ -543,6 +550,7 @@ private:
     // job has run.
     void end(transfer& one, snapshot_actions& out) {
         if (one.holds_lease()) pins_->released(one.to);
+        one.quota_slot.release();
         one.phase = phase_t::ending;
         one.reads.clear();
         one.offer_at = never;
@@ -561,6 +569,7 @@ private:
     u64 incarnation_;
     duration offer_interval_;
     completion_port port_;
+    hosting::send_quota* quota_ = nullptr;
     detail::lean_vector<detail::owned<transfer>> transfers_;
     flat_map<node_id, snapshot_id> holders_;  // The last snapshot that each peer installed.
     std::size_t next_to_read_ = 0;            // An index into transfers_.

@@ -20,6 +20,7 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     }
     introduce_self();
     if (leader_state* office = leading()) {
+        if (office->idle && now_ >= office->heartbeat_at) send_idle_heartbeats(*office);
         if (now_ >= office->heartbeat_at) {
             office->heartbeat_at = now_ + options_.heartbeat_interval;
             office->heartbeat_due = true;

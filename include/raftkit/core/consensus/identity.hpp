@@ -299,6 +299,12 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
         send_held(leader(), now_stamp(), asked);
     }
     if (recovers || !may_vote()) touch();
+    if (shared_ == nullptr || recovers || !waits_to_bootstrap()) return;
+    // Thousands of hosted groups may be waiting for a host that is down, so they back off until
+    // peer_changed() reports a new connection.
+    founding_pause_ =
+        std::clamp(founding_pause_ * 2, options_.heartbeat_interval, options_.election_timeout_min);
+    introduce_at_ = now_ + founding_pause_;
 }
 
 // Handles an `introduce` message: a peer's request to record its data directory, or the answer to

@@ -14,6 +14,7 @@ inline result<void> basic_consensus<Unused>::read(request_id id, bool lease_allo
     leader_state* office = leading();
     if (office == nullptr) return error{errc::not_leader, 0, "core.read", leader().value};
     touch();
+    had_request_ = true;
     if (lease_allowed && options_.lease_reads && !office->lease_revoked && !office->transfer &&
         commit_ >= office->barrier && office->reads.leased()) {
         const instant until =

@@ -237,7 +237,8 @@ template <class Unused>
     // A full tail waits for the machine, which frees it. Entries that are not committed yet don't:
     // only what this leader sends can commit or replace them, and its own limits bound them.
     const bool machine_lags = applied_ < std::min(commit_, stable_.stable());
-    const bool full = log_.tail().block_bytes_held() > options_.tail_bytes_max;
+    const bool full =
+        log_.tail().block_bytes_held() > options_.tail_bytes_max || host_memory_is_full();
     if (full && machine_lags && !entries.empty()) return;
     const index_t matched = entries.empty() ? previous : entries.last();
     // Not stored: a peer that lies about committed entries. Ours are not what it sent.

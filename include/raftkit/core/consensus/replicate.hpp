@@ -23,6 +23,8 @@ inline result<void> basic_consensus<Unused>::may_propose(u64 bytes) const noexce
     if (log_.tail().block_bytes_held() > options_.tail_bytes_max && applied_ < log_.last_index()) {
         return error{errc::busy, 0, detail::core_errors.tail_full};
     }
+    if (host_memory_is_full() && applied_ < log_.last_index())
+        return error{errc::busy, 0, detail::core_errors.host_memory_full};
     return {};
 }
 
@@ -89,6 +91,7 @@ inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer c
 template <class Unused>
 inline void basic_consensus<Unused>::append_own(entry_kind kind, run_view& made) noexcept {
     made.commands_only = kind == entry_kind::command;
+    had_request_ |= kind == entry_kind::command;
     log_.append(made);
     uncommitted_bytes_ += made.bytes;
     touch();
@@ -146,6 +149,7 @@ inline progress* basic_consensus<Unused>::peer(node_id id) noexcept {
 
 template <class Unused>
 inline void basic_consensus<Unused>::peer_changed(node_id id, bool reachable) noexcept {
+    if (reachable && std::exchange(founding_pause_, {}).ns != 0) introduce_at_ = now_;
     progress* each = peer(id);
     if (each == nullptr || !running()) return;
     each->reachable = each->present = reachable;
@@ -250,6 +254,7 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
             sent = true;
             break;
         }
+        if (is_congested(each.id)) break;
         if (!log_.tail().resident(each.next())) {
             request_load(each);
             break;
@@ -377,6 +382,7 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
         each.load_paused = bool(status);  // asked again at the next heartbeat
         count_failed_loads(each, bool(status));
         if (status || !can_read(each)) return;
+        if (is_congested(each.id)) return;  // The entries are read again when the congestion ends.
         if (each.next() <= log_.base().index)
             return;  // compacted while it was read: the log can't say what precedes
         for (const run& loaded : entries) {

@@ -10,7 +10,8 @@ namespace core {
 
 template <class Unused>
 inline basic_consensus<Unused>::basic_consensus(const identity& who, const core::options& numbers,
-                                                recovered&& found, u64 seed) noexcept
+                                                recovered&& found, u64 seed,
+                                                shared_blocks* shared) noexcept
     : who_(who),
       options_(numbers),
       lease_timeout_(numbers.election_timeout_min),
@@ -19,13 +20,16 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
       hard_(found.hard),
       book_(std::move(found.peers)),
       fence_(found.fence),
-      builder_(pool_),
+      shared_(shared),
+      builder_(pool_, shared),
       log_(found.base.at, std::move(found.term_runs), found.last.index),
       members_(std::move(found.base.members)),
       stable_(found.last.index),
       newest_(std::move(found.snapshot)) {
     // The rare turn that has more to say than all before it must not allocate either.
-    for (turn& each : turns_) each.out.send.reserve(peers_max * 2);
+    // A hosted group saves the memory instead.
+    for (turn& each : turns_) each.out.send.reserve(shared == nullptr ? peers_max * 2 : 0);
+    log_.tail().count_in(shared);
     for (const auto& [id, incarnation] : book_.incarnations) book_order_.push_back(id);
     for (configuration& each : found.members) members_.append(std::move(each));
     if (members_.latest().members.empty()) book_.newcomer = true;
@@ -168,6 +172,7 @@ inline void basic_consensus<Unused>::stop(error why) noexcept {
     stopped_ = why ? why : error{errc::stopped, 0, "core.stop"};
     held_.clear();
     reply_ = {};
+    log_.tail().count_in(nullptr);
     touch();
 }
 
@@ -194,7 +199,10 @@ inline instant basic_consensus<Unused>::deadline() const noexcept {
     } else {
         next = earliest(next, timer_.deadline());
     }
-    if (!may_vote() || fence_.up() || flow_.machine_lost) next = earliest(next, introduce_at_);
+    // Of the nodes that may not vote, only a founder introduces itself. A hosted group does not
+    // wake up for the others.
+    const bool introduces = shared_ != nullptr ? waits_to_bootstrap() : !may_vote();
+    if (introduces || fence_.up() || flow_.machine_lost) next = earliest(next, introduce_at_);
     return next;
 }
 

@@ -8,6 +8,7 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/driver.hpp>
+#include <raftkit/node/group_resources.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -81,7 +82,9 @@ void driver<Parts>::start_core() noexcept {
     RAFTKIT_ASSERT(!parts_.core && log_.bootstrap_is_durable());
     const std::optional<snapshot_meta> to_restore = detail::snapshot_to_restore(bootstrap_.state());
     const u64 seed = parts_.options.seed != 0 ? parts_.options.seed : os_random();
-    parts_.core.emplace(parts_.self, parts_.options.for_core(), bootstrap_.take_state(), seed);
+    hosting::group_resources* const shared = parts_.options.resources;
+    parts_.core.emplace(parts_.self, parts_.options.for_core(), bootstrap_.take_state(), seed,
+                        shared != nullptr ? &shared->blocks : nullptr);
     peers_.share_with_core();
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
@@ -156,6 +159,7 @@ void driver<Parts>::advance_close() noexcept {
     stop_core();
     drain_applier();
     parts_.queue.fail_waiting_reads({errc::stopped, 0, detail::node_errors.closed});
+    report_to_host();
     shut_down();
     enter(node_phase::stopped);
     notify_(raftkit::stopped{parts_.failure});

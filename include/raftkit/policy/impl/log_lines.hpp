@@ -243,7 +243,7 @@ RAFTKIT_INLINE void log_lines::line(const char* format, ...) noexcept {
     va_start(values, format);
     std::vsnprintf(text, sizeof text, format, values);
     va_end(values);
-    write(text, 0, true);
+    write(text, 0, true, group);
 }
 
 RAFTKIT_INLINE void log_lines::log_line(level least, u64 key, const char* format, ...) noexcept {
@@ -256,15 +256,17 @@ RAFTKIT_INLINE void log_lines::log_line(level least, u64 key, const char* format
     va_end(values);
     const instant now = monotonic_now();
     if (suppressed_ != 0) write_due_repeats(now);
-    if (key == 0) return write(text, 0, problem);
+    if (key == 0) return write(text, 0, problem, group);
 
+    recent_lines_.resize(recent_lines_max);
     auto found = std::find_if(recent_lines_.begin(), recent_lines_.end(),
                               [key](const repeat_state& each) { return each.key == key; });
     if (found == recent_lines_.end()) {  // Reuse the slot whose suppression period ends first.
         found = std::min_element(
             recent_lines_.begin(), recent_lines_.end(),
             [](const repeat_state& a, const repeat_state& b) { return a.until < b.until; });
-        if (found->suppressed != 0) write(found->text, found->suppressed, found->problem);
+        if (found->suppressed != 0)
+            write(found->text, found->suppressed, found->problem, found->group);
         suppressed_ -= found->suppressed;
         *found = {};
         found->key = key;
@@ -272,27 +274,31 @@ RAFTKIT_INLINE void log_lines::log_line(level least, u64 key, const char* format
     if (now < found->until) {
         std::memcpy(found->text, text, std::strlen(text) + 1);
         found->problem = problem;
+        found->group = group;
         ++found->suppressed;
         ++suppressed_;
         return;
     }
     found->pause = log_text::next_pause(found->pause, now - found->until);
     found->until = now + found->pause;
-    write(text, 0, problem);
+    write(text, 0, problem, group);
 }
 
 RAFTKIT_INLINE void log_lines::write_due_repeats(instant now) noexcept {
     for (repeat_state& each : recent_lines_) {
         if (each.suppressed == 0 || now < each.until) continue;
-        write(each.text, each.suppressed, each.problem);
+        write(each.text, each.suppressed, each.problem, each.group);
         suppressed_ -= std::exchange(each.suppressed, 0);
         each.pause = log_text::next_pause(each.pause, {});
         each.until = now + each.pause;
     }
 }
 
-RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem) noexcept {
-    char all[text_max + 300], since[48] = "", dropped_text[48] = "";
+RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem,
+                                     u64 of_group) noexcept {
+    char all[text_max + 300], since[48] = "", dropped_text[48] = "", group_text[32] = "";
+    if (of_group != 0)
+        std::snprintf(group_text, sizeof group_text, "group=%llu ", log_text::n(of_group));
     if (times > 1) std::snprintf(since, sizeof since, " (repeated %llu times)", log_text::n(times));
     if (dropped_ != 0)
         std::snprintf(dropped_text, sizeof dropped_text, " (dropped log lines=%llu)",
@@ -301,9 +307,9 @@ RAFTKIT_INLINE void log_lines::write(const char* text, u64 times, bool problem) 
     const auto add = [&](int size) {
         length = std::min(length + static_cast<std::size_t>(std::max(size, 0)), sizeof all - 2);
     };
-    add(std::snprintf(all, sizeof all - 1, "%s %s[%llu] %s%s%s",
+    add(std::snprintf(all, sizeof all - 1, "%s %s[%llu] %s%s%s%s",
                       raftkit::detail::utc_text(unix_ms()).data(), program, log_text::n(id.value),
-                      text, since, dropped_text));
+                      group_text, text, since, dropped_text));
     const std::size_t kept = length;
     if (turned_off != nullptr)
         add(std::snprintf(all + length, sizeof all - 1 - length, ". %s", turned_off));

@@ -1,6 +1,7 @@
 #pragma once
-// The thread behind thread_executor, and its queue.
+// The thread behind thread_executor and hosting::shared_executor, and its queue.
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <new>
@@ -21,7 +22,12 @@ public:
     worker(worker&&) = delete;
     ~worker();
 
-    void run(operation& job) noexcept;
+    // Jobs are numbered from 1. If `number` is not null, it receives the job's number.
+    void run(operation& job, u64* number = nullptr) noexcept;
+    // Waits until the job with this number has run. Jobs may raise `number` meanwhile.
+    void wait_for(const u64& number) noexcept;
+
+    std::atomic<u32> owners{1};  // The copies of a shared_executor.
 
 private:
     static void work(void* self) noexcept { static_cast<worker*>(self)->work(); }
@@ -29,7 +35,8 @@ private:
     operation* take() noexcept;  // Requires: the guard is held and the queue is not empty
 
     std::mutex guard_;
-    std::condition_variable some_;
+    std::condition_variable some_, job_finished_;
+    u64 queued_ = 0, finished_ = 0;
     operation* first_ = nullptr;
     operation* last_ = nullptr;
     bool ending_ = false;
@@ -50,13 +57,15 @@ RAFTKIT_INLINE worker::~worker() {
     }
 }
 
-RAFTKIT_INLINE void worker::run(operation& job) noexcept {
+RAFTKIT_INLINE void worker::run(operation& job, u64* number) noexcept {
     {
         const std::lock_guard hold(guard_);
         if (thread_.running() || thread_.start(&worker::work, this)) {
             job.next = nullptr;
             (last_ == nullptr ? first_ : last_->next) = &job;
             last_ = &job;
+            ++queued_;
+            if (number != nullptr) *number = queued_;
             some_.notify_one();
             return;
         }
@@ -73,7 +82,14 @@ RAFTKIT_INLINE void worker::work() noexcept {
         hold.unlock();
         job->finish(*job, {}, {});
         hold.lock();
+        ++finished_;
+        job_finished_.notify_all();
     }
+}
+
+RAFTKIT_INLINE void worker::wait_for(const u64& number) noexcept {
+    std::unique_lock hold(guard_);
+    job_finished_.wait(hold, [&] { return finished_ >= number; });
 }
 
 RAFTKIT_INLINE operation* worker::take() noexcept {
@@ -92,5 +108,31 @@ RAFTKIT_INLINE void thread_executor::run(operation& job) noexcept {
     if (worker_ != nullptr) return worker_->run(job);
     job.finish(job, error{errc::busy, 0, detail::io_errors.executor_run}, {});
 }
+
+namespace hosting {
+
+RAFTKIT_INLINE shared_executor::shared_executor() : worker_(new raftkit::detail::worker) {}
+RAFTKIT_INLINE shared_executor::shared_executor(const shared_executor& other) noexcept
+    : worker_(other.worker_) {
+    ++worker_->owners;
+}
+RAFTKIT_INLINE shared_executor& shared_executor::operator=(const shared_executor& other) noexcept {
+    if (this == &other || worker_ == other.worker_) return *this;
+    release();
+    worker_ = other.worker_;
+    last_job_ = 0;
+    ++worker_->owners;
+    return *this;
+}
+RAFTKIT_INLINE shared_executor::~shared_executor() { release(); }
+
+RAFTKIT_INLINE void shared_executor::run(operation& job) noexcept { worker_->run(job, &last_job_); }
+
+RAFTKIT_INLINE void shared_executor::release() noexcept {
+    worker_->wait_for(last_job_);
+    if (--worker_->owners == 0) delete worker_;
+}
+
+}  // namespace hosting
 
 RAFTKIT_NAMESPACE_END

@@ -7,8 +7,8 @@
 // raftkit::open installs this observer at level::problems, unless the application supplies custom
 // policies.
 
-#include <array>
 #include <string_view>
+#include <vector>
 
 #include <raftkit/concepts/observer.hpp>
 
@@ -38,6 +38,9 @@ public:
     void (*keep)(void* with, std::string_view line) noexcept = nullptr;
     /// The context pointer that is passed to the `keep` callback as its first argument.
     void* keep_with = nullptr;
+    /// If not 0, each line names this Raft group. An observer that several groups share may set it
+    /// before each event. Lines that differ only in their group then count as repeats.
+    u64 group = 0;
 
     void on(const role_changed& now) noexcept;
     void on(const log_persisted& now) noexcept {
@@ -75,13 +78,13 @@ private:
     // other nodes, because election timeouts are about as long.
     static constexpr duration slow_threshold = seconds(1);
     static constexpr duration progress_logged_after = seconds(10);
-    static constexpr std::size_t text_max = 900;
+    static constexpr std::size_t text_max = 900, recent_lines_max = 8;
 
     // The suppression state of a recurring log line. Repeats are counted for the duration `pause`,
     // and the latest of them is then written. `pause` doubles each time the line is written, and is
     // reset after ten minutes without the line.
     struct repeat_state {
-        u64 key = 0, suppressed = 0;
+        u64 key = 0, suppressed = 0, group = 0;
         instant until{};
         duration pause{};
         bool problem = false;
@@ -95,9 +98,10 @@ private:
     [[gnu::format(printf, 4, 5)]] void log_line(level least, u64 key, const char* format,
                                                 ...) noexcept;
     void write_due_repeats(instant now) noexcept;
-    void write(const char* text, u64 times, bool problem) noexcept;
+    void write(const char* text, u64 times, bool problem, u64 of_group) noexcept;
 
-    std::array<repeat_state, 8> recent_lines_{};
+    // Empty until the first recurring line, because a host may have an observer for each group.
+    std::vector<repeat_state> recent_lines_;
     u64 suppressed_ = 0;  // suppressed lines that have not been reported yet
     u64 dropped_ = 0;     // lines dropped because stderr was not ready
 };

@@ -38,6 +38,12 @@ public:
     // `directory`: its own, e.g. "data/snap"; it is created below an existing one.
     explicit basic_file_snapshots(std::string directory) noexcept;
     explicit basic_file_snapshots(std::string directory, Files files) noexcept;
+    /// Returns the store of one Raft group of a host. Its directory is named after the identity
+    /// that recover() receives (hosting::snapshot_directory_name), and is created in `parent` with
+    /// the first snapshot. `parent` must exist. The store has no lock file and keeps no descriptor
+    /// open, so the host must ensure that a group has only one store at a time.
+    static basic_file_snapshots for_group(std::string parent) noexcept;
+    static basic_file_snapshots for_group(std::string parent, Files files) noexcept;
     // Copies are the same store.
     basic_file_snapshots(const basic_file_snapshots&) noexcept;
     basic_file_snapshots(basic_file_snapshots&&) noexcept;
@@ -80,6 +86,20 @@ private:
 };
 
 using file_snapshots = basic_file_snapshots<posix_files>;
+
+namespace hosting {
+
+/// Returns the name of the directory that holds the snapshots of the replica `who`, in the form
+/// `<group>-<incarnation in hex>`. The name omits the low 16 bits of the incarnation, which change when
+/// the replica is repaired or returns after a wipe.
+inline std::string snapshot_directory_name(const identity& who) {
+    std::string name = std::to_string(who.group) + "-";
+    for (int shift = 60; shift >= 16; shift -= 4)
+        name += "0123456789abcdef"[(who.incarnation >> shift) & 15U];
+    return name;
+}
+
+}  // namespace hosting
 
 RAFTKIT_NAMESPACE_END
 

@@ -70,6 +70,9 @@ inline constexpr struct core_error_group : error_group {
     message tail_full{"core.propose: tail_bytes_max",
         "too many log entries are waiting to be committed or applied (tail_bytes_max), and nothing "
         "was executed", "Try again in a moment. If this persists, look for a slow member"};
+    message host_memory_full{"core.propose: the host's memory limit",
+        "the log entries of this host's groups have filled its memory limit, and nothing was "
+        "executed", "Try again in a moment. If this persists, look for groups without a quorum"};
     message uncommitted_full{"core.propose: uncommitted_bytes_max",
         "too many log entries are waiting for a quorum (uncommitted_bytes_max), and nothing was "
         "executed", "Try again in a moment. If this persists, look for a slow member"};

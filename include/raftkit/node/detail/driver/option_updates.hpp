@@ -49,6 +49,7 @@ public:
         if (next == nullptr) return false;
         RAFTKIT_ASSERT(next->who.self == current.who.self);
         next->who = current.who;
+        next->resources = current.resources;
         current = std::move(*next);
         return true;
     }

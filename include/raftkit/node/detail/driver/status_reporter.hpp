@@ -63,6 +63,10 @@ public:
     /// time because the core's leader id can be stale: a learner never campaigns, so its core keeps
     /// naming a leader that has gone silent.
     void on_leader_heard() noexcept { leader_heard_at_ = state_.now; }
+    /// Records that the host received a batched heartbeat from the leader at the earlier time `at`.
+    void on_leader_heard(instant at) noexcept {
+        if (leader_heard_at_ == never || at > leader_heard_at_) leader_heard_at_ = at;
+    }
 
     /// Records the last index that the log held when the core started.
     void set_recovered(index_t last) noexcept { recovered_last_ = last; }

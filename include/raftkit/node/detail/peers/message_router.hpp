@@ -50,6 +50,10 @@ public:
         void operator()(const envelope& message) noexcept { router->on_message(message); }
         void operator()(const bulk_envelope& message) noexcept { router->on_bulk_message(message); }
         void operator()(peer_state peer) noexcept { router->on_peer_state(peer); }
+        void operator()(const core::peer_heard& batch) noexcept { router->on_batch(batch); }
+        void operator()(const core::peer_congested& report) noexcept {
+            if (router->state_.core) router->state_.core->congested(report);
+        }
         void operator()(const transport_adapter::unreachable_report auto& report) noexcept {
             router->notify_(peer_changed{report.peer, false, report.why});
         }
@@ -153,6 +157,10 @@ private:
     // message, or a forwarded request or its reply.
     void on_progress(node_id from, u64 bytes) noexcept {
         if (state_.core && state_.core->receive_progress(from, bytes)) status_.on_leader_heard();
+    }
+
+    void on_batch(const core::peer_heard& batch) noexcept {
+        if (state_.core && state_.core->heard(batch)) status_.on_leader_heard(batch.at);
     }
 
     void pass_to_core(const envelope& message) noexcept {

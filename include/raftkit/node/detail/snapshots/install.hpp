@@ -18,6 +18,7 @@
 
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
+#include <raftkit/node/group_resources.hpp>
 #include <raftkit/snapshot/catch_up.hpp>
 #include <raftkit/snapshot/jobs/restore_job.hpp>
 #include <raftkit/snapshot/receiver.hpp>
@@ -36,7 +37,9 @@ public:
         : parts_(parts),
           shared_(shared),
           sender_(parts.snapshots, shared.pins, parts.options.for_snapshots(),
-                  parts.self.incarnation, parts.options.heartbeat_interval, parts.port()) {}
+                  parts.self.incarnation, parts.options.heartbeat_interval, parts.port()) {
+        if (parts.options.resources != nullptr) sender_.share_quota(parts.options.resources->sends);
+    }
 
     /// Starts to send a snapshot to a peer. The transfer is delayed if the peer has already
     /// installed a snapshot and has fallen behind again.

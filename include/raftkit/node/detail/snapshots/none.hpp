@@ -32,6 +32,7 @@ struct null_snapshot_handler {
     void set_initial_applied(index_t) noexcept {}
     void log_corrupt_upto(index_t) noexcept {}
     void log_rejected(u64) noexcept {}
+    void log_over_budget() noexcept {}
 };
 
 template <class Parts>

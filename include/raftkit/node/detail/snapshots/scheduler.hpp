@@ -66,6 +66,15 @@ public:
         rejected_bytes_ = std::max(rejected_bytes_, bytes);
         shared_.check_trigger = shared_.check_compaction = true;
     }
+    /// Records that a shared log asks this group to discard its applied entries. The log repeats
+    /// the request until it has shrunk, so at most one request per second is followed.
+    void log_over_budget() noexcept {
+        if (!serving_ || parts_.now < next_shrink_at_) return;
+        if (compaction::keeps_for_ever(parts_.policies.compaction)) return;
+        next_shrink_at_ = parts_.now + seconds(1);
+        if (!is_shrinking()) shrink_upto_ = parts_.core->applied();
+        shared_.check_trigger = shared_.check_compaction = true;
+    }
     /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
     /// entry, after saving a snapshot if none covers it.
     void log_corrupt_upto(index_t last) noexcept {
@@ -110,6 +119,7 @@ public:
         // from the log.
         if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
         if (cause == nullptr && log_is_full() && save_frees_space()) cause = "log full";
+        if (cause == nullptr && shrinking_needs_save()) cause = "log budget";
         if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
         if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
     }
@@ -261,7 +271,14 @@ private:
         return rejected_bytes_ != 0;
     }
     bool must_free_space() noexcept {
+        if (is_shrinking()) return true;
         return !compaction::keeps_for_ever(parts_.policies.compaction) && log_is_full();
+    }
+    bool is_shrinking() const noexcept {
+        return shrink_upto_ && parts_.core->status().first <= shrink_upto_;
+    }
+    bool shrinking_needs_save() const noexcept {
+        return is_shrinking() && shared_.saves.newest() < shrink_upto_;
     }
     // Returns true if a new snapshot is worthwhile for a full log. A nearly full log may still
     // accept small entries, which should not cause one snapshot each.
@@ -289,6 +306,8 @@ private:
         // A real snapshot is saved in that case.
         if (marks_.synced() < last_command_ && log_is_full() && save_frees_space())
             shared_.saves.due("log full", parts_.now, shared_.actions);
+        if (shrinking_needs_save() && marks_.synced() < std::min(last_command_, shrink_upto_))
+            shared_.saves.due("log budget", parts_.now, shared_.actions);
     }
 
     void set_mark() {
@@ -320,6 +339,8 @@ private:
     index_t replaced_at_;     // The entry that completed the last state replacement, or 0.
     index_t corrupt_upto_;    // The last corrupt log entry, or 0.
     index_t last_command_;    // The last command that a durable state machine has applied, or 0.
+    index_t shrink_upto_;     // The last entry that a shared log has asked to discard, or 0.
+    instant next_shrink_at_{};
     durable_marks marks_;
 };
 

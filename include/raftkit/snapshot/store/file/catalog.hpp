@@ -58,7 +58,11 @@ template <class Files>
 struct file_catalog : detail::snapshot_catalog<stored_place> {
     Files files;
     std::string root;
+    // The directory that contains `root` in the store of a hosted group, and otherwise empty.
+    std::string shared_parent;
     std::optional<typename Files::handle> lock;  // the store's lock file, which recover() acquires
+    bool recovered = false;
+    bool root_is_durable = false;  // A hosted group creates `root` with its first snapshot.
     // The manifest of an install that this process or the previous one left unfinished. Its staging
     // directory is kept so that a later writer can resume it.
     std::optional<snapshot_manifest> suspended;
@@ -72,7 +76,17 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
     file_catalog(Files with, std::string directory) noexcept
         : files(std::move(with)), root(std::move(directory)) {}
 
-    bool ready() const noexcept { return lock.has_value(); }
+    bool ready() const noexcept { return recovered; }
+    bool is_hosted() const noexcept { return !shared_parent.empty(); }
+    result<void> create_root() noexcept {
+        if (root_is_durable) return {};
+        const result<void> made = make_durable_directory(files, root);
+        root_is_durable = bool(made);
+        return made;
+    }
+    result<u64> free_bytes() noexcept {
+        return files.free_bytes(is_hosted() ? shared_parent : root);
+    }
     std::string path(std::string_view prefix, snapshot_id id) const {
         return root + "/" + std::string(prefix) + name_of(id);
     }

@@ -29,13 +29,22 @@ struct basic_file_snapshots<Files>::inspected {
 };
 
 template <class Files>
-result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexcept {
+result<store_report> basic_file_snapshots<Files>::recover(const identity& who) noexcept {
     if (catalog().ready()) return error{errc::busy, 0, detail::store_errors.recovered_twice};
-    const result<void> prepared = snapshot_disk::make_durable_directory(files(), catalog().root);
-    if (!prepared) return prepared.why();
-    auto lock = files().lock(catalog().root + "/" + snapshot_disk::store_lock_name);
-    if (!lock) return lock.why();
+    std::optional<typename Files::handle> lock;
+    if (catalog().is_hosted()) {
+        catalog().root = catalog().shared_parent + "/" + hosting::snapshot_directory_name(who);
+    } else {
+        if (const result<void> made = catalog().create_root(); !made) return made.why();
+        auto locked = files().lock(catalog().root + "/" + snapshot_disk::store_lock_name);
+        if (!locked) return locked.why();
+        lock.emplace(std::move(*locked));
+    }
     const result<std::vector<std::string>> names = files().list(catalog().root);
+    if (catalog().is_hosted() && names.why().code == errc::not_found) {
+        catalog().recovered = true;
+        return store_report{};
+    }
     if (!names) return names.why();
     result<detail::lean_vector<inspected>> seen = inspect(*names);
     if (!seen) return seen.why();
@@ -44,7 +53,8 @@ result<store_report> basic_file_snapshots<Files>::recover(const identity&) noexc
         catalog().clear_published();
         return report;
     }
-    catalog().lock.emplace(std::move(*lock));
+    if (lock) catalog().lock.emplace(std::move(*lock));
+    catalog().recovered = true;
     return report;
 }
 

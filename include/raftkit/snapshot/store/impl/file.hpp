@@ -42,6 +42,18 @@ basic_file_snapshots<Files>::basic_file_snapshots(std::string directory, Files f
     : shared_(new shared{std::make_shared<snapshot_disk::file_catalog<Files>>(
           std::move(files), std::move(directory))}) {}
 template <class Files>
+basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(std::string parent) noexcept {
+    return for_group(std::move(parent), Files{});
+}
+template <class Files>
+basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(std::string parent,
+                                                                   Files files) noexcept {
+    RAFTKIT_ASSERT(!parent.empty());
+    basic_file_snapshots store({}, std::move(files));
+    store.catalog().shared_parent = std::move(parent);
+    return store;
+}
+template <class Files>
 basic_file_snapshots<Files>::basic_file_snapshots(const basic_file_snapshots& other) noexcept
     : shared_(other.shared_ ? new shared(*other.shared_) : nullptr) {}
 template <class Files>
@@ -73,6 +85,7 @@ result<typename basic_file_snapshots<Files>::writer> basic_file_snapshots<Files>
     catalog().sweep();
     result<detail::frame_builder> builder = catalog().builder_for(wanted);
     if (!builder) return builder.why();
+    if (const result<void> made = catalog().create_root(); !made) return made.why();
     auto begun =
         snapshot_disk::staged_snapshot<Files>::begin(shared_->catalog, std::move(*builder));
     if (!begun) return begun.why();
@@ -152,7 +165,7 @@ result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>
     const bool helps = staged && staged->meta.id != wanted.meta.id &&
                        staged->codec == wanted.codec && staged->chunk_bytes == wanted.chunk_bytes;
     if (!helps) return detail::no_such_snapshot(wanted.meta.id);
-    const result<u64> free = files().free_bytes(catalog().root);
+    const result<u64> free = catalog().free_bytes();
     if (!free || *free / 2 < stored_bytes(wanted)) return detail::no_such_snapshot(wanted.meta.id);
     snapshot_manifest old = *std::exchange(staged, std::nullopt);
     // An install stores the bytes of every section itself, even of a section that the original
@@ -180,7 +193,7 @@ template <class Files>
 result<u64> basic_file_snapshots<Files>::free_bytes() noexcept {
     if (!catalog().ready()) return detail::store_not_recovered();
     catalog().sweep();
-    return files().free_bytes(catalog().root);
+    return catalog().free_bytes();
 }
 
 template <class Files>

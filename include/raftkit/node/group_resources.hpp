@@ -1,0 +1,25 @@
+#pragma once
+// The objects that the nodes of one host use in common, other than their components and policies.
+
+#include <raftkit/core/shared_blocks.hpp>
+#include <raftkit/snapshot/send_quota.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace hosting {
+
+/// A host owns one of these, and passes it to each group as node_options::resources. All of those
+/// groups must be polled by the same thread. A group that has been polled uses the resources until
+/// it has closed or is destroyed.
+struct group_resources {
+    explicit group_resources(core::shared_block_limits memory = {},
+                             u32 sends_per_peer_max = 4) noexcept
+        : blocks(memory), sends(sends_per_peer_max) {}
+
+    core::shared_blocks blocks;
+    send_quota sends;
+};
+
+}  // namespace hosting
+
+RAFTKIT_NAMESPACE_END
