@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/detail/errors/shared_log.hpp>
 #include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/core/persist.hpp>
 #include <raftkit/io/files.hpp>
@@ -28,6 +29,11 @@ inline constexpr u64 identity_magic = 0x3144496e746b6672;  // "rfktnID1"
 inline constexpr u32 identity_version = 1;
 inline constexpr u32 identity_header_bytes = 64;
 inline constexpr u32 identity_peers_max = 4096;
+
+namespace detail {
+// The group id in the identity of a host, whose log contains many groups (storage/shared/).
+inline constexpr u64 host_directory_group = ~u64{0};
+}  // namespace detail
 
 // The random part of an incarnation; the low 16 bits count its fences.
 constexpr u64 incarnation_from(u64 random) noexcept {
@@ -158,6 +164,12 @@ public:
         const auto foreign = [](const char* where, u64 found) {
             return error{errc::foreign, 0, where, found};
         };
+        if (who.group != 0 && stored.group != who.group) {
+            if (stored.group == detail::host_directory_group)
+                return foreign(detail::shared_log_errors.host_directory, 0);
+            if (who.group == detail::host_directory_group)
+                return foreign(detail::shared_log_errors.node_directory, 0);
+        }
         if (who.self && stored.self != who.self) {
             return foreign(detail::storage_errors.other_node, stored.self.value);
         }

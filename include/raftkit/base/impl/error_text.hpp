@@ -15,6 +15,7 @@
 #include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
+#include <raftkit/base/detail/errors/shared_log.hpp>
 #include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/detail/errors/store.hpp>
@@ -34,7 +35,8 @@ public:
     [[gnu::cold]] explicit error_lookup(const error& why) noexcept {
         search_all(why, core_errors, io_errors, key_file_errors, membership_errors, node_errors,
                    option_errors, request_errors, s3_errors, serialization_errors, service_errors,
-                   snapshot_errors, storage_errors, store_errors, tls_errors, transport_errors);
+                   shared_log_errors, snapshot_errors, storage_errors, store_errors, tls_errors,
+                   transport_errors);
     }
 
     phrase message;

@@ -1,0 +1,185 @@
+#pragma once
+// Frees the oldest part of the shared log. Reclaim copies the live data of the oldest extent to the
+// end of the log, which makes that extent dead, and then compacts the inner storage. It needs no
+// help from a group, so it also works for closed groups and for groups that never compact.
+
+#include <raftkit/storage/shared/inner_storage.hpp>
+#include <raftkit/storage/shared/open_group.hpp>
+#include <raftkit/storage/shared/writer.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace hosting::shared_disk {
+
+// The log may be this many times larger than its live bytes. Reclaim then copies at most a third of
+// the bytes that it frees, which limits the write amplification to 1.5.
+inline constexpr u64 space_factor = 3;
+
+class reclaimer {
+public:
+    reclaimer(log_state& log, inner_storage& inner) noexcept : log_(&log), inner_(&inner) {}
+
+    // Must be called after the replay. `segment_bytes` is 0 if the size of a file is unknown.
+    void start(u64 segment_bytes) noexcept {
+        segment_bytes_ = segment_bytes != 0 ? segment_bytes : log_->options.reclaim_bytes_min / 4;
+        on_group_write();
+    }
+    // Notes that a group has written the newest record.
+    void on_group_write() noexcept { group_writes_through_ = log_->last(); }
+    // Notes that the inner storage has no space for `bytes`.
+    void on_disk_full(u64 bytes) noexcept { rejected_bytes_ = std::max<u64>(bytes, 1); }
+    // Makes reclaim continue until the record `sequence` has left the log.
+    void on_corruption(u64 sequence) noexcept {
+        if (sequence > extents().base()) extents().containing(sequence).full = true;
+        corrupt_through_ = std::max(corrupt_through_, sequence);
+    }
+
+    // Drops the dead extents. Returns true if the caller should now call compact().
+    bool drop_dead() noexcept {
+        if (rejected_bytes_ != 0 && inner_->ready_for(rejected_bytes_)) rejected_bytes_ = 0;
+        dropped_bytes_ += extents().drop_dead(log_->durable);
+        // Each compaction costs an fsync, so the dropped extents are collected for a while.
+        return dropped_bytes_ != 0 && (dropped_bytes_ >= log_->options.reclaim_bytes_min / 8 ||
+                                       rejected_bytes_ != 0 || has_passed_corruption());
+    }
+    void compact() noexcept {
+        inner_->compact(extents().base(), has_passed_corruption());
+        if (has_passed_corruption()) corrupt_through_ = 0;
+        dropped_bytes_ = 0;
+        ++log_->counters.compactions;
+    }
+
+    // Returns the records that reclaim must read next. `first` is 0 if there are none.
+    load_request next_read();
+    // Copies the live data of `records`, the result of next_read().
+    void on_read(const std::vector<run>& records);
+    // Handles a read from `sequence` on that failed with `why`. Returns true if the live data of
+    // that record is now copied or marked as lost, and false if the read must be retried or fail.
+    bool on_failed_read(u64 sequence, const error& why);
+    // Skips the corrupt record at which the last read has started. Its entries will be lost.
+    void skip_record() noexcept { ++next_; }
+    // Returns whether reclaim can still shrink the log. Otherwise only its own records remain.
+    bool can_progress() const noexcept {
+        return std::max(next_, log_->contents.extents.base() + 1) <= group_writes_through_;
+    }
+
+private:
+    extent_table& extents() noexcept { return log_->contents.extents; }
+    bool has_passed_corruption() noexcept {
+        return corrupt_through_ != 0 && extents().base() >= corrupt_through_;
+    }
+    bool is_needed(const extent& oldest, u64 log_bytes) noexcept;
+    void copy_if_live(u64 sequence, byte_span bytes);
+    void rewrite_state(group_state& group);
+    void write(const group_record& record, group_state& group);
+    void give_up(extent corrupt);
+
+    log_state* log_;
+    inner_storage* inner_;
+    u64 segment_bytes_ = 0;
+    u64 next_ = 0;  // The records before this number have no live data, unless they are corrupt.
+    u64 group_writes_through_ = 0;
+    u64 corrupt_through_ = 0;
+    u64 rejected_bytes_ = 0;  // Not 0 while the disk is full.
+    u64 dropped_bytes_ = 0;   // The size of the extents that the inner storage still keeps.
+};
+
+inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
+    if (oldest.first <= corrupt_through_) return true;
+    // Copying its own copies again would never end if they alone exceeded the limits.
+    if (oldest.first > group_writes_through_) return false;
+    const u64 live = extents().live_bytes();
+    if (rejected_bytes_ != 0 && log_bytes >= live + segment_bytes_ / 2) return true;
+    return log_bytes > std::max(log_->options.reclaim_bytes_min, space_factor * live);
+}
+
+inline load_request reclaimer::next_read() {
+    while (!log_->failure) {
+        u64 dead_bytes = 0;
+        extent* const oldest = extents().oldest_live(dead_bytes);
+        if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) break;
+        oldest->full = true;
+        if (oldest->last > log_->durable) break;
+        next_ = std::max(next_, oldest->first);
+        if (next_ <= oldest->last)
+            return {{}, {next_}, {oldest->last}, 2 * log_->options.read_bytes};
+        give_up(*oldest);
+    }
+    return {};
+}
+
+inline void reclaimer::on_read(const std::vector<run>& records) {
+    for (const run& each : records) {
+        for (const entry_view entry : each.view()) copy_if_live(entry.at.index.value, entry.body);
+        next_ = each.view().last().value + 1;
+    }
+}
+
+// A load of the wal fails for up to 64 KiB after a corrupt frame. Reading the files directly blocks
+// the event loop once, but it saves the entries of the groups that the corruption did not hit.
+inline bool reclaimer::on_failed_read(u64 sequence, const error& why) {
+    if (sequence <= extents().base()) return true;
+    if (why.code != errc::corrupt && why.os != EIO) return false;
+    extents().containing(sequence).full = true;
+    const extent corrupt = extents().containing(sequence);
+    const auto copy = [](void* self, u64 number, byte_span record) {
+        static_cast<reclaimer*>(self)->copy_if_live(number, record);
+    };
+    // The commit that completes the extent wakes the loop, which then repeats the read.
+    if (corrupt.last > log_->durable) return true;
+    on_corruption(corrupt.last);
+    if (inner_->rescue(corrupt.first, corrupt.last, {this, copy})) return false;
+    give_up(corrupt);
+    return true;
+}
+
+// The group may have truncated or compacted its log during the read. The index is therefore
+// consulted only now, when the copy gets its place among the group's other records.
+inline void reclaimer::copy_if_live(u64 sequence, byte_span bytes) {
+    const result<group_record> original = decode_record(bytes);
+    group_state* const group = original ? log_->contents.find(original->group) : nullptr;
+    if (group == nullptr) return;
+    if (group->state_sequence == sequence) rewrite_state(*group);
+    if (original->count == 0) return;
+    const location* const live = group->index.find_from(original->first);
+    if (live == nullptr || live->sequence != sequence) return;
+    group_record copy = group->header(record_kind::copy);
+    copy.first = live->first;
+    copy.count = live->count;
+    copy.body = entries_of(*original, copy.first, copy.count);
+    write(copy, *group);
+}
+
+// The new record has the current term and vote, so it supersedes every older record of the group.
+inline void reclaimer::rewrite_state(group_state& group) {
+    if (!group.stored) return write(group.header(record_kind::remove), group);
+    const std::vector<std::byte> state = encode_state(group.meta);
+    group_record record = group.header(record_kind::state);
+    record.state = state;
+    write(record, group);
+}
+
+inline void reclaimer::write(const group_record& record, group_state& group) {
+    ++log_->counters.copied_records;
+    log_->counters.copied_bytes += record_header_bytes + record.bytes();
+    log_->write(record, &group);
+}
+
+// Makes an extent dead although some of its live records are unreadable. The state of a group is
+// rewritten from memory, but its entries are lost.
+inline void reclaimer::give_up(extent corrupt) {
+    for (auto& [id, group] : log_->contents.groups) {
+        if (corrupt.first <= group.state_sequence && group.state_sequence <= corrupt.last)
+            rewrite_state(group);
+        const u64 entries = group.index.entries();
+        const auto [first, last] = group.index.lose(corrupt);
+        log_->counters.lost_entries += entries - group.index.entries();
+        open_group* const open = group.adopted;
+        if (!first || open == nullptr) continue;
+        open->lost_first = open->lost_first ? std::min(open->lost_first, first) : first;
+        open->lost_last = std::max(open->lost_last, last);
+        open->port.wake();
+    }
+}
+
+}  // namespace hosting::shared_disk
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,230 @@
+#pragma once
+// The backend of a shared log that keeps a wal in a host's directory, and salvages it if necessary.
+//
+//   node.lock        excludes a second process
+//   node.identity    makes a single node reject the directory, and proves that a log was created
+//   log/             the wal
+//   log.salvaging/   an incomplete copy of a corrupt log, which the next salvage deletes
+//   log.salvaged/    a complete copy, which the next open() renames to log/
+//   log.damaged-N/   a corrupt log that was replaced, and that nothing opens again
+
+#include <raftkit/storage/shared/inner_storage.hpp>
+#include <raftkit/storage/shared/salvage.hpp>
+#include <raftkit/storage/wal/impl/wal.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace hosting::shared_disk {
+
+inline std::string log_directory_of(const std::string& host_directory) {
+    return host_directory + "/log";
+}
+
+template <class Files, class Runner>
+class wal_directory {
+public:
+    wal_directory(wal_options options, Files files, Runner runner)
+        : log(options_for_log(options), files, std::move(runner)),
+          files_(files),
+          root_(std::move(options.directory)) {}
+
+    result<bool> exists() noexcept {
+        // open() reports a node.identity that is corrupt or unreadable.
+        if (const auto owner = marker().read(); !owner || *owner) return true;
+        return log.stored_identity().why().code != errc::not_found;
+    }
+    error open(const identity& host, completion_port port, log_contents& contents,
+               opening_report& report) noexcept;
+    result<log_scrubbed> scrub_step() noexcept {
+        if (!scrub_) scrub_.emplace(log.scrub());
+        result<log_scrubbed> step = scrub_->step();
+        if (!step || step->ended) scrub_.reset();
+        return step;
+    }
+    error rescue(u64 first, u64 last, record_sink sink) noexcept {
+        tolerant_files<Files> tolerant(files_);
+        const auto segments = list_segments(tolerant, directory());
+        if (!segments) return segments.why();
+        return frame_reader(tolerant, directory(), true)
+            .read(*segments, first, last, [&](u64 sequence, byte_span record) {
+                sink.take(sink.context, sequence, record);
+                return error{};
+            });
+    }
+    void close() noexcept {
+        scrub_.reset();
+        log.close();
+        lock_ = {};
+    }
+
+    basic_wal<Files, Runner> log;
+
+private:
+    static wal_options options_for_log(wal_options options) {
+        if (!options.directory.empty()) options.directory = log_directory_of(options.directory);
+        return options;
+    }
+    const std::string& directory() const noexcept { return log.options().directory; }
+    identity_store<Files> marker() const { return {files_, root_, log.options().file_mode}; }
+
+    result<bool> claim_directory(const identity& host, opening_report& report);
+    result<recovered_log> open_or_salvage(const identity& host, completion_port port,
+                                          opening_report& report);
+    result<bool> salvage(opening_report& report);
+    error replace_log(opening_report& report);
+    error rename_durably(const std::string& from, const std::string& to);
+    error remove_directory(const std::string& path);
+    error replay(const recovered_log& found, log_contents& contents);
+
+    Files files_;
+    std::string root_;
+    typename Files::handle lock_;
+    std::optional<log_scrub<Files>> scrub_;
+};
+
+template <class Files, class Runner>
+error wal_directory<Files, Runner>::open(const identity& host, completion_port port,
+                                         log_contents& contents, opening_report& report) noexcept {
+    report.directory = directory();
+    report.segment_bytes = log.options().segment_bytes;
+    if (const result<void> valid = log.options().validate(); !valid) return valid.why();
+    const result<bool> marked = claim_directory(host, report);
+    if (!marked) return marked.why();
+    const result<recovered_log> found = open_or_salvage(host, port, report);
+    if (!found) return found.why();
+    report.self = found->self;
+    if (const error why = *marked ? error{} : marker().write({found->self, {}}).why()) return why;
+    (void)log.flush();  // From now on, the wal starts its work only in flush().
+    return replay(*found, contents);
+}
+
+// Locks the host's directory, checks its owner, and completes an interrupted salvage. Returns
+// whether the directory has a valid node.identity.
+template <class Files, class Runner>
+result<bool> wal_directory<Files, Runner>::claim_directory(const identity& host,
+                                                           opening_report& report) {
+    auto lock = marker().lock();
+    if (!lock) return lock.why();
+    lock_ = std::move(*lock);
+    const auto owner = marker().read();
+    if (!owner && owner.why().code != errc::corrupt && owner.why().os != EIO) return owner.why();
+    const bool marked = owner && owner->has_value();
+    if (const error why = marked ? identity_store<Files>::mistake((*owner)->self, host) : error{})
+        return detail::about_numbered(why, root_);
+    const auto names = files_.list(root_);
+    if (!names) return names.why();
+    for (const std::string& name : *names) {
+        if (wal_disk::parse_file_name(name).kind == wal_disk::file_kind::segment) {
+            return detail::about({errc::foreign, 0, detail::shared_log_errors.node_directory},
+                                 root_);
+        }
+        if (const error why = name == "log.salvaged" ? replace_log(report) : error{}) return why;
+    }
+    if (marked || !owner) {
+        // Creating a new log would forget every vote.
+        const error stored = log.stored_identity().why();
+        if (stored.code == errc::not_found) {
+            report.found = {damaged_part::hard_state,           {},         {}, 0,
+                            detail::storage_errors.log_missing, directory()};
+            return detail::about({errc::corrupt, 0, detail::shared_log_errors.log_missing},
+                                 directory());
+        }
+        if (stored && stored.code != errc::corrupt) return stored;
+    }
+    if (const result<void> durable = marker().make_name_durable(); !durable) return durable.why();
+    return marked;
+}
+
+template <class Files, class Runner>
+result<recovered_log> wal_directory<Files, Runner>::open_or_salvage(const identity& host,
+                                                                    completion_port port,
+                                                                    opening_report& report) {
+    result<recovered_log> found = log.open(host, port);
+    if (found ? !found->found : found.why().os != EIO) return found;
+    if (found) report.found = found->found;
+    if (!found || found->found->part != damaged_part::hard_state) {
+        const result<bool> salvaged = salvage(report);
+        if (!salvaged) return salvaged.why();
+        if (*salvaged) found = log.open(host, port);
+        if (!found || !found->found) return found;
+    }
+    return detail::about({errc::corrupt, 0, detail::shared_log_errors.end_in_doubt},
+                         found->found->file);
+}
+
+// Returns false if the log is intact, which means that an I/O error had another cause.
+template <class Files, class Runner>
+result<bool> wal_directory<Files, Runner>::salvage(opening_report& report) {
+    const result<identity> owner = log.stored_identity();
+    if (owner.why().code == errc::not_found) return false;
+    if (!owner) return owner.why();
+    log_survey<Files> survey(files_, directory());
+    error why = survey.examine(*owner);
+    if (survey.found()) report.found = survey.found();
+    if (why) return why;
+    if (!survey.found()) return false;
+
+    wal_options options = log.options();
+    options.directory = directory() + ".salvaging";
+    why = remove_directory(options.directory);
+    if (!why) why = write_salvaged(survey, *owner, files_, options, log.runner().clock());
+    if (why.code == errc::no_space) {
+        (void)remove_directory(options.directory);
+        why = detail::about({why.code, 0, detail::shared_log_errors.salvage_space}, directory());
+    }
+    if (!why) why = rename_durably(options.directory, directory() + ".salvaged");
+    if (!why) why = replace_log(report);
+    if (why) return why;
+    report.salvaged_records = survey.lost_records();
+    return true;
+}
+
+// Sets the corrupt log aside, unless an earlier attempt has done so, and renames the complete copy.
+template <class Files, class Runner>
+error wal_directory<Files, Runner>::replace_log(opening_report& report) {
+    const auto names = files_.list(root_);
+    if (!names) return names.why();
+    const auto has = [&](const std::string& name) {
+        return std::find(names->begin(), names->end(), name) != names->end();
+    };
+    if (has("log")) {
+        u64 number = 1;
+        while (has("log.damaged-" + std::to_string(number))) ++number;
+        report.set_aside_in = directory() + ".damaged-" + std::to_string(number);
+        if (const error why = rename_durably(directory(), report.set_aside_in)) return why;
+    }
+    return rename_durably(directory() + ".salvaged", directory());
+}
+
+template <class Files, class Runner>
+error wal_directory<Files, Runner>::rename_durably(const std::string& from, const std::string& to) {
+    if (const result<void> renamed = files_.rename(from, to); !renamed) return renamed.why();
+    return files_.sync_directory(root_).why();
+}
+
+template <class Files, class Runner>
+error wal_directory<Files, Runner>::remove_directory(const std::string& path) {
+    const auto names = files_.list(path);
+    if (!names) return names.why().code == errc::not_found ? error{} : names.why();
+    for (const std::string& name : *names) {
+        if (const result<void> gone = files_.remove(path + "/" + name); !gone) return gone.why();
+    }
+    return files_.remove(path).why();
+}
+
+template <class Files, class Runner>
+error wal_directory<Files, Runner>::replay(const recovered_log& found, log_contents& contents) {
+    const u64 base = found.base.at.index.value, last = found.last.index.value;
+    contents.extents.start_after(base);
+    const auto segments = list_segments(files_, directory());
+    if (!segments) return segments.why();
+    const error why = frame_reader(files_, directory(), false)
+                          .read(*segments, base + 1, last, [&](u64 sequence, byte_span record) {
+                              return contents.replay(sequence, record);
+                          });
+    if (why || contents.extents.last() == last) return why;
+    return {errc::corrupt, 0, detail::shared_log_errors.record_missing,
+            contents.extents.last() + 1};
+}
+
+}  // namespace hosting::shared_disk
+RAFTKIT_NAMESPACE_END
