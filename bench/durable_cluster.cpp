@@ -42,9 +42,10 @@ constexpr cluster::body baseline_member = baseline::member;
 #else
 constexpr cluster::body baseline_member = nullptr;
 #endif
-constexpr std::array<system_kind, 10> known_systems{{
-    {"probe", probe::member, write_mode::buffered, 0},
-    {"probe-direct", probe::member, write_mode::direct, 0},
+constexpr std::array<system_kind, 11> known_systems{{
+    {"probe", probe::member<probe::no_duties>, write_mode::buffered, 0},
+    {"probe-direct", probe::member<probe::no_duties>, write_mode::direct, 0},
+    {"minimal-node", probe::member<probe::node_duties>, write_mode::direct, 0},
     {"raftkit", kit::member<kit::counter>, write_mode::automatic, spare_segments},
     {"raftkit-direct", kit::member<kit::counter>, write_mode::direct, spare_segments},
     {"raftkit-buffered", kit::member<kit::counter>, write_mode::buffered, spare_segments},

@@ -44,7 +44,8 @@ public:
         const system_rounds* probe = faster_probe();
         if (probe != nullptr) std::printf("  the limit is %s\n", probe->system.c_str());
         for (const system_rounds& each : systems_) {
-            if (each.system == "baseline" && probe != nullptr) compare_with_probe(each, *probe);
+            const bool is_reference = each.system == "baseline" || each.system == "minimal-node";
+            if (is_reference && probe != nullptr) compare_with_probe(each, *probe);
             if (!each.system.starts_with("raftkit")) continue;
             if (probe != nullptr) compare_with_probe(each, *probe);
             for (const system_rounds& peer : systems_) {

@@ -11,16 +11,9 @@
 
 #include <raftkit/core/record.hpp>
 
-#include "probe_log.hpp"
+#include "probe_duties.hpp"
 
 namespace bench::probe {
-
-struct frame_header {
-    std::uint64_t last = 0;
-    std::uint32_t count = 0, bytes = 0;
-    char room[48]{};  // as long as a frame's header in the log
-};
-static_assert(sizeof(frame_header) == 64);
 
 inline int listen_on(unsigned port) {
     const int made = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -59,8 +52,10 @@ inline void send_all(int to, const std::byte* at, std::size_t left) {
     }
 }
 
-inline void follow(seat& mine) {
+template <class Duties>
+void follow(seat& mine) {
     log_files log(mine);
+    Duties duties;
     const int here = listen_on(mine.ports[mine.id - 1]);
     const int from = accept(here, nullptr, nullptr);
     const int on = 1;
@@ -70,11 +65,12 @@ inline void follow(seat& mine) {
     std::size_t filled = 0;
     for (;;) {
         if (filled == bytes.size()) bytes.grow_to(2 * filled);
+        duties.wait_until_readable(from);
         const ssize_t came = recv(from, bytes.data() + filled, bytes.size() - filled, 0);
         if (came <= 0) _exit(0);
         filled += static_cast<std::size_t>(came);
         std::size_t done = 0;
-        std::uint64_t last = 0;
+        std::uint64_t last = 0, committed = 0;
         while (filled - done >= sizeof(frame_header)) {
             frame_header head;
             std::memcpy(&head, bytes.data() + done, sizeof head);
@@ -87,15 +83,18 @@ inline void follow(seat& mine) {
             }
             done += sizeof head + head.bytes;
             last = head.last;
+            committed = head.committed;
         }
         if (last == 0) continue;
-        log.append(bytes, done);
+        duties.store(log, bytes, done);
         send_all(from, reinterpret_cast<const std::byte*>(&last), sizeof last);
-        std::memmove(bytes.data(), bytes.data() + done, filled - done);
+        duties.release(bytes, done, filled - done, last);
+        duties.apply_up_to(committed);
         filled -= done;
     }
 }
 
+template <class Duties>
 class leader {
 public:
     explicit leader(seat& mine) : mine_(mine), log_(mine), stored_(mine.layout.nodes) {
@@ -141,9 +140,11 @@ private:
         }
         waiting_.clear();
         head.last = last_;
+        head.committed = ended_;
         std::memcpy(batch_.data(), &head, sizeof head);
         for (const pollfd& each : peers_) send_all(each.fd, batch_.data(), batch_bytes);
-        log_.append(batch_, batch_bytes);
+        duties_.store(log_, batch_, batch_bytes);
+        duties_.release(batch_, batch_bytes, 0, last_);
         stored_.back() = last_;
     }
     void hear() {
@@ -159,6 +160,7 @@ private:
         std::sort(sorted_.begin(), sorted_.end());
         const std::uint64_t committed = sorted_[(sorted_.size() - 1) / 2];
         if (committed == ended_) return;
+        duties_.apply_up_to(committed);
         stamp_ = now_ns();
         while (ended_ < committed) {
             const std::uint32_t slot = slot_of_[++ended_ % slot_of_.size()];
@@ -168,6 +170,7 @@ private:
 
     seat& mine_;
     log_files log_;
+    Duties duties_;
     load client_;
     std::vector<pollfd> peers_;
     std::vector<std::uint64_t> stored_, sorted_;  // by peer, and the leader's own last
@@ -178,9 +181,10 @@ private:
     std::int64_t stamp_ = 0;
 };
 
-inline void member(seat& mine) {
-    if (mine.id != 1) return follow(mine);
-    leader(mine).run();
+template <class Duties>
+void member(seat& mine) {
+    if (mine.id != 1) return follow<Duties>(mine);
+    leader<Duties>(mine).run();
 }
 
 }  // namespace bench::probe
