@@ -4,10 +4,14 @@
 # of 16. Also checks that commit_index rose by at least one entry a request: nothing was batched away.
 #
 #   bench/kvd_vs_redis.sh [ROUNDS] [REQUESTS]      KVD=path/to/kvd  DIR=where/the/data/goes
+#
+# NODES sets the number of kvd nodes (default: 3), and REPLICAS the number of Redis replicas (default: 0).
 set -euo pipefail
 
 rounds=${1:-8}
 requests=${2:-200000}
+nodes=${NODES:-3}
+replicas=${REPLICAS:-0}
 here=$(cd "$(dirname "$0")/.." && pwd)
 kvd=${KVD:-$(find "$here"/build* -type f -name kvd -perm -u+x 2>/dev/null | head -n 1)}
 for program in "$kvd" redis-server redis-benchmark redis-cli; do
@@ -27,15 +31,24 @@ trap finish EXIT
 
 base=$((20000 + RANDOM % 10000))
 redis_port=$base
-cluster=1=127.0.0.1:$((base + 1)),2=127.0.0.1:$((base + 2)),3=127.0.0.1:$((base + 3))
-clients=1=127.0.0.1:$((base + 11)),2=127.0.0.1:$((base + 12)),3=127.0.0.1:$((base + 13))
+cluster= clients=
+for id in $(seq "$nodes"); do
+    cluster+=${cluster:+,}$id=127.0.0.1:$((base + id))
+    clients+=${clients:+,}$id=127.0.0.1:$((base + 10 + id))
+done
 mkdir "$data/redis"
 redis-server --port "$redis_port" --bind 127.0.0.1 --dir "$data/redis" --appendonly yes \
     --appendfsync always --save '' >"$data/redis.log" &
 children+=($!)
-for id in 1 2 3; do
+for id in $(seq "$nodes"); do
     "$kvd" --id $id --cluster "$cluster" --client-peers "$clients" \
         --client 127.0.0.1:$((base + 10 + id)) --data "$data/kvd$id" 2>"$data/kvd$id.log" &
+    children+=($!)
+done
+for id in $(seq "$replicas"); do
+    mkdir "$data/replica$id"
+    redis-server --port $((base + 20 + id)) --bind 127.0.0.1 --dir "$data/replica$id" --appendonly yes \
+        --appendfsync always --save '' --replicaof 127.0.0.1 "$redis_port" >"$data/replica$id.log" &
     children+=($!)
 done
 
@@ -43,7 +56,7 @@ cli() { redis-cli -p "$1" "${@:2}" 2>/dev/null | tr -d '\r'; }
 leader=0
 find_leader() {
     for _ in $(seq 300); do
-        for id in 1 2 3; do
+        for id in $(seq "$nodes"); do
             if cli $((base + 10 + id)) info raft | grep -q '^role:leader'; then
                 leader=$((base + 10 + id))
                 return
@@ -78,10 +91,17 @@ spread() { # min median max of the lines
 cpu() { awk '{s += $14 + $15} END {print s}' $(printf '/proc/%s/stat ' "$@"); }
 
 for _ in $(seq 100); do cli "$redis_port" ping | grep -q PONG && break || sleep 0.1; done
+online_replicas() { cli "$redis_port" info replication | grep -c state=online || true; }
+for _ in $(seq 300); do (($(online_replicas) == replicas)) && break || sleep 0.1; done
+if (($(online_replicas) != replicas)); then
+    echo "Redis's replicas did not connect within 30 s; their logs follow" >&2
+    cat "$data"/replica*.log >&2
+    exit 1
+fi
 find_leader
 # Segments are filled ahead of need; a log that runs for long has its spares.
 for _ in $(seq 200); do
-    [ "$(find "$data" -name 'spare-*.log' | wc -l)" -ge 6 ] && break || sleep 0.1
+    [ "$(find "$data" -name 'spare-*.log' | wc -l)" -ge $((2 * nodes)) ] && break || sleep 0.1
 done
 
 failed=0
@@ -98,9 +118,9 @@ for shape in "-c 50" "-c 50 -P 16"; do
         # The order turns, so that neither always runs after the other.
         if ((round % 2)); then theirs=$(measure "$redis_port" "${words[@]}"); fi
         before=$(field commit_index)
-        ticks=$(cpu "${children[@]:1}")
+        ticks=$(cpu "${children[@]:1:nodes}")
         ours=$(measure "$leader" "${words[@]}")
-        spent=$((spent + $(cpu "${children[@]:1}") - ticks))
+        spent=$((spent + $(cpu "${children[@]:1:nodes}") - ticks))
         rose=$(($(field commit_index) - before))
         if ! ((round % 2)); then theirs=$(measure "$redis_port" "${words[@]}"); fi
         note=""
@@ -125,7 +145,7 @@ for shape in "-c 50" "-c 50 -P 16"; do
     verdict=met
     awk -v m="$middle" -v t="$target" 'BEGIN {exit !(m < t)}' && verdict=MISSED
     echo "$shape: kvd / redis $low / $middle / $high, at least $target: $verdict;" \
-        "CPU of three kvd $(awk -v t="$spent" -v h="$(getconf CLK_TCK)" -v n=$((requests * rounds)) \
+        "CPU of all kvd nodes $(awk -v t="$spent" -v h="$(getconf CLK_TCK)" -v n=$((requests * rounds)) \
             'BEGIN {printf "%.1f", t / h / n * 1e6}') us a request"
 done
 echo "load average after: $(cat /proc/loadavg)"
