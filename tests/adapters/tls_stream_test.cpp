@@ -4,6 +4,7 @@
 
 #include <support/certificates.hpp>
 
+#include "transport/shared/host_support.hpp"
 #include "transport/stream_support.hpp"
 
 using namespace stream_support;
@@ -84,6 +85,41 @@ TEST_CASE("the transport conforms over TLS, with certificates and with a shared 
     });
     const auto keys = keys_of({.secret_file = net.in.put("secret", secret_a)});
     check_conforms<tls::transport>([&](u64) { return tls::peers(keys, ""); });
+}
+
+TEST_CASE("a hosted group conforms over TLS") {
+    cluster net;
+    host_support::check_hosted_group_conforms([&](u64 id, const tcp_options& options) {
+        const tls::files own = net.files_of(id, net.valid_certificate(id), net.ca.pem());
+        return tls::transport(options, tls::peers(keys_of(own), pattern));
+    });
+}
+
+TEST_CASE("a host rejects a host whose certificate is for another id") {
+    cluster net;
+    std::vector<hosting::router> hosts;
+    std::string rejections;
+    hosting::router_observer observer;
+    observer.context = &rejections;
+    observer.peer_rejected = [](void* text, const peer_refused& report) noexcept {
+        *static_cast<std::string*>(text) += report.text;
+    };
+    for (const u64 id : {u64{1}, u64{2}}) {
+        const tls::files own = net.files_of(id, net.valid_certificate(id * id), net.ca.pem());
+        hosting::router& host = hosts.emplace_back(hosting::tcp_host_link(
+            tls::transport(host_support::quick_options(net.reserve_address()),
+                           tls::peers(keys_of(own), pattern))));
+        REQUIRE(host.attach(net.loop));
+        REQUIRE(host.open(who(id), {}));
+    }
+    hosts[0].observe(observer);
+    hosts[1].add_peer({1}, hosts[0].listening_at());
+    REQUIRE(net.until([&] {
+        for (hosting::router& each : hosts) each.receive(monotonic_now());
+        return !rejections.empty();
+    }));
+    CHECK(rejections.c_str() == Contains("node-2.orders"));
+    CHECK_FALSE(hosts[0].is_connected({2}));
 }
 
 TEST_CASE("frames of 1 byte to 4 MiB cross record and block boundaries during key updates") {

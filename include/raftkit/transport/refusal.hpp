@@ -26,7 +26,9 @@ enum class refusal_reason : u8 {
     /// supports only version 1, which would treat it as an invalid frame.
     other_version,
     /// The peer could not be authenticated. This reason is sent only over a secured stream.
-    certificate
+    certificate,
+    /// One side is a host of many Raft groups, and the other is a single node.
+    host_and_node
 };
 
 /// Returns a static description of `reason`, in which "it" means the rejected peer. Thread-safe.
@@ -42,6 +44,8 @@ constexpr const char* text_of(refusal_reason reason) noexcept {
         case refusal_reason::other_version:
             return "it has no protocol version in common with this node";
         case refusal_reason::certificate: return "it could not be authenticated";
+        case refusal_reason::host_and_node:
+            return "a host of many groups cannot connect to a single node";
     }
     return "a reason code that this version does not know";
 }

@@ -34,6 +34,11 @@ template <class Stream>
 class tcp_state;
 }
 
+namespace hosting {
+template <class Stream>
+class tcp_host_link;
+}
+
 namespace tcp_streams {
 
 struct plain_stream;
@@ -101,6 +106,8 @@ public:
     void each_stream(Look look) const;
 
 private:
+    friend class hosting::tcp_host_link<Stream>;
+
     detail::owned<detail::tcp_state<Stream>> state_;
 };
 

@@ -13,6 +13,7 @@
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/errors/options.hpp>
+#include <raftkit/base/detail/errors/router.hpp>
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/base/detail/errors/shared_log.hpp>
@@ -34,9 +35,9 @@ class error_lookup {
 public:
     [[gnu::cold]] explicit error_lookup(const error& why) noexcept {
         search_all(why, core_errors, io_errors, key_file_errors, membership_errors, node_errors,
-                   option_errors, request_errors, s3_errors, serialization_errors, service_errors,
-                   shared_log_errors, snapshot_errors, storage_errors, store_errors, tls_errors,
-                   transport_errors);
+                   option_errors, request_errors, router_errors, s3_errors, serialization_errors,
+                   service_errors, shared_log_errors, snapshot_errors, storage_errors, store_errors,
+                   tls_errors, transport_errors);
     }
 
     phrase message;

@@ -86,6 +86,10 @@ public:
     }
     /// Returns the number of bytes that wait for transmission in both lanes.
     u64 queued_bytes() const noexcept { return lanes_[0].bytes + lanes_[1].bytes; }
+    /// Returns the number of bytes that wait for transmission in one lane.
+    u64 queued_bytes(wire_lane lane) const noexcept {
+        return lanes_[lane == wire_lane::bulk ? 1 : 0].bytes;
+    }
     /// Returns the number of bytes that have been transmitted so far.
     u64 transmitted_bytes() const noexcept { return lanes_[0].sent + lanes_[1].sent; }
 

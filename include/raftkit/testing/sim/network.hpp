@@ -195,6 +195,31 @@ public:
             transmit(from, to, wire_lane::control, frame.size(), std::move(deliver));
         }
     }
+    /// Sends `bytes` bytes that only the caller understands. Calls `on_arrival(true)` for each copy
+    /// that arrives, and `on_arrival(false)` for each one that a fault or a cut destroys. Returns
+    /// false if the link's queue is full.
+    template <class OnArrival>
+    bool send_frame(node_id from, node_id to, wire_lane lane, u64 bytes, OnArrival on_arrival) {
+        ++sent;
+        if (!connected(from, to) || dice_.chance(faults.loss)) {
+            ++lost;
+            on_arrival(false);
+            return true;
+        }
+        const auto deliver = [this, from, to, on_arrival] {
+            const bool arrives = connected(from, to);
+            ++(arrives ? delivered : lost);
+            on_arrival(arrives);
+        };
+        const u64 overflowed_before = overflowed;
+        transmit(from, to, lane, bytes, deliver);
+        if (overflowed != overflowed_before) return false;
+        if (dice_.chance(faults.repeat)) {
+            ++repeated;
+            transmit(from, to, lane, bytes, deliver);
+        }
+        return true;
+    }
     // Null while nobody is there.
     const core::about* program_at(node_id at) const noexcept {
         const mail_slot* slot = slots_.find(at);

@@ -2,15 +2,12 @@
 // The Transport of one hosted group. It is a handle into the host's router (router.hpp), which
 // shares its connections between all groups.
 
-#include <variant>
+#include <utility>
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/owned.hpp>
-#include <raftkit/core/idle.hpp>
-#include <raftkit/core/note.hpp>
 #include <raftkit/port/completion_port.hpp>
-#include <raftkit/port/events.hpp>
-#include <raftkit/transport/tcp_options.hpp>
+#include <raftkit/transport/detail/router/group_input.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -18,25 +15,6 @@ namespace detail {
 
 class router_state;
 struct routed_group;
-
-// Reports that the node with the process id `process` seems to have exited.
-struct peer_exited {
-    node_id peer;
-    u64 process = 0;
-};
-// Reports that the heartbeats of `peer` are waiting behind other data, of which `bytes` arrived.
-struct peer_backlogged {
-    node_id peer;
-    u64 bytes = 0;
-};
-
-// A message or an event for one group.
-struct group_input {
-    std::variant<peer_state, envelope, bulk_envelope, core::note_envelope, peer_refused,
-                 core::peer_heard, core::peer_congested, peer_exited, peer_backlogged>
-        what;
-    buffer keep;  // Owns the bytes that a message borrows.
-};
 
 }  // namespace detail
 
@@ -96,8 +74,8 @@ private:
     friend class router;
     group_transport(detail::router_state& router, u64 group);
 
-    // Moves the next input into `next`. `cursor` must be 0 in the first call of each drain().
-    bool take_input(u32& cursor, detail::group_input& next) noexcept;
+    // Moves the next input into `next`. `is_first` marks the first call of each drain().
+    bool take_input(bool is_first, detail::group_input& next) noexcept;
 
     detail::owned<detail::routed_group> group_;
 };
@@ -119,7 +97,8 @@ void group_transport::drain(Sink& sink) noexcept {
             if constexpr (requires { sink(other); }) sink(other);
         }};
     detail::group_input next;
-    for (u32 cursor = 0; take_input(cursor, next);) detail::dispatch(next.what, deliver);
+    for (bool is_first = true; take_input(is_first, next); is_first = false)
+        detail::dispatch(std::as_const(next.what), deliver);
 }
 
 }  // namespace hosting

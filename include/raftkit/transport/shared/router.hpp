@@ -1,7 +1,7 @@
 #pragma once
 // The router lets all Raft groups of a host share one link to the other hosts. It checks the
 // identity in each frame, queues messages for their groups, limits how much a connection may queue,
-// and sends and answers the heartbeats of idle groups. README.md describes the protocol.
+// and sends and answers the heartbeats of idle groups. transport/shared/README.md describes the protocol.
 //
 // The router is deterministic: it has no thread, clock or random source. Each event-loop iteration
 // of the host calls receive(), polls the groups that were woken, and calls advance().
@@ -12,59 +12,10 @@
 
 #include <raftkit/transport/shared/group_transport.hpp>
 #include <raftkit/transport/shared/link.hpp>
+#include <raftkit/transport/shared/router_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace hosting {
-
-/// The settings of a router.
-struct router_options {
-    /// The interval between heartbeat batches. It must equal the heartbeat interval of the groups.
-    duration heartbeat_interval = milliseconds(100);
-    /// If false, no group becomes idle, and each leader sends its own heartbeats.
-    bool batches_heartbeats = true;
-    /// The maximum number of heartbeats in one frame. A larger batch is split.
-    u32 batch_items_max = 4096;
-    /// A peer is congested while its connection has more unsent bytes than this.
-    u64 unsent_bytes_max = 1U << 20;
-    /// The maximum number of groups that resume sending to one peer in one event-loop iteration.
-    u32 resumed_groups_max = 32;
-    /// The link is not read while the messages that wait for their groups exceed this size.
-    u64 queued_bytes_max = 16U << 20;
-    /// While a peer's heartbeats are overdue, this many other bytes from it are a sign of life.
-    u64 backlog_bytes_min = 16U << 10;
-    /// The minimum interval between two equal rejections of one peer by one group.
-    duration rejection_interval = milliseconds(500);
-};
-
-/// The statistics of a router. The first three fields are current values, and the rest are totals.
-struct router_counters {
-    u64 idle_leaders = 0;     ///< The groups whose heartbeats the router sends.
-    u64 connected_peers = 0;  ///< The hosts that are connected.
-    u64 queued_bytes = 0;     ///< The size of the messages that wait for their groups.
-    u64 frames_sent = 0, frames_received = 0;
-    u64 frames_dropped = 0;       ///< Outgoing frames without a connection or queue space.
-    u64 frames_rejected = 0;      ///< Incoming frames that failed an identity check.
-    u64 frames_unroutable = 0;    ///< Incoming frames for a group that is not open.
-    u64 heartbeats_sent = 0;      ///< Heartbeats that were sent in batches.
-    u64 heartbeats_rejected = 0;  ///< Batched heartbeats that this host answered with "no".
-    u64 congestions = 0;          ///< How often a peer has become congested.
-    u64 receive_pauses = 0;       ///< How often receive() left the link unread.
-};
-
-/// The callbacks through which a router reports to its host. Each may be null. They run inside
-/// router::receive(), and must not open or close a group.
-struct router_observer {
-    void* context = nullptr;
-    /// Reports each AppendEntries or InstallSnapshot for a group that is not open here. The host
-    /// must ignore the groups that it has stored.
-    void (*group_wanted)(void* context, u64 group, u64 cluster, node_id from) noexcept = nullptr;
-    /// Reports that a host has connected or disconnected. If a host stays unreachable, the report
-    /// is repeated once a minute with the reason in `why`.
-    void (*peer_changed)(void* context, node_id peer, bool connected,
-                         const error& why) noexcept = nullptr;
-    /// Reports that this host or another one has rejected the connection between them.
-    void (*peer_rejected)(void* context, const peer_refused& report) noexcept = nullptr;
-};
 
 /// Routes the messages of a host's groups over one link. Only transport_of() is thread-safe; call
 /// everything else on the host's event loop. The router must outlive every open group_transport.
@@ -115,8 +66,8 @@ public:
     bool is_connected(node_id peer) const noexcept;
     /// Returns the listening address, with the port that the system chose for ":0".
     std::string listening_at() const noexcept;
-    /// Returns the statistics, which stay valid as long as the router.
-    const router_counters& counters() const noexcept;
+    /// Returns the current statistics.
+    router_counters counters() const noexcept;
 
 private:
     router(void* link, const detail::link_table& table, const router_options& options);
@@ -126,3 +77,7 @@ private:
 
 }  // namespace hosting
 RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/transport/impl/router.hpp>
+#endif

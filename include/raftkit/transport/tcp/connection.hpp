@@ -55,6 +55,7 @@ public:
     instant large_sent{};
     bool brought_append = false;
     bool marked = false;              // our marker went out: frames of version 2 may come
+    bool accepts_tags = false;        // between hosts: frames of version 3 may come
     u8 speaks = 0;                    // what both do; 0: nothing came after the hello yet
     std::optional<core::about> said;  // by the peer, of its program
     std::string metadata;             // from the same message as `said`
@@ -159,16 +160,27 @@ public:
     /// Returns true if the input ends with a frame that has arrived only in part.
     bool has_unfinished_frame() const noexcept { return parsed_ != filled_; }
     // Gives every whole frame to `take(wire_frame&)` or `take_note(const core::note&)`, as long as
-    // that leaves the connection open. An error: close it.
-    template <class Take, class TakeNote = void (*)(const core::note&)>
+    // that leaves the connection open. An error: close it. A host also passes
+    // `take_tagged(const frame_head&, block&, u32 offset)`, which returns false for an invalid frame.
+    template <class Take, class TakeNote = void (*)(const core::note&),
+              class TakeTagged = std::nullptr_t>
     result<void> take_frames(
-        u32 body_bytes_max, Take&& take, TakeNote take_note = [](const core::note&) {}) noexcept {
+        u32 body_bytes_max, Take&& take, TakeNote take_note = [](const core::note&) {},
+        [[maybe_unused]] TakeTagged take_tagged = {}) noexcept {
         while (!is_closed() && filled_ - parsed_ >= frame_header_bytes) {
             const std::byte* const at = input_->bytes() + parsed_;
             const auto head = peek(at, body_bytes_max);
             if (!head) return head.why();
             if (filled_ - parsed_ < head->frame_bytes()) return wait_for_rest(*head, at);
             head_checked_ = false;
+            if constexpr (!std::is_null_pointer_v<TakeTagged>) {
+                if (detail::is_tagged_frame(at)) {
+                    usual_frame_ = std::max(head->frame_bytes(), usual_frame_ - usual_frame_ / 16);
+                    const u32 offset = std::exchange(parsed_, parsed_ + head->frame_bytes());
+                    if (take_tagged(*head, *input_, offset)) continue;
+                    return bad_frame(transport_errors.bad_message);
+                }
+            }
             if (detail::is_note_frame(at)) {
                 const auto body = detail::decode_note(*head, at);
                 if (!body) return body.why();
@@ -219,6 +231,7 @@ private:
     result<frame_head> peek(const std::byte* at, u32 body_bytes_max) const noexcept {
         if (detail::is_note_frame(at) && speaks >= detail::note_version)
             return detail::peek_note(at);
+        if (accepts_tags && detail::is_tagged_frame(at)) return detail::peek_tagged(at);
         return peek_frame(at, phase == connection_phase::open ? body_bytes_max : frame_fixed_max);
     }
 

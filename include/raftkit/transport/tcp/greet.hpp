@@ -11,6 +11,8 @@ RAFTKIT_NAMESPACE_BEGIN
 /// any. Returns the reason for rejecting the hello, or nothing if it is acceptable. Thread-safe.
 inline std::optional<refusal_reason> judge_hello(const hello& greeting, const identity& self,
                                                  u64 expected) noexcept {
+    if ((greeting.group == detail::host_group) != (self.group == detail::host_group))
+        return refusal_reason::host_and_node;
     if (greeting.cluster != self.cluster) return refusal_reason::other_cluster;
     if (greeting.group != self.group) return refusal_reason::other_group;
     if (greeting.to != self.self) return refusal_reason::wrong_target;
@@ -41,6 +43,11 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     }
     const tcp_peer* known = peers_.find(greeting.from);
     const auto bad = judge_hello(greeting, self_, known == nullptr ? 0 : known->incarnation);
+    if (bad == refusal_reason::other_cluster && is_host()) {  // Only the name determines its id.
+        reject(from, greeting.from, *bad, transport_errors.other_cluster_name);
+        rejections_.back().cluster = greeting.cluster;
+        return;
+    }
     if (bad == refusal_reason::other_cluster && greeting.cluster >> 32 != self_.cluster >> 32)
         return reject(from, greeting.from, *bad, transport_errors.other_cluster_name);
     if (bad) {
@@ -55,7 +62,8 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
         return reject(from, from.peer, refusal_reason::wrong_target,
                       transport_errors.wrong_node_answered);
     }
-    if (known == nullptr && peers_.size() >= peers_known_max) return disconnect(from);
+    if (known == nullptr && peers_.size() >= (is_host() ? hosts_known_max : peers_known_max))
+        return disconnect(from);
     tcp_peer* peer = &peer_for(greeting.from);
     from.peer = greeting.from;
     from.lane = greeting.lane;
@@ -86,6 +94,7 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
     from.phase = connection_phase::open;
+    from.accepts_tags = is_host() && from.lane == wire_lane::bulk;
     if (plain != nullptr) disconnect(*plain);
     if (from.lane == wire_lane::control && from.dialled() && !from.plain) peer->bulk.trial_at = {};
     if (from.lane == wire_lane::control) {

@@ -36,12 +36,6 @@ private:
     duration last_;
 };
 
-// A snapshot chunk that is queued until the bulk connection opens.
-struct parked_piece {
-    bulk_envelope mail;
-    buffer keep;
-};
-
 namespace detail {
 
 // The connections of one lane to one peer.
@@ -59,7 +53,7 @@ struct basic_link {
     bool dropped = false;  // The last dialled connection closed soon after it had opened.
     u32 taken_over = 0;    // How often a new connection has recently replaced a live one.
     instant taken_over_at{};
-    detail::lean_vector<parked_piece> parked;
+    lean_vector<encoded_frame> parked;  // The chunks that wait for the bulk connection to open.
     u64 parked_bytes = 0;
     tcp_connection* trial = nullptr;  // A TLS attempt that would replace a plain `dialled`.
     instant trial_at{};

@@ -90,11 +90,9 @@ inline buffer with_metadata_record(byte_span records, std::string_view metadata)
     return all;
 }
 
-/// Encodes an extension message and overwrites `into`. Only an `about` message carries `metadata`.
-/// Fails with `busy` if memory is exhausted.
-inline result<void> encode_note(const core::note& body, encoded_frame& into,
-                                std::string_view metadata = {}) noexcept {
-    note_writer writer(into);
+// Writes the fields of `body` and seals the frame `into`, on which `writer` was constructed.
+inline result<void> finish_note(note_writer& writer, const core::note& body, encoded_frame& into,
+                                std::string_view metadata, u8 version) noexcept {
     for_each_field(body, writer);
     if (writer.has_records && (writer.records.position() != 0 || !metadata.empty())) {
         into.copied = with_metadata_record(writer.records.written(), metadata);
@@ -102,9 +100,16 @@ inline result<void> encode_note(const core::note& body, encoded_frame& into,
             return error{errc::busy, 0, "transport/wire.about: out of memory"};
     }
     if (writer.has_records) writer(bytes_view::of(into.copied));
-    writer.seal(dispatch(body, []<class Body>(const Body&) { return kind_of<Body>; }),
-                note_version);
+    writer.seal(dispatch(body, []<class Body>(const Body&) { return kind_of<Body>; }), version);
     return {};
+}
+
+/// Encodes an extension message and overwrites `into`. Only an `about` message carries `metadata`.
+/// Fails with `busy` if memory is exhausted.
+inline result<void> encode_note(const core::note& body, encoded_frame& into,
+                                std::string_view metadata = {}) noexcept {
+    note_writer writer(into);
+    return finish_note(writer, body, into, metadata, note_version);
 }
 
 /// Returns true if the frame header at `at` belongs to an extension message. `at` must point to
@@ -113,12 +118,27 @@ inline bool is_note_frame(const std::byte* at) noexcept {
     return load_le<u8>(at + 8) == note_version;
 }
 
+/// Returns the maximum body size of an extension message of the given kind.
+constexpr u32 note_bytes_max(u8 kind) noexcept {
+    const bool forwarded = kind == kind_of<core::pass_ask> || kind == kind_of<core::pass_tell>;
+    return note_body_max + (forwarded ? core::passed_bytes_max : 0);
+}
+
 /// Decodes the header of an extension message, with the same contract as peek_frame().
 inline result<frame_head> peek_note(const std::byte* at) noexcept {
     const u8 kind = load_le<u8>(at + 9);
-    const bool forwarded = kind == kind_of<core::pass_ask> || kind == kind_of<core::pass_tell>;
-    return peek_head(at, note_body_max + (forwarded ? core::passed_bytes_max : 0),
-                     has_kind<core::note>(kind));
+    return peek_head(at, note_bytes_max(kind), has_kind<core::note>(kind));
+}
+
+/// Returns true if the frame header at `at` belongs to a frame of version 3 (detail/wire/tagged.hpp).
+inline bool is_tagged_frame(const std::byte* at) noexcept {
+    return load_le<u8>(at + 8) == host_version;
+}
+
+/// Decodes the header of a frame of version 3, with the same contract as peek_frame(). The kind is
+/// checked later, by decode_tagged().
+inline result<frame_head> peek_tagged(const std::byte* at) noexcept {
+    return peek_head(at, frame_body_max, true);
 }
 
 /// Finds the value of the last record in `records` that has the tag `wanted`. Leaves `found`
@@ -177,10 +197,8 @@ private:
     bytes_view records_;
 };
 
-/// Decodes an extension message, which borrows its bytes from the frame. `head` is the result of
-/// peek_note(), and `at` must point to the whole frame. Fails with `corrupt`.
-inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
-    if (!head_checksum_matches(head, at)) return bad_frame(transport_errors.head_checksum);
+// Decodes an extension message whose header and fixed part have passed their checksum.
+inline result<core::note> decode_note_fields(const frame_head& head, const std::byte* at) noexcept {
     core::note body = dispatch_on_kind<core::note>(static_cast<u8>(head.kind),
                                                    [](auto empty) { return core::note(empty); });
     note_reader reader(head, at, nullptr);
@@ -196,6 +214,13 @@ inline result<core::note> decode_note(const frame_head& head, const std::byte* a
     }
     if (!reader.fields_are_valid()) return bad_frame(transport_errors.bad_message);
     return body;
+}
+
+/// Decodes an extension message, which borrows its bytes from the frame. `head` is the result of
+/// peek_note(), and `at` must point to the whole frame. Fails with `corrupt`.
+inline result<core::note> decode_note(const frame_head& head, const std::byte* at) noexcept {
+    if (!head_checksum_matches(head, at)) return bad_frame(transport_errors.head_checksum);
+    return decode_note_fields(head, at);
 }
 
 /// Returns the metadata of the `about` frame at `at`, which decode_note() has accepted. The text is

@@ -78,6 +78,11 @@ inline constexpr struct transport_error_group : error_group {
     message other_group{"transport: of another group",
         "[@|a node] was rejected, because it belongs to a different group",
         "Give all members the same who.group"};
+    message host_and_node{"transport: host and single node",
+        "the connection to [@|a node] was rejected, because one side is a host of many groups and "
+        "the other is a single node",
+        "Check the addresses. Start all members in the same way: with open_host() (--groups for "
+        "kvd), or all without it"};
     message other_version{"transport: of another version",
         "[@|a node] was rejected, because it has no protocol version in common with this node",
         "Upgrade raftkit one release at a time, and finish each step on every member"};

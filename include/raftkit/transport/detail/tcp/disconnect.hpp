@@ -42,6 +42,7 @@ void tcp_state<Stream>::close(tcp_connection& connection) noexcept {
     update_reachability(connection.peer, *peer);
     if (connection.opened == instant{}) return;
     report_capabilities(connection.peer, *peer);
+    if (is_host() && connection.said) report_host_connection(connection.peer, *peer);
     schedule_exit_probe(*peer);
 }
 

@@ -33,7 +33,7 @@ template <class Stream>
 void tcp_state<Stream>::send_version_marker(tcp_connection& connection) noexcept {
     if (!own_capabilities_ || connection.lane != wire_lane::control) return;
     encoded_frame made;
-    encode_marker({}, made);
+    encode_marker(own_versions(), made);
     connection.marked = true;
     if (!connection.send(made, false)) on_connection_lost(connection);
 }
@@ -42,8 +42,9 @@ template <class Stream>
 void tcp_state<Stream>::handle_version_marker(tcp_connection& from, version_range theirs) noexcept {
     if (from.speaks != 0 || theirs.min > theirs.max || theirs.max == 0)
         return disconnect_for_invalid_data(from);
-    const u8 ours = from.marked ? core::wire_newest : wire_version;
-    if (theirs.min > ours) return reject(from, from.peer, refusal_reason::other_version);
+    const u8 ours = from.marked ? own_versions().max : wire_version;
+    if (theirs.min > ours || theirs.max < own_versions().min)
+        return reject(from, from.peer, refusal_reason::other_version);
     from.speaks = std::min(theirs.max, ours);
     if (from.speaks < note_version) return handle_capabilities(from, {});
     write_extension_message(from, *own_capabilities_);
@@ -52,10 +53,23 @@ void tcp_state<Stream>::handle_version_marker(tcp_connection& from, version_rang
 template <class Stream>
 void tcp_state<Stream>::handle_capabilities(tcp_connection& from,
                                             const core::about& theirs) noexcept {
+    const bool is_first = !from.said;
     from.said = theirs;
     tcp_peer& peer = peer_for(from.peer);
     if (from.opened == peer.opened_last) peer.process = theirs.process;
     report_capabilities(from.peer, peer);
+    if (!is_host() || !is_first) return;
+    from.accepts_tags = true;
+    report_host_connection(from.peer, peer);
+}
+
+// Queues a report that a host's control connections to a peer have changed, with the id of the
+// process that they now lead to, or 0.
+template <class Stream>
+void tcp_state<Stream>::report_host_connection(node_id id, const tcp_peer& peer) noexcept {
+    const auto is_ready = [](const tcp_connection* each) { return each != nullptr && each->said; };
+    const bool connected = is_ready(peer.control.dialled) || is_ready(peer.control.accepted);
+    host_connection_events_.push_back({id, connected && peer.program ? peer.program->process : 0});
 }
 
 // Queues a report if the peer's capabilities have changed. The capabilities are taken from the

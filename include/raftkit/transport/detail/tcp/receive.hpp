@@ -32,6 +32,33 @@ void tcp_state<Stream>::drain(Sink& sink) noexcept {
     rearm_timer();
 }
 
+// Returns the function that passes frames of version 3 to a host's sink, or null for another sink.
+template <class Stream>
+template <class Sink>
+auto tcp_state<Stream>::tagged_frame_handler([[maybe_unused]] tcp_connection& from,
+                                             [[maybe_unused]] Sink& sink) noexcept {
+    if constexpr (requires { &Sink::on_tagged_frame; }) {
+        return [this, &from, &sink](const frame_head& head, block& owner, u32 offset) {
+            deliver_host_connections(sink);
+            const u64 process = from.said ? from.said->process : 0;
+            return sink.on_tagged_frame(from.peer, process, head, owner, offset);
+        };
+    } else {
+        return nullptr;
+    }
+}
+
+template <class Stream>
+template <class Sink>
+void tcp_state<Stream>::deliver_host_connections(Sink& sink) noexcept {
+    // The sink may send, and a failed write adds an event.
+    for (std::size_t i = 0; i < host_connection_events_.size(); ++i) {
+        const peer_process next = host_connection_events_[i];
+        sink.on_host_connection(next.peer, next.process);
+    }
+    host_connection_events_.clear();
+}
+
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
@@ -44,10 +71,14 @@ void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
             return taken.why().code == errc::too_large ? disconnect_for_invalid_data(from)
                                                        : on_connection_lost(from);
         }
+        if constexpr (requires { sink.on_control_bytes(from.peer, *taken); }) {
+            if (from.said) sink.on_control_bytes(from.peer, *taken);
+        }
         current_connection_ = &from;
         const auto valid = from.take_frames(
             body_max, [&](wire_frame& frame) { handle_frame(from, frame, sink); },
-            [&](const core::note& body) { handle_extension_message(from, body, sink); });
+            [&](const core::note& body) { handle_extension_message(from, body, sink); },
+            tagged_frame_handler(from, sink));
         current_connection_ = nullptr;
         if (!valid && from.greets_in_other_version())
             return reject(from, from.peer, refusal_reason::other_version);
@@ -137,6 +168,7 @@ void tcp_state<Stream>::choose_reply_connection(tcp_connection& from) noexcept {
 template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::deliver_peer_events(Sink& sink) noexcept {
+    if constexpr (requires { &Sink::on_tagged_frame; }) deliver_host_connections(sink);
     for (std::size_t i = 0; i < reachability_events_.size(); ++i)
         sink(peer_state(reachability_events_[i]));
     reachability_events_.clear();

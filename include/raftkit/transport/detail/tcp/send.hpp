@@ -22,8 +22,9 @@ void tcp_state<Stream>::send(const Mail& mail, node_id to) noexcept {
         tcp_connection* connection = is_append_reply(mail) ? link.answerer() : link.sender();
         if (write(connection, mail)) return;
         if constexpr (std::is_same_v<Mail, bulk_envelope>) {
-            if (connection == nullptr && lane == wire_lane::bulk &&
-                queue_chunk_until_connected(to, *peer, mail))
+            encoded_frame made;
+            if (connection == nullptr && lane == wire_lane::bulk && encode(mail, made) &&
+                queue_chunk_until_connected(to, *peer, made))
                 return;
         }
     }
@@ -100,31 +101,33 @@ void tcp_state<Stream>::flush() noexcept {
 // demand, so dropping the first chunks would make every transfer begin with a timeout.
 template <class Stream>
 bool tcp_state<Stream>::queue_chunk_until_connected(node_id to, tcp_peer& peer,
-                                                    const bulk_envelope& mail) noexcept {
-    const auto* piece = std::get_if<snapshot_piece>(&mail.body);
+                                                    encoded_frame& made) noexcept {
     tcp_link& link = peer.bulk;
-    if (piece == nullptr || !should_dial(to, peer)) return false;
-    if (link.parked_bytes + piece->bytes.size > options_.buffer_bytes_max / 2) return false;
+    if (!should_dial(to, peer)) return false;
+    if (link.parked_bytes + made.tail.size > options_.buffer_bytes_max / 2) return false;
     link.wanted = true;
     if (link.dialled == nullptr && !link.resolving) {
         if (link.retry_at > monotonic_now()) return false;  // The last dial was too recent.
         dial(to, peer, wire_lane::bulk, monotonic_now());
         if (link.dialled == nullptr && !link.resolving) return false;
     }
-    parked_piece kept{mail, piece->bytes.keep()};
-    if (kept.keep.size() != piece->bytes.size) return false;  // The copy ran out of memory.
-    std::get_if<snapshot_piece>(&kept.mail.body)->bytes = bytes_view::of(kept.keep);
-    link.parked_bytes += kept.keep.size();
-    link.parked.push_back(std::move(kept));
+    made.copied = made.tail.keep();
+    if (made.copied.size() != made.tail.size) return false;  // The copy ran out of memory.
+    made.tail = bytes_view::of(made.copied);
+    link.parked_bytes += made.tail.size;
+    link.parked.push_back(std::move(made));
     return true;
 }
 
 template <class Stream>
 void tcp_state<Stream>::send_queued_chunks(tcp_link& link) noexcept {
-    for (const parked_piece& each : link.parked) {
-        if (!write(link.sender(), each.mail)) ++counters_.frames_dropped;
-    }
+    // A failed write closes the connection, which clears `link.parked`.
+    lean_vector<encoded_frame> parked = std::move(link.parked);
     link.drop_parked();
+    for (encoded_frame& each : parked) {
+        if (link.sender() == nullptr || !write_frame(*link.sender(), each))
+            ++counters_.frames_dropped;
+    }
 }
 
 }  // namespace detail

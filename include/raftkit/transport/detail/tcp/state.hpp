@@ -64,6 +64,12 @@ public:
     void begin_again(u64 incarnation) noexcept;
     void distrust(node_id peer) noexcept;
 
+    // ---- host.hpp
+    void suggest_address(node_id id, const std::string& address);
+    bool send_host_frame(node_id to, bool is_reply, encoded_frame& made) noexcept;
+    bool send_bulk_frame(node_id to, encoded_frame& made) noexcept;
+    u64 unsent_bytes(node_id to) const noexcept;
+
     const tcp_counters& counters() const noexcept { return counters_; }
     const std::string& listening_at() const noexcept { return listening_at_; }
     typename Stream::setup& setup() noexcept { return setup_; }
@@ -85,7 +91,7 @@ private:
     // The maximum number of incoming connections that have not yet identified themselves.
     static constexpr std::size_t unidentified_connections_max = 64;
     // Once this many peers are known, a connection from an unknown node is closed.
-    static constexpr std::size_t peers_known_max = 2 * peers_max;
+    static constexpr std::size_t peers_known_max = 2 * peers_max, hosts_known_max = 4096;
     static constexpr u64 control_bytes_per_drain = 4u << 20, bulk_bytes_per_drain = 1u << 20;
     // The maximum number of bytes that are batched for one write. Larger batches are no faster.
     static constexpr u64 batched_bytes_max = 1u << 20;
@@ -109,6 +115,15 @@ private:
     static constexpr duration unreachable_report_interval = minutes(1);
 
     static u64 seed_or_random(u64 wanted) noexcept { return wanted != 0 ? wanted : os_random(); }
+
+    // Returns true if the transport connects a host of many groups instead of a single node.
+    bool is_host() const noexcept { return self_.group == host_group; }
+    version_range own_versions() const noexcept {
+        return is_host() ? version_range{host_version, host_version} : version_range{};
+    }
+
+    // ---- host.hpp
+    tcp_connection* host_connection(node_id id, bool is_reply) const noexcept;
 
     // ---- setup.hpp
     result<void> listen() noexcept;
@@ -172,6 +187,7 @@ private:
     [[gnu::cold]] void handle_capabilities(tcp_connection& from,
                                            const core::about& theirs) noexcept;
     void report_capabilities(node_id id, tcp_peer& peer) noexcept;
+    void report_host_connection(node_id id, const tcp_peer& peer) noexcept;
     void write_extension_message(tcp_connection& connection, const core::note& body) noexcept;
 
     // ---- crash.hpp
@@ -183,13 +199,16 @@ private:
     template <class Mail>
     bool write(tcp_connection* connection, const Mail& mail) noexcept;
     bool admit_large_frame(tcp_connection& connection, u64 bytes) noexcept;
-    bool queue_chunk_until_connected(node_id to, tcp_peer& peer,
-                                     const bulk_envelope& mail) noexcept;
+    bool queue_chunk_until_connected(node_id to, tcp_peer& peer, encoded_frame& made) noexcept;
     void send_queued_chunks(tcp_link& link) noexcept;
 
     // ---- receive.hpp
     template <class Sink>
     void read_from(tcp_connection& from, Sink& sink) noexcept;
+    template <class Sink>
+    auto tagged_frame_handler(tcp_connection& from, Sink& sink) noexcept;
+    template <class Sink>
+    void deliver_host_connections(Sink& sink) noexcept;
     template <class Sink>
     void handle_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
     template <class Sink>
@@ -242,11 +261,11 @@ private:
     std::optional<core::about> own_capabilities_;
     std::string own_metadata_;  // Sent together with the capabilities.
     lean_vector<core::note_envelope> capability_events_;
-    struct exited_process {
+    struct peer_process {
         node_id peer;
         u64 process;
     };
-    lean_vector<exited_process> exit_events_;
+    lean_vector<peer_process> exit_events_, host_connection_events_;
     tcp_counters counters_;
     tcp_connection* current_connection_ =
         nullptr;  // The connection whose message is being delivered.

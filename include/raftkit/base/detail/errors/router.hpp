@@ -1,0 +1,36 @@
+#pragma once
+// The errors of the router, which connects the groups of a host to their peers. A name that begins
+// with `rejected` means that the peer rejected this node.
+
+#include <raftkit/base/detail/errors/definition.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// clang-format off
+inline constexpr struct router_error_group : error_group {
+    message zero_option{"transport/router.options",
+        "router_options::heartbeat_interval%, batch_items_max% and resumed_groups_max% must all be "
+        "positive"};
+    message closed{"transport/router.closed",
+        "group # cannot be opened, because its host has stopped"};
+    message group_open{"transport/router.group_open", "group # is already open on this host",
+        "Use the existing handle, or stop the group before opening it again"};
+    message other_cluster{"transport/router.other_cluster",
+        "the replica on [@|another host] was rejected, because it belongs to a group that has the "
+        "same id but was created with different members or a different initial state",
+        "Keep the data of both replicas. Create a group with the same members on every host. Open "
+        "a new replica with join(), then add it on the leader"};
+    message rejected_cluster{"transport/router.rejected_cluster",
+        "[@|another host] rejected this replica, because its group with the same id was created "
+        "with different members or a different initial state", other_cluster.remedy};
+    message corrupt_entries{"transport/router.corrupt_entries",
+        "[@|a member] sent corrupt log entries, which were discarded",
+        "If this happens again, check the network and the memory of both hosts"};
+} router_errors;
+// clang-format on
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

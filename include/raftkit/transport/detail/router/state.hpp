@@ -1,0 +1,236 @@
+#pragma once
+// The state of a router. The router is movable, but this object keeps its address because the
+// groups' handles point to it. The member functions are defined in the other headers of this
+// folder, which transport/impl/router.hpp includes.
+//
+// In these headers, a "host" is another process that the link connects to. A "peer" is the replica
+// of one group on such a host.
+
+#include <atomic>
+#include <mutex>
+#include <string>
+
+#include <raftkit/base/detail/errors/router.hpp>
+#include <raftkit/base/flat_map.hpp>
+#include <raftkit/base/ring.hpp>
+#include <raftkit/port/mailbox.hpp>
+#include <raftkit/transport/detail/router/group_table.hpp>
+#include <raftkit/transport/detail/router/input_queues.hpp>
+#include <raftkit/transport/detail/wire/heartbeat_batch.hpp>
+#include <raftkit/transport/detail/wire/tagged.hpp>
+#include <raftkit/transport/shared/link.hpp>
+#include <raftkit/transport/shared/router_options.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+class router_state;
+
+// The position of a group in the flow control of one connection.
+enum class flow_state : u8 {
+    open,     // The group may send entries.
+    waiting,  // The group is in the host's queue of congested groups.
+    resumed   // The group has left that queue and has been woken, but has not been polled yet.
+};
+
+// The state that one group keeps for one peer.
+struct group_peer {
+    node_id id;
+    u64 incarnation = 0;  // The incarnation in the peer's last accepted frame.
+    // The last batched heartbeat or "yes" that the node has not seen yet.
+    instant heard_at = never;
+    term_t heard_term;
+    bool reachable = false;
+    bool listed = false;             // The peer is in the configuration.
+    bool announced = false;          // The node has the peer's current announcement.
+    bool announcement_owed = false;  // The group is in the host's `owed_announcements`.
+    flow_state flow = flow_state::open;
+    u32 sequence = 0;  // The sequence number of the peer's last announcement.
+    u64 process = 0;   // The process id in that announcement, or 0.
+    u64 expected = 0;  // The incarnation that the peer must present, or 0 to accept any.
+    // The rate limit for rejections: the same incarnation is not answered again before this time.
+    u64 rejected_incarnation = 0;
+    instant reject_again_at;
+};
+
+// The state of one group, which its handle owns.
+struct routed_group {
+    routed_group(router_state& owner, u64 id) noexcept : router(owner) { self.group = id; }
+
+    group_peer* find(node_id id) noexcept {
+        for (group_peer& each : peers) {
+            if (each.id == id) return &each;
+        }
+        return nullptr;
+    }
+    bool is_idle_leader() const noexcept {
+        return heartbeat.role == core::heartbeat_state::kind::idle_leader;
+    }
+
+    core::heartbeat_state heartbeat;
+    lean_vector<group_peer> peers;
+    identity self;
+    router_state& router;
+    completion_port port;
+    input_queues::queue inputs;
+    core::about program;
+    u32 sequence = 0;       // The number of announcements so far.
+    u32 idle_position = 0;  // The index in the router's list, if this is an idle leader.
+    // The router's close() clears this flag, possibly while another thread closes the handle.
+    std::atomic<bool> is_open{false};
+    bool is_adopted = false;
+    // The configuration that members() received before the adoption.
+    owned<configuration> early_members;
+};
+
+// The state that the router keeps for another host.
+struct peer_host {
+    bool connected = false;
+    u64 process = 0;    // The id of the process that is connected, or was connected last.
+    u64 listed_by = 0;  // The number of groups whose configuration has this host.
+    bool congested = false;
+    // The ids of the groups that wait for the connection to drain. The groups in `overtaken` found
+    // it congested again after they had been woken, and come first.
+    ring<u64> overtaken, waiting;
+    // The ids of the groups whose announcement did not fit into the connection's queue.
+    lean_vector<u64> owed_announcements;
+    heartbeat_writer batch;
+    // The last batch or backlog report, and the number of bytes that have arrived since then.
+    instant alive_at;
+    u64 bytes_since_alive = 0;
+    bool overdue = false;  // Bytes arrived in this receive() although a batch was overdue.
+};
+
+class router_state {
+public:
+    router_state(void* link, const link_table& table, const hosting::router_options& options)
+        : link_(link), table_(table), options_(options) {}
+    router_state(router_state&&) = delete;
+    router_state& operator=(router_state&&) = delete;
+    ~router_state() {
+        close();
+        table_.destroy(link_);
+    }
+
+    // ---- lifecycle.hpp
+    result<void> open(const identity& host, completion_port port) noexcept;
+    void close() noexcept;
+    result<void> reserve(routed_group& group) noexcept;
+    void adopt(u64 id) noexcept;
+    void release(routed_group& group) noexcept;
+    void set_members(routed_group& group, const configuration& members) noexcept;
+
+    // ---- receive.hpp
+    void receive(instant now) noexcept;
+    bool take_input(routed_group& group, bool is_first, group_input& next) noexcept;
+
+    // ---- identity.hpp
+    void expect(routed_group& group, node_id id, u64 incarnation) noexcept;
+    void distrust(routed_group& group, node_id id) noexcept;
+    void announce_to_all(routed_group& group) noexcept;
+
+    // ---- send.hpp
+    template <class Body>
+    void send(routed_group& group, node_id to, hosting::route way, const Body& body) noexcept;
+    instant advance(instant now) noexcept;
+
+    // ---- heartbeats.hpp
+    void set_heartbeat_state(routed_group& group, const core::heartbeat_state& state) noexcept;
+
+    // Calls one function of the link's table.
+    template <class Function, class... Arguments>
+    decltype(auto) call_link(Function link_table::*function, Arguments&&... arguments) const {
+        return (table_.*function)(link_, std::forward<Arguments>(arguments)...);
+    }
+    void observe(const hosting::router_observer& observer) noexcept { observer_ = observer; }
+    bool is_connected(node_id id) const noexcept {
+        const peer_host* host = hosts_.find(id);
+        return host != nullptr && host->connected;
+    }
+    const hosting::router_options& options() const noexcept { return options_; }
+    hosting::router_counters counters() const noexcept {
+        hosting::router_counters current = counters_;
+        current.idle_leaders = idle_leaders_.size();
+        current.queued_bytes = inputs_.bytes();
+        return current;
+    }
+
+private:
+    // Once a group has this many peers, it drops the frames of further ones.
+    static constexpr std::size_t group_peers_max = 2 * peers_max;
+
+    // ---- lifecycle.hpp
+    void detach(routed_group& group) noexcept;
+    void unlist(node_id id) noexcept;
+    static group_peer& peer_for(routed_group& group, node_id id);
+    static void forget_unused_peers(routed_group& group) noexcept;
+    void on_connection(node_id id, u64 process) noexcept;
+    void on_disconnected(node_id id, peer_host& host) noexcept;
+    void on_exit(node_id id, u64 process) noexcept;
+    void report_host(node_id id, bool connected, const error& why) const noexcept;
+
+    // ---- receive.hpp
+    hosting::link_sink make_sink() noexcept;
+    bool on_frame(const hosting::received_frame& frame) noexcept;
+    void on_unroutable(node_id from, const tagged_frame& frame) noexcept;
+    void deliver(routed_group& group, const hosting::received_frame& raw,
+                 const tagged_frame& frame) noexcept;
+    void enqueue(routed_group& group, group_input&& input) noexcept;
+
+    // ---- identity.hpp
+    group_peer* admit(routed_group& group, node_id from, const frame_tag& tag) noexcept;
+    bool may_reject(group_peer& peer, u64 incarnation) const noexcept;
+    void reject(routed_group& group, group_peer& peer, refusal_reason reason,
+                const frame_tag& tag) noexcept;
+    void on_refusal(routed_group& group, node_id from, const frame_tag& tag,
+                    refusal_reason reason) noexcept;
+    bool mark_reachable(routed_group& group, group_peer& peer, u64 incarnation) noexcept;
+    void mark_unreachable(routed_group& group, group_peer& peer) noexcept;
+    void announce(routed_group& group, group_peer& peer) noexcept;
+    void on_announcement(routed_group& group, group_peer& peer, u64 incarnation,
+                         const group_announcement& theirs) noexcept;
+    void repeat_owed_announcements(node_id id, peer_host& host) noexcept;
+
+    // ---- send.hpp
+    template <class Body>
+    bool send_frame(node_id to, hosting::route way, const frame_tag& tag,
+                    const Body& body) noexcept;
+    void update_congestion(node_id id, peer_host& host) noexcept;
+    void report_congestion(routed_group& group, group_peer& peer) noexcept;
+    bool resume_groups(node_id id, peer_host& host) noexcept;
+
+    // ---- heartbeats.hpp
+    void send_heartbeats() noexcept;
+    void send_batch(node_id to, heartbeat_writer& items, bool is_reply) noexcept;
+    bool on_batch(node_id from, peer_host& host, const heartbeat_batch& batch) noexcept;
+    heartbeat_item answer_heartbeat(node_id from, const heartbeat_item& item) noexcept;
+    void on_heartbeat_reply(node_id from, const heartbeat_item& item) noexcept;
+    void on_bytes(node_id from, u64 bytes) noexcept;
+    bool is_overdue(const peer_host& host) const noexcept;
+    void report_backlogs() noexcept;
+
+    void* link_;
+    const link_table& table_;
+    hosting::router_options options_;
+    hosting::router_observer observer_;
+    hosting::router_counters counters_;
+    node_id self_;
+    instant now_, next_batch_at_;
+    bool is_running_ = false;
+    bool is_paused_ = false;    // The last receive() left the link unread.
+    bool any_overdue_ = false;  // A host's `overdue` flag is set.
+
+    // The groups that are open, whether adopted or not. Any thread may open or release a group.
+    std::mutex reserved_guard_;
+    group_table<routed_group> reserved_;
+    bool is_closed_ = false;
+
+    group_table<routed_group> groups_;  // The adopted groups.
+    lean_vector<routed_group*> idle_leaders_;
+    flat_map<node_id, peer_host> hosts_;
+    input_queues inputs_;
+    heartbeat_writer replies_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
