@@ -206,6 +206,7 @@ public:
     const register_state& state() const noexcept { return state_; }
 
 protected:
+    register_state& mutable_state() noexcept { return state_; }
     // What came through the log stands where that was decided, for which its snapshot had no name.
     void stand_at(log_id at) noexcept {
         state_.at = at;

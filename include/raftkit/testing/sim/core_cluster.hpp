@@ -29,7 +29,8 @@ struct run_outcome {
     std::array<std::array<u64, 8>, 16> disk_faults{};
     u64 refused = 0;  // starts, for damage that was done to a disk
     coverage::feature_set exercised{};
-    bool outside_fault_model = false;  // The run lost its quorum, so liveness was not checked.
+    bool outside_fault_model = false;    // The run lost its quorum, so liveness was not checked.
+    u64 groups_outside_fault_model = 0;  // Hosted groups whose liveness was not checked.
 };
 
 inline configuration voters_upto(u32 count) {

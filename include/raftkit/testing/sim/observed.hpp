@@ -26,20 +26,22 @@ namespace testing {
 
 // I-10: the checker knows what was published; whether the log may go because of it, the disk knows.
 inline bool carried_durably(const sim_disk& disk, const std::vector<snapshot_meta>& published,
-                            index_t upto) {
+                            index_t upto, const std::string& directory = "snap") {
     return std::any_of(published.begin(), published.end(), [&](const snapshot_meta& each) {
-        const std::string in = "snap/snap-" + snapshot_disk::name_of(each.id) + "/";
+        const std::string in = directory + "/snap-" + snapshot_disk::name_of(each.id) + "/";
         return each.id.at.index >= upto && disk.durable(in + snapshot_disk::manifest_name) &&
                disk.durable(in + snapshot_disk::section_file_name(0));
     });
 }
 
-class observed_wal {
+template <class Log>
+class observed_log {
 public:
     static constexpr bool stores_incarnation = true;
 
-    observed_wal(witness_handle by, wal_options options, sim_runner runner)
-        : by_(std::move(by)), log_(std::move(options), by_->disk->files(), std::move(runner)) {}
+    template <class... Arguments>
+    explicit observed_log(witness_handle by, Arguments&&... for_log)
+        : by_(std::move(by)), log_(std::forward<Arguments>(for_log)...) {}
 
     result<recovered_log> open(const identity& who, completion_port port) {
         result<recovered_log> found = log_.open(who, port);
@@ -79,7 +81,8 @@ public:
         by_->look(by_->seat);
         if (by_->in->log.in_words()) by_->in->say(by_->id, "compact to " + words(upto.at));
         by_->in->check.compacting(by_->id, upto);
-        if (!carried_durably(*by_->disk, by_->in->check.of(by_->id).snapshots, upto.at.index))
+        if (!carried_durably(*by_->disk, by_->in->check.of(by_->id).snapshots, upto.at.index,
+                             by_->snapshot_directory))
             by_->in->fail(by_->id,
                           "I-10 compacts the log up to a snapshot that is not durable yet");
         RAFTKIT_MARK(sim_compacted);
@@ -87,18 +90,8 @@ public:
         log_.compact(upto);
     }
     void close() noexcept { log_.close(); }
-    persisted flush() noexcept { return told(log_.flush()); }
-    bool flush_waits() const noexcept { return log_.flush_waits(); }
-    instant tick(instant now) noexcept { return log_.tick(now); }
-    bool ready_for(u64 bytes) const noexcept { return log_.ready_for(bytes); }
-    void shed_superseded() noexcept {
-        RAFTKIT_MARK(sim_raise_overwritten);
-        log_.shed_superseded();
-    }
-    bool holds_superseded() const noexcept { return log_.holds_superseded(); }
-    result<identity> stored_identity() noexcept { return log_.stored_identity(); }
 
-private:
+protected:
     sabotage defect() const noexcept { return by_->in->plan.defect; }
     void mark(const persist_batch& batch) noexcept {
         if (batch.reset != nullptr) {
@@ -121,8 +114,25 @@ private:
     }
 
     witness_handle by_;
-    basic_wal<sim_files, sim_runner> log_;
+    Log log_;
     index_t last_;
+};
+
+class observed_wal : public observed_log<basic_wal<sim_files, sim_runner>> {
+public:
+    observed_wal(const witness_handle& by, wal_options options, sim_runner runner)
+        : observed_log(by, std::move(options), by->disk->files(), std::move(runner)) {}
+
+    persisted flush() noexcept { return told(log_.flush()); }
+    bool flush_waits() const noexcept { return log_.flush_waits(); }
+    instant tick(instant now) noexcept { return log_.tick(now); }
+    bool ready_for(u64 bytes) const noexcept { return log_.ready_for(bytes); }
+    void shed_superseded() noexcept {
+        RAFTKIT_MARK(sim_raise_overwritten);
+        log_.shed_superseded();
+    }
+    bool holds_superseded() const noexcept { return log_.holds_superseded(); }
+    result<identity> stored_identity() noexcept { return log_.stored_identity(); }
 };
 
 class observed_snapshots {
@@ -176,6 +186,8 @@ public:
 
     explicit observed_snapshots(witness_handle by)
         : by_(std::move(by)), inner_(basic_file_snapshots<sim_files>("snap", by_->disk->files())) {}
+    observed_snapshots(witness_handle by, basic_file_snapshots<sim_files> files)
+        : by_(std::move(by)), inner_(std::move(files)) {}
 
     // A crash may have published or removed what nobody was told of.
     result<store_report> recover(const identity& who) {
@@ -185,7 +197,8 @@ public:
         return report;
     }
     result<writer> create(const snapshot_manifest& asked) {
-        if (asked.meta.members.level > 1) *by_->stored_level_2 = true;
+        if (asked.meta.members.level > 1 && by_->stored_level_2 != nullptr)
+            *by_->stored_level_2 = true;
         result<store::writer> made = inner_.create(asked);
         if (!made) return made.why();
         return writer(by_, std::move(*made), !asked.sections.empty());

@@ -36,6 +36,7 @@ struct sim_workshop {
     // A disk that works slowly for a while, beside what is drawn.
     duration slower_by;
     instant slower_until;
+    instant hangs_until;  // No disk operation that starts before this time completes before it.
 
     duration drawn(duration low, duration high) noexcept {
         return {
@@ -43,6 +44,7 @@ struct sim_workshop {
     }
     duration disk_takes(duration low, duration high) noexcept {
         const duration usual = drawn(low, high);
+        if (time->now() < hangs_until) return hangs_until - time->now() + usual;
         return time->now() < slower_until ? usual + slower_by : usual;
     }
 };

@@ -1,7 +1,10 @@
 #pragma once
 // What the nodes of one simulated run share: time, network, dice, the checkers and the trace.
 
+#include <algorithm>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include <raftkit/testing/check/real_time.hpp>
 #include <raftkit/testing/sim/features.hpp>
@@ -14,25 +17,43 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
+/// The virtual time, the network and the trace of one run, which all of its Raft groups share.
+struct environment {
+    environment(const swarm& plan, bool in_words)
+        : time(plan.seed * 4 + 1), net(time, plan.seed * 4 + 2), log(in_words) {
+        net.faults = plan.wire;
+        running_now = {plan.seed, &log};
+    }
+    ~environment() { running_now = {}; }
+    environment(environment&&) = delete;
+
+    scheduler time;
+    network net;
+    trace log;
+};
+
 struct world {
     world(const swarm& drawn_plan, configuration bootstrap, bool in_words)
+        : world(drawn_plan, std::move(bootstrap),
+                std::make_shared<environment>(drawn_plan, in_words)) {}
+    /// Creates the world of one of the groups that run in `shared`.
+    world(const swarm& drawn_plan, configuration bootstrap, std::shared_ptr<environment> shared)
         : plan(drawn_plan),
-          time(drawn_plan.seed * 4 + 1),
-          net(time, drawn_plan.seed * 4 + 2),
-          log(in_words),
+          owner(std::move(shared)),
+          time(owner->time),
+          net(owner->net),
+          log(owner->log),
           check(std::move(bootstrap)),
           dice(drawn_plan.seed * 4 + 3) {
+        for (const member& each : check.members_now().members) founders.push_back(each.id);
         if (plan.as_before) {
             plan.reads_anywhere = plan.old_members = plan.crashes_show = plan.cuts_reject = false;
             plan.priorities = plan.heals = false;
             plan.raise_every = plan.keyed_every = {};
             plan.from_backup = plan.founds_on_request = plan.exceeds_fault_model = false;
         }
-        net.faults = plan.wire;
         check.limit(plan.numbers);
-        running_now = {plan.seed, &log};
     }
-    ~world() { running_now = {}; }
     world(world&&) = delete;
 
     bool ok() const noexcept {
@@ -55,13 +76,20 @@ struct world {
         if (log.in_words()) say(founder, "founds a second cluster");
     }
     void say(node_id who, const std::string& words) {
-        log.say(time.now(), "n" + std::to_string(who.value) + " " + words);
+        log.say(time.now(), label + "n" + std::to_string(who.value) + " " + words);
+    }
+    /// Returns true if `who` is a voter of the bootstrap configuration.
+    bool founds(node_id who) const noexcept {
+        return std::find(founders.begin(), founders.end(), who) != founders.end();
     }
 
     swarm plan;
-    scheduler time;
-    network net;
-    trace log;
+    std::shared_ptr<environment> owner;
+    scheduler& time;
+    network& net;
+    trace& log;
+    std::string label;  // The prefix of this group's lines in the trace.
+    std::vector<node_id> founders;
     witness check;
     real_time clients;
     prng dice;

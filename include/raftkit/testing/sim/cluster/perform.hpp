@@ -22,20 +22,6 @@ inline void cluster::under_faults() {
     run_until(end);
 }
 
-inline node_id cluster::id_of(aim whom) {
-    if (whom.leader) {
-        for (auto& each : seats_) {
-            if (each->leads()) return each->id();
-        }
-    }
-    return all_[whom.place % all_.size()];
-}
-// Null if it is down.
-inline sim_seat* cluster::seat_of(aim whom) {
-    sim_seat& found = seat(id_of(whom));
-    return found.up() ? &found : nullptr;
-}
-
 inline void cluster::perform(const fault::kill& what) {
     sim_seat* down = seat_of(what.whom);
     if (down == nullptr) return;
@@ -81,41 +67,6 @@ inline void cluster::perform(const fault::clock& what) {
     if (sim_seat* wrong = seat_of(what.whom)) wrong->set_clock(what.ppm);
 }
 
-inline void cluster::perform(const fault::split& what) {
-    std::vector<node_id> inside;
-    for (std::size_t place = 0; place < all_.size(); ++place) {
-        if ((what.inside >> place & 1) != 0) inside.push_back(all_[place]);
-    }
-    world_.net.partition(all_, inside, what.way);
-}
-inline void cluster::perform(const fault::isolate& what) {
-    world_.net.partition(all_, {id_of(what.whom)}, what.way);
-}
-inline void cluster::perform(const fault::bridge& what) {
-    world_.net.bridge(all_, id_of(what.middle), world_.plan.as_before);
-}
-inline void cluster::perform(const fault::cut& what) {
-    const node_id from = id_of(what.from), to = id_of(what.to);
-    if (from != to) world_.net.cut(from, to);
-}
-inline void cluster::perform(const fault::slow& what) {
-    const node_id from = id_of(what.from), to = id_of(what.to);
-    if (from != to) world_.net.slow(from, to, what.by);
-}
-
-inline void cluster::perform(const fault::transfer& what) {
-    sim_seat* at = seat_of(what.from);
-    if (at == nullptr) return;
-    ++counted_.transfers;
-    const node_id to = what.anyone ? node_id{} : all_[what.to % all_.size()];
-    ask<leadership_transfer>(&sim_node::transfer, *at,
-                             [to](leadership_transfer& made) { made.to = to; });
-}
-inline void cluster::perform(const fault::snapshot& what) {
-    if (sim_seat* at = seat_of(what.whom)) {
-        ask<snapshot_ticket>(&sim_node::snapshot_now, *at, [](auto&) {});
-    }
-}
 inline void cluster::perform(const fault::disk& what) {
     sim_seat& at = seat(id_of(what.whom));
     bool done = false;
@@ -150,56 +101,6 @@ inline void cluster::piece_taken(node_id taker) {
         const node_id lost = what.of == fault::interrupt::loss::taker ? taker : sender;
         perform(fault::kill{{static_cast<u32>(lost.value - 1), false}, what.power, what.down_for});
     });
-}
-
-inline void cluster::note_change() {
-    const configuration& now = world_.check.members_now();
-    if (now.index == noted_change_) return;
-    noted_change_ = now.index;
-    using coverage::feature;
-    for (const member& each : now.members) {
-        if (!now.joint) break;
-        const bool votes = each.role == member_role::voter;
-        const bool voted = each.old_role == member_role::voter;
-        world_.exercised.add(feature::grew, votes && !voted && each.id.value > world_.plan.voters);
-        world_.exercised.add(feature::shrank, voted && !votes);
-        world_.exercised.add(feature::down_during_a_change, votes && !seat(each.id).up());
-    }
-}
-
-inline void cluster::perform(const fault::change& what) {
-    sim_seat* at = seat_of(what.asked);
-    if (at == nullptr) return;
-    const std::optional<configuration> next = changed(what, *at);
-    if (!next) return;
-    ++counted_.changes;
-    ask<membership_change>(&sim_node::change_members, *at,
-                           [&next](membership_change& made) { made.next = *next; });
-}
-// A stranger is added as a learner, a learner becomes a voter or goes, a voter a learner or goes.
-inline std::optional<configuration> cluster::changed(const fault::change& what, sim_seat& at) {
-    const configuration* now = at.node().members();
-    if (now == nullptr) return {};
-    configuration next = *now;
-    std::erase_if(next.members, [](const member& each) { return each.role == member_role::none; });
-    for (member& each : next.members) each.old_role = member_role::none;
-    next.joint = false;
-    const node_id who = all_[what.who % all_.size()];
-    const auto place = std::find_if(next.members.begin(), next.members.end(),
-                                    [who](const member& each) { return each.id == who; });
-    if (place == next.members.end()) {
-        if (seat(who).incarnation() == 0 || seat(who).lost()) return {};
-        next.members.push_back({who, member_role::learner, {}, seat(who).incarnation(), {}});
-    } else if (place->role == member_role::learner && what.promote) {
-        if (seat(who).lost()) return {};
-        place->role = member_role::voter;
-        RAFTKIT_MARK(sim_learner_promoted);
-    } else if (place->role == member_role::voter && what.demote) {
-        place->role = member_role::learner;
-    } else {
-        next.members.erase(place);
-    }
-    return next;
 }
 
 }  // namespace testing

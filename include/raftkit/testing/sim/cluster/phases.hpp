@@ -7,20 +7,6 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-inline std::vector<observed_node> cluster::observed(std::vector<node_status>& into) {
-    std::vector<observed_node> nodes;
-    into.clear();
-    into.reserve(seats_.size());
-    for (auto& each : seats_) {
-        if (!each->up() || each->node().members() == nullptr) continue;
-        into.push_back(each->node().status());
-        // The machine does not see barriers: what its core calls applied is what the checker has
-        // confirmed.
-        nodes.push_back({each->id(), &into.back(), each->node().members(), into.back().applied});
-    }
-    return nodes;
-}
-
 inline void cluster::end_faults() {
     world_.faults = false;
     world_.net.heal();
@@ -124,60 +110,37 @@ inline void cluster::heal() {
 
 // Runs until the cluster has converged, and returns false if `bound` expires first.
 inline bool cluster::come_to_rest(duration bound) {
-    std::vector<node_status> kept;
     for (const instant end = world_.time.now() + bound; runs() && world_.time.now() < end;) {
         run_until(world_.time.now() + milliseconds(250));
-        // The autopilot is about to add each pending voter that is not a member yet.
-        const configuration& now = world_.check.members_now();
-        const bool adds_member = raftkit::detail::some_of(
-            now.away, [&](const member& each) { return now.find(each.id) == nullptr; });
-        if (tasks_.empty() && !adds_member && liveness().unrest(observed(kept)).empty())
-            return true;
+        if (has_converged()) return true;
     }
     return false;
 }
 
-template <class Look>
-void cluster::look_at_requests(Look look) {
-    look("a write", writes_);
-    look("an idempotent request", tries_);
-    look("a member replacement", replacements_);
-    look("a read", reads_);
-    look("a state replacement", imports_);
-    look("a membership change", changes_);
-    look("a request to raise the feature level", raises_);
-    look("a leadership transfer", transfers_);
-    look("a snapshot request", tickets_);
-}
-
-// Who closes his node has had every answer, whatever it is.
-inline void cluster::closed(node_id who) {
-    look_at_requests([&](const char* what, const auto& all) {
-        for (const auto& each : all) {
-            if (each->over || each->at != who || each->life != seat(who).life()) continue;
-            return world_.fail(who, std::string("closed before ") + what + " completed");
-        }
-    });
-}
-
-// At rest nobody waits any more, unless the node that was asked has died since, or was removed and
-// can't know it.
-template <class Asked>
-void cluster::check_answered(const char* what, const std::vector<std::unique_ptr<Asked>>& all) {
-    for (const auto& each : all) {
-        sim_seat& home = seat(each->at);
-        if (each->over || !home.up() || home.life() != each->life) continue;
-        const configuration* own = home.node().members();
-        const bool removed = world_.check.members_now().find(each->at) == nullptr;
-        const bool knows = own != nullptr && !own->members.empty() && !own->joint &&
-                           own->find(each->at) == nullptr &&
-                           home.node().status().applied >= own->index &&
-                           !world_.check.is_named_after(own->index, each->at);
-        if (removed && !knows) continue;
-        // It asked to wait for a leader without a deadline, and a non-member never gets one.
-        if (removed && each->waits_for_leader) continue;
-        return world_.fail(each->at, std::string("I-11 ") + what + " is never answered");
+// A rolling upgrade, for a cluster that is meant to reach the next feature level. It begins only
+// when the cluster has converged, so that it cannot hide a stall that no node reported.
+inline void cluster::finish_upgrade(duration bound) {
+    std::vector<node_status> kept;
+    if (!liveness().unrest(observed(kept)).empty()) return;
+    for (auto& each : seats_) {
+        if (!runs()) return;
+        const bool restarts = each->up() && each->speaks_1();
+        each->upgrade();
+        if (restarts) come_to_rest(bound);
     }
+}
+
+// Starts the new software version on each old node that another node reports as too old.
+inline bool cluster::upgrade_reported_nodes() {
+    bool upgraded = false;
+    for (auto& each : seats_) {
+        const node_id old = each->up() ? each->node().status().needs_upgrade : node_id{};
+        if (!old || !seat(old).up() || !seat(old).speaks_1() || !world_.ok()) continue;
+        RAFTKIT_MARK(sim_upgrade_requested);
+        seat(old).upgrade();
+        upgraded = true;
+    }
+    return upgraded;
 }
 
 inline void cluster::note_features() {
@@ -214,16 +177,7 @@ inline void cluster::note_features() {
 
 inline run_outcome cluster::report() {
     note_features();
-    // I-8: what was said to be certainly not executed never was.
-    for (const auto& each : writes_) {
-        if (each->refused && world_.check.executed(each->bytes))
-            world_.fail(each->at, "I-8 a rejected write was executed");
-    }
-    for (const auto& each : imports_) {
-        if (each->refused && world_.check.has_replaced(each->state.name()))
-            world_.fail(each->at, "I-8 a rejected state replacement took effect");
-    }
-    check_idempotent_requests();
+    check_rejected_requests();
     counted_.ok = world_.ok();
     counted_.ended_at = world_.time.now();
     counted_.why = world_.what();

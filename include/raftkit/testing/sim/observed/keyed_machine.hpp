@@ -13,24 +13,29 @@ namespace testing {
 inline constexpr any_member::once::bounds sim_bounds{
     .table_bytes = 8192, .replies_a_session = 12, .window = milliseconds(1500)};
 
-class sim_keyed_machine : public any_member::exactly_once<sim_machine, sim_bounds> {
-public:
-    /// Callbacks for each entry once idempotent requests are enabled. `before` runs before the
-    /// entry is applied, and `after` receives a hash of the resulting session table.
-    struct frame_watch {
-        void* who;
-        void (*before)(void* who, const command& entry);
-        void (*after)(void* who, index_t at, u64 table);
-    };
+/// Callbacks for each entry once idempotent requests are enabled. `before` runs before the entry is
+/// applied, and `after` receives a hash of the resulting session table.
+struct entry_watch {
+    void* who;
+    void (*before)(void* who, const command& entry);
+    void (*after)(void* who, index_t at, u64 table);
+};
 
-    explicit sim_keyed_machine(sim_machine registers, frame_watch watch = {})
-        : exactly_once(std::move(registers)), watch_(watch) {}
+template <class Registers>
+class observed_exactly_once : public any_member::exactly_once<Registers, sim_bounds> {
+    using base = any_member::exactly_once<Registers, sim_bounds>;
+
+public:
+    using frame_watch = entry_watch;
+
+    explicit observed_exactly_once(Registers registers, entry_watch watch = {})
+        : base(std::move(registers)), watch_(watch) {}
 
     result<void> apply(const command& entry, reply_sink& replies) {
-        if (!takes_keys_now()) return exactly_once::apply(entry, replies);
+        if (!this->takes_keys_now()) return base::apply(entry, replies);
         watch_.before(watch_.who, entry);
-        const result<void> done = exactly_once::apply(entry, replies);
-        const any_member::once::table& table = requests();
+        const result<void> done = base::apply(entry, replies);
+        const any_member::once::table& table = this->requests();
         // Hash the full table only at every eighth entry, because encoding it costs more than
         // applying the entry.
         const u64 whole = entry.at.index.value % 8 == 0 ? hash_of(table.encode()) : 0;
@@ -40,8 +45,9 @@ public:
     }
 
 private:
-    frame_watch watch_;
+    entry_watch watch_;
 };
+using sim_keyed_machine = observed_exactly_once<sim_machine>;
 
 }  // namespace testing
 

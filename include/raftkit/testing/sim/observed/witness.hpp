@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <raftkit/testing/sim/disk.hpp>
@@ -46,6 +47,7 @@ struct sim_witness {
     // True if this process has rejected a peer for having a different data directory than expected.
     bool rejected_a_directory = false;
     u64 contacted = 0;  // one bit for each peer contacted since the faults ended
+    std::string snapshot_directory = "snap";
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 

@@ -66,34 +66,6 @@ inline bool sim_seat::stops_as_superseded(error why) {
     return true;
 }
 
-// Called when this node has answered the introduction of node `asker`. Records the answer if this
-// node is a wiped bootstrap voter that is waiting to bootstrap the cluster again.
-inline void sim_seat::record_answer_of_wiped_founder(node_id asker) {
-    const configuration& own = directory_.members;
-    const bool waits = directory_.renewed && directory_.has_list && !own.index &&
-                       !own.members.empty() && !node_->status().leader;
-    if (waits) in_->answered_by_wiped[asker] |= u64{1} << id_.value;
-}
-
-// Checks that a node on a replacement data directory starts voting only once a configuration in its
-// own log lists that directory (I-20 in testing/README.md). The node may instead act as a bootstrap
-// voter if no earlier directory with the same node id ever joined the cluster.
-inline void sim_seat::check_joining(const node_status& now) {
-    if (std::exchange(directory_.joined, now.joined) || !now.joined) return;
-    const bool first = !std::exchange(ever_joined_, true);
-    if (directory_.founder || in_->check.is_named_upto(now.last, id_, incarnation())) return;
-    const u64 founders = (u64{2} << in_->plan.voters) - 2;
-    const bool all_wiped = (in_->answered_by_wiped[id_] | u64{1} << id_.value) == founders;
-    const index_t start = in_->plan.from_backup ? foreign_state::position.index : index_t{};
-    if (first && in_->check.committed() == start && directory_.has_list) {
-        directory_.founder = true;
-    } else if (all_wiped && directory_.has_list && !in_->plan.founds_on_request) {
-        in_->found_second_cluster(id_);
-    } else {
-        in_->fail(id_, "I-20 may vote although its log does not name its data directory");
-    }
-}
-
 }  // namespace testing
 
 RAFTKIT_NAMESPACE_END

@@ -12,7 +12,6 @@
 //
 // What nobody did to it excuses nothing.
 
-#include <raftkit/testing/crash_points/cuts.hpp>
 #include <raftkit/testing/sim/seat.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -82,12 +81,6 @@ inline void sim_seat::rot() {
     if (in_->log.in_words()) in_->say(id_, "finds " + words(newest.at) + " rotten");
 }
 
-// Whoever is whole again counts as the others do.
-inline bool sim_seat::weak() const noexcept {
-    if (lost_) return true;
-    return damaged_ && (!up() || node_->status().phase != node_phase::serving);
-}
-
 inline void sim_seat::slow_disk(duration by, duration how_long) {
     slower_by_ = by;
     slower_until_ = in_->time.now() + how_long;
@@ -108,17 +101,9 @@ inline void sim_seat::mend() {
     disk_.set_capacity(sim_disk::unlimited);
 }
 
-// Power takes unsynced sectors and names: all, one of the two, or some, of which a few were being
-// written.
 inline power_cut_odds sim_seat::odds() const noexcept {
     if (in_->plan.as_before) return {};
-    prng dice((in_->plan.seed ^ group() * 0x9e3779b97f4a7c15ULL) ^ 0x0dd5);
-    power_cut_odds drawn =
-        odds_of(one_of(dice, {crash_end::power_all, crash_end::power_names,
-                              crash_end::power_sectors, crash_end::power_drawn}));
-    const bool some = drawn.names == power_cut_odds::names_fate::drawn;
-    if (some) drawn.garbage_per_million = one_of(dice, {0U, 200'000U});
-    return drawn;
+    return draw_power_cut(prng((in_->plan.seed ^ group() * 0x9e3779b97f4a7c15ULL) ^ 0x0dd5));
 }
 
 // Somebody sees to its disk meanwhile. When the faults are over that was done already.

@@ -55,51 +55,6 @@ inline void sim_seat::make_witness() {
     witness_->wake = [](void* self) { static_cast<sim_seat*>(self)->nudge(); };
 }
 
-inline machine_watch sim_seat::watch() noexcept {
-    return {this,
-            [](void* who, const command& done, const register_state& now) {
-                auto* self = static_cast<sim_seat*>(who);
-                if (done.at.index > self->in_->check.committed()) self->look();
-                if (self->node_->machine().takes_keys_now()) {
-                    self->in_->check.executes(self->id_, done.at.index, done.body);
-                } else {
-                    self->in_->check.applied_command(self->id_,
-                                                     {done.at, entry_kind::command, done.body});
-                }
-                self->in_->check.digest(self->id_, done.at.index, digest_of(now));
-                self->in_->log.note(now.chain);
-            },
-            [](void* who, const snapshot_meta& from, const register_state& now) {
-                auto* self = static_cast<sim_seat*>(who);
-                const bool replaced = from.through_log;
-                // A state that was replaced through the log learns its log position only later.
-                // This callback is then called again, and checks the state at that time.
-                if (replaced && now.at != from.id.at) return;
-                self->look();
-                if (replaced)
-                    return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));
-                ++self->installs_;
-                if (self->in_->log.in_words())
-                    self->in_->say(self->id_, "restored " + words(from.id.at));
-                self->in_->check.restored(self->id_, from.id.at);
-                self->in_->check.digest(self->id_, now.at.index, digest_of(now));
-            }};
-}
-
-inline sim_keyed_machine::frame_watch sim_seat::frame_watch() noexcept {
-    return {
-        this,
-        [](void* who, const command& entry) {
-            auto* self = static_cast<sim_seat*>(who);
-            if (entry.at.index > self->in_->check.committed()) self->look();
-            self->in_->check.applied_framed(self->id_, {entry.at, entry_kind::command, entry.body});
-        },
-        [](void* who, index_t at, u64 table) {
-            auto* self = static_cast<sim_seat*>(who);
-            self->in_->check.remembers(self->id_, at, table);
-        }};
-}
-
 }  // namespace testing
 
 RAFTKIT_NAMESPACE_END

@@ -1,22 +1,23 @@
 #pragma once
-// Bodies of testing/sim/cluster.hpp: somebody has the state of the whole cluster replaced. Included
+// Bodies of testing/sim/group.hpp: somebody has the state of the whole cluster replaced. Included
 // by it.
 
-#include <raftkit/testing/sim/cluster.hpp>
+#include <raftkit/testing/sim/group.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-inline void cluster::perform(const fault::replace_state& what) {
-    sim_seat* at = seat_of(what.whom);
+template <class Seat>
+void sim_group<Seat>::perform(const fault::replace_state& what) {
+    Seat* at = seat_of(what.whom);
     if (at == nullptr) return;
     auto mine = request<asked_import>(*at);
     mine->state = foreign_state(what.state, world_.plan.image_weight);
     at->node().replace_state(mine->state, *mine);
     at->nudge();
     world_.time.after(what.patience, 0, [this, asked = mine.get()] {
-        sim_seat& then = seat(asked->at);
+        Seat& then = seat(asked->at);
         if (asked->over || !then.up() || then.life() != asked->life) return;
         then.node().cancel(*asked);
         then.nudge();
@@ -24,7 +25,8 @@ inline void cluster::perform(const fault::replace_state& what) {
     imports_.push_back(std::move(mine));
 }
 
-inline void cluster::ended(asked_import& mine, error why, byte_span) {
+template <class Seat>
+void sim_group<Seat>::ended(asked_import& mine, error why, byte_span) {
     if (seat(mine.at).disk().crashed()) return;  // nobody hears a dead process
     const outcome how = outcome_of(why.code);
     mine.refused = how == outcome::not_done;

@@ -1,5 +1,5 @@
 #pragma once
-// Part of testing/sim/cluster.hpp, which includes it: the simulated operator, who founds the
+// Part of testing/sim/group.hpp, which includes it: the simulated operator, who founds the
 // cluster, adds nodes and replaces members as docs/guides/membership.md describes.
 //
 // The operator knows which disks were exchanged, and can read status() and members() of running
@@ -10,15 +10,16 @@
 //   the id is not a member            start the node if it is down, and add it as a learner
 //   the node is a learner             promote it, unless the autopilot will
 
-#include <raftkit/testing/sim/cluster.hpp>
+#include <raftkit/testing/sim/group.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
 // Several nodes may claim to lead. The operator believes the highest term.
-inline sim_seat* cluster::reported_leader() {
-    sim_seat* best = nullptr;
+template <class Seat>
+Seat* sim_group<Seat>::reported_leader() {
+    Seat* best = nullptr;
     for (auto& each : seats_) {
         if (each->leads() && (best == nullptr || each->term() > best->term())) best = each.get();
     }
@@ -27,20 +28,23 @@ inline sim_seat* cluster::reported_leader() {
 
 // The instruction does not survive a restart, so it is repeated until there is a leader. It is
 // never given to a node whose disk was exchanged.
-inline void cluster::request_founding() {
-    sim_seat& chosen = seat(all_[world_.plan.seed % world_.plan.voters]);
+template <class Seat>
+void sim_group<Seat>::request_founding() {
+    Seat& chosen = seat(world_.founders[world_.plan.seed % world_.founders.size()]);
     if (chosen.renewed() || reported_leader() != nullptr) return;
     if (chosen.up()) chosen.found_cluster();
     world_.time.after(milliseconds(50), 0, [this] { request_founding(); });
 }
 
-inline cluster::operator_task* cluster::task_for(node_id who) {
+template <class Seat>
+typename sim_group<Seat>::operator_task* sim_group<Seat>::task_for(node_id who) {
     const auto found = std::find_if(tasks_.begin(), tasks_.end(),
                                     [who](const operator_task& each) { return each.who == who; });
     return found != tasks_.end() ? &*found : nullptr;
 }
 
-inline void cluster::begin_task(const operator_task& task) {
+template <class Seat>
+void sim_group<Seat>::begin_task(const operator_task& task) {
     if (operator_task* open = task_for(task.who)) {
         *open = task;
         return;
@@ -49,7 +53,8 @@ inline void cluster::begin_task(const operator_task& task) {
     world_.time.after({}, 0, [this, who = task.who] { attend(who); });
 }
 
-inline void cluster::attend(node_id who) {
+template <class Seat>
+void sim_group<Seat>::attend(node_id who) {
     if (quiet_) return;
     const operator_task task = *task_for(who);
     if (!advance_task(task)) {
@@ -61,21 +66,27 @@ inline void cluster::attend(node_id who) {
 }
 
 // Starts to add the first node that is not a member, other than `except`.
-inline void cluster::add_spare(node_id except) {
-    sim_seat* leader = reported_leader();
+template <class Seat>
+void sim_group<Seat>::add_spare(node_id except) {
+    Seat* leader = reported_leader();
     if (leader == nullptr) return;
-    for (u64 id = world_.plan.voters + 1; id <= all_.size(); ++id) {
+    for (u64 id = 1; id <= all_.size(); ++id) {
+        if (world_.founds({id})) continue;
         const bool taken = leader->node().members()->votes({id}) || task_for({id}) != nullptr;
         const bool usable = seat({id}).up() || world_.faults;
         if (node_id{id} != except && !taken && usable) return begin_task({.who = {id}});
     }
 }
 
-inline void cluster::perform(const fault::grow& /*what*/) { add_spare({}); }
+template <class Seat>
+void sim_group<Seat>::perform(const fault::grow& /*what*/) {
+    add_spare({});
+}
 
 // Returns true when the task is complete.
-inline bool cluster::advance_task(const operator_task& task) {
-    sim_seat* leader = reported_leader();
+template <class Seat>
+bool sim_group<Seat>::advance_task(const operator_task& task) {
+    Seat* leader = reported_leader();
     if (leader == nullptr) return false;
     const configuration& now = *leader->node().members();
     const node_status status = leader->node().status();
@@ -86,7 +97,7 @@ inline bool cluster::advance_task(const operator_task& task) {
         now.members, [&](const member& each) { return each.id != task.who && now.votes(each.id); });
     if (task.retires && !has_other_voter) return true;
 
-    sim_seat& node = seat(task.who);
+    Seat& node = seat(task.who);
     const member* listed = now.find(task.who);
     const bool pending_voter = core::find_away(now, task.who) != nullptr;
     configuration next = now;
@@ -109,13 +120,14 @@ inline bool cluster::advance_task(const operator_task& task) {
         if (task.replaces) mark_replaced(task);
         return true;
     }
-    ask<membership_change>(&sim_node::change_members, *leader,
+    ask<membership_change>(&node_type::change_members, *leader,
                            [&next](membership_change& made) { made.next = next; });
     return false;
 }
 
-inline bool cluster::needs_removal(const operator_task& task, const member* listed) {
-    const sim_seat& node = seat(task.who);
+template <class Seat>
+bool sim_group<Seat>::needs_removal(const operator_task& task, const member* listed) {
+    const Seat& node = seat(task.who);
     if (task.retires || node.lost()) return true;
     if (listed == nullptr) return false;
     if (listed->incarnation == 0) return listed->role == member_role::voter && !node.has_joined();
@@ -123,15 +135,17 @@ inline bool cluster::needs_removal(const operator_task& task, const member* list
 }
 
 // The conditions under which docs/guides/membership.md promises that a wiped voter heals.
-inline bool cluster::autopilot_replaces(const operator_task& task, const configuration& now) {
-    const sim_seat& node = seat(task.who);
+template <class Seat>
+bool sim_group<Seat>::autopilot_replaces(const operator_task& task, const configuration& now) {
+    const Seat& node = seat(task.who);
     const bool to_vote = now.votes(task.who) || core::find_away(now, task.who) != nullptr;
     const bool asks = node.rule() == start_rule::returns && !node.lost() && !node.has_joined() &&
                       !node.corrupted();
     return world_.plan.heals && now.level > 1 && to_vote && asks && !task.retires;
 }
 
-inline void cluster::mark_replaced(const operator_task& task) {
+template <class Seat>
+void sim_group<Seat>::mark_replaced(const operator_task& task) {
     world_.exercised.add(coverage::feature::member_replaced);
     if (task.by_hand) {
         RAFTKIT_MARK(sim_replaced);
@@ -141,8 +155,9 @@ inline void cluster::mark_replaced(const operator_task& task) {
 }
 
 // Calls replace_member() with a learner and a random member.
-inline void cluster::replace_member(prng& dice) {
-    sim_seat* at = seat_of({0, true});
+template <class Seat>
+void sim_group<Seat>::replace_member(prng& dice) {
+    Seat* at = seat_of({0, true});
     if (!world_.faults || at == nullptr || at->node().members() == nullptr) return;
     const std::vector<member>& all = at->node().members()->members;
     for (const member& each : all) {
@@ -157,17 +172,20 @@ inline void cluster::replace_member(prng& dice) {
     }
 }
 
-inline void cluster::ended(asked_replacement& mine, error why, byte_span /*reply*/) {
+template <class Seat>
+void sim_group<Seat>::ended(asked_replacement& mine, error why, byte_span /*reply*/) {
     if (!why && !seat(mine.at).disk().crashed()) RAFTKIT_MARK(sim_member_replaced);
 }
 
-inline void cluster::ended(asked<membership_change>& /*mine*/, error why, byte_span /*reply*/) {
+template <class Seat>
+void sim_group<Seat>::ended(asked<membership_change>& /*mine*/, error why, byte_span /*reply*/) {
     change_lacked_quorum_ = why.where == core::no_majority_answers;
 }
 
 // The leader rejects a change that would leave no quorum. An offline voter has to be removed first.
-inline bool cluster::remove_offline_voter() {
-    sim_seat* leader = reported_leader();
+template <class Seat>
+bool sim_group<Seat>::remove_offline_voter() {
+    Seat* leader = reported_leader();
     if (leader == nullptr || tasks_.empty() || !change_lacked_quorum_) return false;
     for (const auto& each : seats_) {
         const bool votes = leader->node().members()->votes(each->id());
@@ -179,7 +197,8 @@ inline bool cluster::remove_offline_voter() {
 }
 
 // A founder that waits for a founder that is gone reports it. Removing that one releases it.
-inline bool cluster::remove_awaited_founders() {
+template <class Seat>
+bool sim_group<Seat>::remove_awaited_founders() {
     for (auto& each : seats_) {
         const node_status status = each->up() ? each->node().status() : node_status();
         for (u32 at = 0; at < status.waits_for_count; ++at) {
@@ -194,8 +213,9 @@ inline bool cluster::remove_awaited_founders() {
 
 // The autopilot may remove a member just as its original disk is mounted again. The leader then
 // reports that it rejects the directory, and the node has to start on an empty one.
-inline bool cluster::replace_rejected_members() {
-    sim_seat* leader = reported_leader();
+template <class Seat>
+bool sim_group<Seat>::replace_rejected_members() {
+    Seat* leader = reported_leader();
     if (leader == nullptr || !leader->has_reported_a_peer()) return false;
     for (const auto& each : seats_) {
         const configuration& members = *leader->node().members();
@@ -206,32 +226,6 @@ inline bool cluster::replace_rejected_members() {
         return true;
     }
     return false;
-}
-
-// A rolling upgrade, for a cluster that is meant to reach the next feature level. It begins only
-// when the cluster has converged, so that it cannot hide a stall that no node reported.
-inline void cluster::finish_upgrade(duration bound) {
-    std::vector<node_status> kept;
-    if (!liveness().unrest(observed(kept)).empty()) return;
-    for (auto& each : seats_) {
-        if (!runs()) return;
-        const bool restarts = each->up() && each->speaks_1();
-        each->upgrade();
-        if (restarts) come_to_rest(bound);
-    }
-}
-
-// Starts the new software version on each old node that another node reports as too old.
-inline bool cluster::upgrade_reported_nodes() {
-    bool upgraded = false;
-    for (auto& each : seats_) {
-        const node_id old = each->up() ? each->node().status().needs_upgrade : node_id{};
-        if (!old || !seat(old).up() || !seat(old).speaks_1() || !world_.ok()) continue;
-        RAFTKIT_MARK(sim_upgrade_requested);
-        seat(old).upgrade();
-        upgraded = true;
-    }
-    return upgraded;
 }
 
 }  // namespace testing

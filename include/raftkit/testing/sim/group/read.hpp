@@ -1,18 +1,19 @@
 #pragma once
-// Part of testing/sim/cluster.hpp, which includes it: clients that read, and the check that their
+// Part of testing/sim/group.hpp, which includes it: clients that read, and the check that their
 // reads are linearizable (I-8 in testing/README.md). A read that may be stale by a time T must see
 // every operation that had completed at least T before the read began.
 
-#include <raftkit/testing/sim/cluster.hpp>
+#include <raftkit/testing/sim/group.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
-inline void cluster::read(prng& dice) {
-    sim_seat* at = somebody(dice);
+template <class Seat>
+void sim_group<Seat>::read(prng& dice) {
+    Seat* at = somebody(dice);
     if (at == nullptr) return;
-    sim_seat& any = seat(all_[dice.below(all_.size())]);
+    Seat& any = seat(all_[dice.below(all_.size())]);
     const bool anywhere =
         world_.plan.reads_anywhere && dice.below(4) != 0 && any.up() && !any.speaks_1();
     if (anywhere) at = &any;
@@ -30,20 +31,23 @@ inline void cluster::read(prng& dice) {
     at->nudge();
 }
 
-inline void cluster::record_completed_index() {
+template <class Seat>
+void sim_group<Seat>::record_completed_index() {
     const index_t now = world_.clients.begin();
     if (answered_.empty() || answered_.back().second < now)
         answered_.emplace_back(world_.time.now(), now);
 }
 
-inline index_t cluster::index_completed_by(instant then) const {
+template <class Seat>
+index_t sim_group<Seat>::index_completed_by(instant then) const {
     const auto later = std::partition_point(answered_.begin(), answered_.end(),
                                             [then](const auto& each) { return each.first < then; });
     return later == answered_.begin() ? index_t{} : (later - 1)->second;
 }
 
-inline void cluster::ended(asked_read& mine, error why, byte_span) {
-    sim_seat& at = seat(mine.at);
+template <class Seat>
+void sim_group<Seat>::ended(asked_read& mine, error why, byte_span) {
+    Seat& at = seat(mine.at);
     if (why) RAFTKIT_MARK(sim_read_refused);
     if (why && std::string_view(why.where).ends_with("wire 1")) RAFTKIT_MARK(sim_read_needs_wire_2);
     if (why || at.disk().crashed()) return;

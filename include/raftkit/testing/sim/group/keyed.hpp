@@ -1,10 +1,10 @@
 #pragma once
-// Part of testing/sim/cluster.hpp, which includes it: clients that send idempotent requests, each
+// Part of testing/sim/group.hpp, which includes it: clients that send idempotent requests, each
 // of which must be executed at most once (I-18 in testing/README.md). The clients send to any
 // member, retry regardless of the reply, abandon or cancel requests, and send duplicates that
 // arrive late.
 
-#include <raftkit/testing/sim/cluster.hpp>
+#include <raftkit/testing/sim/group.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -12,8 +12,9 @@ namespace testing {
 
 // Starts an idempotent request. The request id is chosen in one of three ways: the node assigns it,
 // it continues the client session of the previous request, or it starts a new session.
-inline void cluster::start_idempotent_request(prng& dice) {
-    sim_seat& at = seat(all_[dice.below(all_.size())]);
+template <class Seat>
+void sim_group<Seat>::start_idempotent_request(prng& dice) {
+    Seat& at = seat(all_[dice.below(all_.size())]);
     if (!at.up() || at.speaks_1()) return;
     if (dice.below(2) == 0) {
         for (u64 burst = dice.below(4) == 0 ? dice.below(20) : 1; burst > 0; --burst)
@@ -35,8 +36,9 @@ inline void cluster::start_idempotent_request(prng& dice) {
     send_idempotent_attempt(made, false);
 }
 
-inline void cluster::send_idempotent_attempt(keyed_request& what, bool settles) {
-    sim_seat& at = seat(all_[what.dice.below(all_.size())]);
+template <class Seat>
+void sim_group<Seat>::send_idempotent_attempt(keyed_request& what, bool settles) {
+    Seat& at = seat(all_[what.dice.below(all_.size())]);
     if (quiet_) return;
     if (what.dice.below(2) == 0) {
         const duration later = one_of(what.dice, {milliseconds(5), milliseconds(300), seconds(4)});
@@ -57,7 +59,8 @@ inline void cluster::send_idempotent_attempt(keyed_request& what, bool settles) 
     at.nudge();
 }
 
-inline void cluster::ended(asked_keyed& mine, error why, byte_span reply) {
+template <class Seat>
+void sim_group<Seat>::ended(asked_keyed& mine, error why, byte_span reply) {
     if (seat(mine.at).disk().crashed()) return;
     keyed_request& what = *mine.of;
     const outcome how = outcome_of(why.code);
@@ -77,7 +80,8 @@ inline void cluster::ended(asked_keyed& mine, error why, byte_span reply) {
         world_.fail(mine.at, "I-18 answers a write that a read on this node would not see");
 }
 
-inline void cluster::check_idempotent_requests() {
+template <class Seat>
+void sim_group<Seat>::check_idempotent_requests() {
     for (const auto& each : keyed_) {
         if ((each->never || each->refused == each->tries) && world_.check.executed(each->bytes))
             world_.fail({},
