@@ -247,8 +247,34 @@ TEST_CASE(
               now.applied = {1};
               now.first = {2};
           }).find("there is a gap between the snapshot and the log") != std::string::npos);
-    // A node that is still loading its snapshot reports neither that nor an applied index.
-    CHECK(seen([](core::status& now) { now.first = {2}; }).empty());
+    CHECK(seen([](core::status& now) { now.first = {2}; }).find("there is a gap") !=
+          std::string::npos);
+}
+
+TEST_CASE("I-10: a gap at applied index 0 is accepted only while the node loads its snapshot") {
+    const auto reports_gap = [](node_phase phase, index_t applied, index_t applied_before = {}) {
+        play run;
+        run.one_committed();
+        node_status now;
+        static_cast<core::status&>(now) = run.seen[1];
+        now.applied = applied_before;
+        run.check.observe({1}, now);
+        now.phase = phase;
+        now.applied = applied;
+        now.first = {2};
+        run.check.observe({1}, now);
+        return run.check.violation().find("there is a gap") != std::string::npos;
+    };
+    for (const node_phase phase : {node_phase::replaying, node_phase::serving})
+        CHECK(reports_gap(phase, {}));
+    for (const node_phase phase : {node_phase::restoring, node_phase::needs_install}) {
+        CHECK_FALSE(reports_gap(phase, {}));
+        CHECK(reports_gap(phase, {1}));
+    }
+    for (const node_phase phase : {node_phase::failed, node_phase::stopped}) {
+        CHECK_FALSE(reports_gap(phase, {}));
+        CHECK(reports_gap(phase, {}, {1}));
+    }
 }
 
 TEST_CASE("I-12: more bytes under way to a peer than the window allows are seen") {

@@ -8,6 +8,7 @@
 
 #include <raftkit/core/message.hpp>
 #include <raftkit/core/options.hpp>
+#include <raftkit/node/status.hpp>
 #include <raftkit/testing/check/rules.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -26,7 +27,11 @@ public:
     void compacting(node_id who, const log_base& upto);
     void sending(node_id from, const envelope& mail);
     // After every input of a core, before its effects are looked at.
-    void observe(node_id who, const core::status& now);
+    void observe(node_id who, const core::status& now) { check_status(who, now, false); }
+    /// Checks the status of a whole node, which may still be loading its snapshot.
+    void observe(node_id who, const node_status& now) {
+        check_status(who, now, is_loading(who, now));
+    }
 
     // --- machine
     void applied(node_id who, const entry_view& entry) {
@@ -68,6 +73,8 @@ private:
     void execute(node_id who, u64 what, index_t at, const char* rule = raft_rule::executed);
     void check_contents(node_id who, const snapshot_meta& meta);
     void check_members(node_id who, const char* of, index_t at, const configuration& members);
+    bool is_loading(node_id who, const node_status& now);
+    void check_status(node_id who, const core::status& now, bool loading);
     void check_peers(node_id who, const core::status& now);
     void check_memory(node_id who, const core::status& now);
     void check_append(node_id from, const append_request& append);
@@ -165,14 +172,22 @@ inline void safety::limit(const core::options& numbers) noexcept {
     uncommitted_bytes_max_ = numbers.uncommitted_bytes_max + 4096;
 }
 
-inline void safety::observe(node_id who, const core::status& now) {
+// A node reports 0 as its snapshot index and applied index until it has loaded its snapshot. If it
+// fails or is closed before then, it keeps reporting 0.
+inline bool safety::is_loading(node_id who, const node_status& now) {
+    if (now.applied) return false;
+    if (now.phase == node_phase::restoring || now.phase == node_phase::needs_install) return true;
+    const bool had_state = nodes_[who].seen && nodes_[who].seen->applied;
+    return !had_state && (now.phase == node_phase::failed || now.phase == node_phase::stopped);
+}
+
+inline void safety::check_status(node_id who, const core::status& now, bool loading) {
     // Whether its last words of that kind reached the disk, only a node that starts can tell.
     if (!nodes_[who].seen) nodes_[who].durable.joined = now.joined;
     if (now.stable > now.last)
         broken(raft_rule::bounds, who, "the durable index exceeds the last index", now.stable);
     // Who lost his snapshots waits for one of the leader's.
-    // A node reports 0 as its snapshot index and applied index until it has loaded its snapshot.
-    if (now.first > now.snapshot.next() && !now.needs_install && now.applied)
+    if (now.first > now.snapshot.next() && !now.needs_install && !loading)
         broken(raft_rule::compaction, who, "there is a gap between the snapshot and the log",
                now.first);
     check_memory(who, now);

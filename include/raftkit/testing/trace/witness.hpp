@@ -66,8 +66,11 @@ public:
     void sending(node_id from, const envelope& mail) {
         both(&trace_writer::send, &safety::sending, from, mail);
     }
-    void observe(node_id who, const core::status& now) {
-        both(&trace_writer::state, &safety::observe, who, now);
+    /// `Status` is core::status or node_status.
+    template <class Status>
+    void observe(node_id who, const Status& now) {
+        if (to_ != nullptr) to_->state(who, now);
+        if (listens_) safety::observe(who, now);
     }
     void check_in_force(node_id who, const configuration& members) {
         both(&trace_writer::in_force, &safety::check_in_force, who, members);
