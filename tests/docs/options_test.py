@@ -76,9 +76,11 @@ TABLES = {
     "`memory_storage_options`": [Struct("storage/memory_storage.hpp", "memory_storage_options")],
 }
 # Structs that are named like options, but are internal or have a page of their own.
-NOT_LISTED = {"open_options", "simulation_options", "begin_options", "take_limits", "log_bounds", "link_limits"}
+NOT_LISTED = {"open_options", "simulation_options", "begin_options", "take_limits", "log_bounds", "link_limits",
+              "shared_block_limits"}
 # Public members that are nested structs with their own rows, or the working state of a policy.
-NOT_OPTIONS = {"identity", "member_care::options", "Part", "instant", "index_t", "pace", "log_pulse"}
+NOT_OPTIONS = {"identity", "member_care::options", "Part", "instant", "index_t", "pace", "log_pulse",
+               "hosting::group_resources*"}
 # Numbers whose range cannot be written as limits.
 NOT_PROBED = {"file_mode", "buffer_bytes_max"}
 

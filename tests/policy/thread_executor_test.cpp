@@ -171,3 +171,44 @@ TEST_CASE("a thread that cannot be started is an error of the job: busy, and nev
     book.wait_for(2);
     CHECK(book.ends == std::vector{errc::busy, errc::ok});
 }
+
+TEST_CASE("copies of a shared_executor run their jobs in order on one thread") {
+    diary book;
+    entry first(book, 1), second(book, 2), third(book, 3);
+    hosting::shared_executor survivor;
+    {
+        hosting::shared_executor original;
+        survivor = original;
+        original.run(first);
+        survivor.run(second);
+    }
+    survivor.run(third);
+    book.wait_for(3);
+    CHECK(book.order == std::vector{1, 2, 3});
+    CHECK(pthread_equal(first.ran_on, third.ran_on));
+    CHECK_FALSE(pthread_equal(first.ran_on, pthread_self()));
+}
+
+TEST_CASE("destroying a copy of a shared_executor waits for its own jobs and for no others") {
+    diary book;
+    book.gate_open = false;
+    entry blocked(book);
+    const hosting::shared_executor host;
+    auto busy = std::make_unique<hosting::shared_executor>(host);
+    busy->run(blocked);
+    std::make_unique<hosting::shared_executor>(host).reset();
+
+    std::atomic<pid_t> destroyer_id{0};
+    std::atomic<bool> destroyed{false};
+    std::thread destroyer([&] {
+        destroyer_id = gettid();
+        busy.reset();
+        destroyed = true;
+    });
+    while (!destroyed && (destroyer_id == 0 || !is_blocked(destroyer_id)))
+        std::this_thread::yield();
+    CHECK_FALSE(destroyed);
+    book.open_gate();
+    destroyer.join();
+    CHECK(book.ends == std::vector{errc::ok});
+}

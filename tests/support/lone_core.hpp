@@ -59,9 +59,11 @@ struct lone {
     std::vector<error> transfers;
     index_t handed;
     u32 restores = 0, accepts = 0, ships = 0, cancelled_ships = 0;
+    std::size_t reads_ready = 0;
 
-    lone(core::recovered found, const core::options& numbers = {}, u64 incarnation = 0)
-        : node(identity{7, 1, {1}, incarnation}, numbers, std::move(found), 1) {}
+    lone(core::recovered found, const core::options& numbers = {}, u64 incarnation = 0,
+         core::shared_blocks* shared = nullptr)
+        : node(identity{7, 1, {1}, incarnation}, numbers, std::move(found), 1, shared) {}
 
     void turn() {
         while (node.has_effects()) {
@@ -73,6 +75,7 @@ struct lone {
                 loads.insert(loads.end(), out.load.begin(), out.load.end());
             }
             if (out.has & effects::applying) handed = out.apply.back().last();
+            if (out.has & effects::reading) reads_ready += out.reads.size();
             if (out.has & effects::rarely) {
                 for (const snapshot_effect& each : out.rare.snapshots) {
                     restores += std::holds_alternative<restore_snapshot>(each);

@@ -43,7 +43,9 @@ struct memory_host : plain_log_host<Policies, Machine> {
 // order. This must be true after every poll.
 inline void check_order(const node_status& seen) {
     // A node reports no snapshot for its log to follow until its state machine has loaded one.
-    const bool begins = seen.first <= seen.newest_snapshot.at.index.next() || !seen.applied ||
+    const bool loading =
+        !seen.applied && seen.phase != node_phase::replaying && seen.phase != node_phase::serving;
+    const bool begins = seen.first <= seen.newest_snapshot.at.index.next() || loading ||
                         seen.phase == node_phase::needs_install;
     const bool ordered = seen.snapshot <= seen.applied && seen.applied <= seen.commit &&
                          seen.newest_snapshot.at.index <= seen.applied && begins;
@@ -54,14 +56,25 @@ inline void check_order(const node_status& seen) {
     }
 }
 
+// A host may name a `transport_type` that derives from recording_transport.
+template <class Host>
+struct transport_of {
+    using type = recording_transport;
+};
+template <class Host>
+    requires requires { typename Host::transport_type; }
+struct transport_of<Host> {
+    using type = typename Host::transport_type;
+};
+
 template <class Host>
 class basic_cluster {
 public:
     using store_type = decltype(std::declval<Host&>().make_store());
-    using node_type =
-        raftkit::node<decltype(std::declval<Host&>().make_log(instant{})), recording_transport,
-                      decltype(std::declval<Host&>().make_machine()), store_type,
-                      decltype(std::declval<Host&>().make_policies())>;
+    using transport_type = typename transport_of<Host>::type;
+    using node_type = raftkit::node<decltype(std::declval<Host&>().make_log(instant{})),
+                                    transport_type, decltype(std::declval<Host&>().make_machine()),
+                                    store_type, decltype(std::declval<Host&>().make_policies())>;
     // One simulated node.
     struct simulated_node : Host {
         using Host::Host;
@@ -116,9 +129,9 @@ public:
         rules.work_on.gate = &one.work;
         if constexpr (requires { rules.apply_on.gate; }) rules.apply_on.gate = &one.gate;
         if constexpr (requires { rules.throttle.wait; }) rules.throttle.wait = &one.wait;
-        one.up = std::make_unique<node_type>(
-            one.options, one.make_log(now), recording_transport(hub, one.heard), one.make_machine(),
-            one.make_store(), std::move(rules));
+        one.up = std::make_unique<node_type>(one.options, one.make_log(now),
+                                             transport_type(hub, one.heard), one.make_machine(),
+                                             one.make_store(), std::move(rules));
         one.drive = std::make_unique<drive::manual<node_type>>(*one.up);
         if (prepare) prepare(*one.up);
         const result<void> opened = opens_through_drive ? one.drive->open() : one.up->open();

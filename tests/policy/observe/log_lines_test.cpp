@@ -217,3 +217,20 @@ TEST_CASE("a snapshot transfer that stays queued is logged as a problem with the
           "sending the maximum number of snapshots (snapshot_sends_max is 4). This transfer will "
           "start when another one finishes\n");
 }
+
+TEST_CASE("lines name their group, and a suppressed line keeps the group that caused it") {
+    const stderr_capture errors;
+    const manual_clock clock;
+    log_lines log = make_logger(1);
+    for (const u64 group : {17U, 18U}) {
+        log.group = group;
+        tell(log, prepare_failed{5});
+    }
+    CHECK(new_log_lines(errors).starts_with("words[1] group=17 cannot create"));
+    clock.advance(seconds(2));
+    log.group = 19;
+    tell(log, stopped{});
+    const std::string lines = new_log_lines(errors);
+    CHECK(lines.starts_with("words[1] group=18 cannot create"));
+    CHECK(lines.ends_with("\nwords[1] group=19 stopped\n"));
+}

@@ -119,7 +119,7 @@ public:
         // from the log.
         if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
         if (cause == nullptr && log_is_full() && save_frees_space()) cause = "log full";
-        if (cause == nullptr && shrinking_needs_save()) cause = "log budget";
+        if (cause == nullptr && shrinking_needs_save()) cause = "log full";
         if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
         if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
     }
@@ -307,7 +307,7 @@ private:
         if (marks_.synced() < last_command_ && log_is_full() && save_frees_space())
             shared_.saves.due("log full", parts_.now, shared_.actions);
         if (shrinking_needs_save() && marks_.synced() < std::min(last_command_, shrink_upto_))
-            shared_.saves.due("log budget", parts_.now, shared_.actions);
+            shared_.saves.due("log full", parts_.now, shared_.actions);
     }
 
     void set_mark() {
