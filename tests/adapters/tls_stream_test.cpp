@@ -4,7 +4,7 @@
 
 #include <support/certificates.hpp>
 
-#include "transport/shared/host_support.hpp"
+#include "transport/shared/tcp_hosts.hpp"
 #include "transport/stream_support.hpp"
 
 using namespace stream_support;

@@ -39,6 +39,7 @@ INDIRECT = [
     ("snapshot/store/file: .* missing", "corrupt"),
     ("wal/scrub: |wal: (node|the log|the newest segment( is|'s)|a frame (before|that))", "corrupt"),
     ("transport: (?!damaged|hangs|no hello)", "foreign"),
+    (r"transport/router\.\w+_cluster", "foreign"),
     ("transport: damaged", "corrupt"),
     ("transport: hangs", "too_large"),
     (r"transport/wire\.(about|message|\w+_checksum)$", "corrupt"),

@@ -2,11 +2,9 @@
 
 #include <doctest/doctest.h>
 
-#include "transport/shared/host_support.hpp"
+#include "transport/shared/replica.hpp"
 
-namespace host_network_test {
-
-using namespace host_support;
+namespace host_support::host_network_test {
 
 // Hosts 1 and 2, each with a replica of group 7.
 struct two_hosts {
@@ -115,4 +113,4 @@ TEST_CASE("a large entry on a thin simulated link causes congestion and steady s
     CHECK(net.poll(1) == "resumed2");
 }
 
-}  // namespace host_network_test
+}  // namespace host_support::host_network_test

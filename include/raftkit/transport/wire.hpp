@@ -89,7 +89,7 @@ namespace detail {
 // manifests.
 inline constexpr u32 frame_body_max = record_payload_max + (128u << 10);
 
-// The protocol version of the tagged frames that hosts of many groups exchange (detail/wire/tagged.hpp).
+// The protocol version that hosts of many groups use (detail/wire/tagged.hpp).
 inline constexpr u8 host_version = 3;
 // The group id in the hello of such a host. The bytes spell "rtkhosts".
 inline constexpr u64 host_group = 0x7374736f686b7472;

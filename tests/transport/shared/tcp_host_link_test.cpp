@@ -2,12 +2,11 @@
 
 #include <doctest/doctest.h>
 
-#include "transport/shared/host_support.hpp"
+#include "transport/shared/tcp_hosts.hpp"
 #include "transport/tcp_support.hpp"
 
-namespace tcp_host_link_test {
+namespace host_support::tcp_host_link_test {
 
-using namespace host_support;
 using doctest::Contains;
 
 struct tcp_host {
@@ -170,4 +169,4 @@ TEST_CASE("the bytes of an unfinished frame are a sign of life once a batch is o
     CHECK(two.arriving_bytes > 8U << 20);
 }
 
-}  // namespace tcp_host_link_test
+}  // namespace host_support::tcp_host_link_test

@@ -1,7 +1,8 @@
 #pragma once
 // The router lets all Raft groups of a host share one link to the other hosts. It checks the
 // identity in each frame, queues messages for their groups, limits how much a connection may queue,
-// and sends and answers the heartbeats of idle groups. transport/shared/README.md describes the protocol.
+// and sends and answers the heartbeats of idle groups. The README.md in this folder describes the
+// protocol.
 //
 // The router is deterministic: it has no thread, clock or random source. Each event-loop iteration
 // of the host calls receive(), polls the groups that were woken, and calls advance().

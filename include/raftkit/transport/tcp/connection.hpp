@@ -161,7 +161,7 @@ public:
     bool has_unfinished_frame() const noexcept { return parsed_ != filled_; }
     // Gives every whole frame to `take(wire_frame&)` or `take_note(const core::note&)`, as long as
     // that leaves the connection open. An error: close it. A host also passes
-    // `take_tagged(const frame_head&, block&, u32 offset)`, which returns false for an invalid frame.
+    // `take_tagged(const frame_head&, block&, u32 offset)`, which returns false if it is invalid.
     template <class Take, class TakeNote = void (*)(const core::note&),
               class TakeTagged = std::nullptr_t>
     result<void> take_frames(

@@ -130,7 +130,7 @@ inline result<frame_head> peek_note(const std::byte* at) noexcept {
     return peek_head(at, note_bytes_max(kind), has_kind<core::note>(kind));
 }
 
-/// Returns true if the frame header at `at` belongs to a frame of version 3 (detail/wire/tagged.hpp).
+/// Returns true if the frame header at `at` has version 3 (detail/wire/tagged.hpp).
 inline bool is_tagged_frame(const std::byte* at) noexcept {
     return load_le<u8>(at + 8) == host_version;
 }
