@@ -61,6 +61,22 @@ TEST_CASE("a batch from a data directory that has not passed the identity checks
     CHECK(net.one.poll() == "no2:5");
 }
 
+TEST_CASE("a leader's heartbeats follow the reachability and membership of its peers") {
+    pair net;
+    net.make_idle();
+    net.report(1, &link_sink::on_connection, 2, 0);
+    net.beat();
+    CHECK(net.two.poll() == "");
+    net.report(1, &link_sink::on_connection, 2, 102);
+    net.settle();
+    net.beat();
+    CHECK(net.two.poll() == "heard1:5");
+    net.one.transport.members(members_of({1}));
+    net.one.transport.members(members_of({1, 2}));
+    net.beat();
+    CHECK(net.two.poll() == "heard1:5");
+}
+
 TEST_CASE("a reply from an earlier term is ignored") {
     pair net;
     net.make_idle();

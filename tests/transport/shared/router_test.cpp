@@ -222,15 +222,14 @@ TEST_CASE("the group table finds exactly the groups that were inserted and not e
     detail::group_table<int> table;
     std::set<u64> expected;
     prng random(1);
-    int group = 0;
     for (int step = 0; step < 5000; ++step) {
         const u64 id = random.below(60) * 0x1234567;
         REQUIRE((table.find(id) != nullptr) == expected.contains(id));
-        expected.contains(id) ? table.erase(id) : table.insert(id, group);
+        expected.contains(id) ? table.erase(id) : table.insert_or_assign(id, step);
         if (expected.erase(id) == 0) expected.insert(id);
     }
     std::size_t count = 0;
-    table.for_each([&](int /*each*/) { ++count; });
+    table.for_each([&](u64 /*id*/, int /*step*/) { ++count; });
     CHECK(count == expected.size());
 }
 

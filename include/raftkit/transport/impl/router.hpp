@@ -107,8 +107,7 @@ RAFTKIT_INLINE void group_transport::know(node_id peer, u64 incarnation) noexcep
     if (group_->is_open) group_->router.expect(*group_, peer, incarnation);
 }
 RAFTKIT_INLINE void group_transport::begin_again(u64 incarnation) noexcept {
-    group_->self.incarnation = incarnation;
-    if (group_->is_adopted) group_->router.announce_to_all(*group_);
+    if (group_->is_open) group_->router.set_incarnation(*group_, incarnation);
 }
 RAFTKIT_INLINE void group_transport::distrust(node_id peer) noexcept {
     if (group_->is_adopted) group_->router.distrust(*group_, peer);

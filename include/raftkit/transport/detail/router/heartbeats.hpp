@@ -12,44 +12,60 @@ namespace detail {
 
 inline void router_state::set_heartbeat_state(routed_group& group,
                                               const core::heartbeat_state& state) noexcept {
-    const bool was_idle = group.is_idle_leader();
+    if (group.heartbeat == state) return;
+    if (group.is_idle_leader()) --counters_.idle_leaders;
     group.heartbeat = state;
-    if (group.is_idle_leader() == was_idle) return;
-    if (was_idle) {
-        idle_leaders_.back()->idle_position = group.idle_position;
-        idle_leaders_[group.idle_position] = idle_leaders_.back();
-        idle_leaders_.pop_back();
-    } else {
-        group.idle_position = static_cast<u32>(idle_leaders_.size());
-        idle_leaders_.push_back(&group);
-    }
+    if (group.is_idle_leader()) ++counters_.idle_leaders;
+    for (group_peer& peer : group.peers) update_heartbeat_entry(group, peer);
 }
 
-// Sends every connected host a batch. An empty batch is sent too, because the receiver detects a
-// backlog by the absence of batches.
-inline void router_state::send_heartbeats() noexcept {
-    for (const routed_group* group : idle_leaders_) {
-        const heartbeat_item item{group->self.group, group->heartbeat.term,
-                                  group->heartbeat.commit.value,
-                                  digest_of_incarnation(group->self.incarnation)};
-        for (const group_peer& peer : group->peers) {
-            if (!peer.listed || !peer.reachable) continue;
-            heartbeat_writer& batch = hosts_.at(peer.id).batch;
-            if (batch.count() == options_.batch_items_max) send_batch(peer.id, batch, false);
-            batch.add(item);
-            ++counters_.heartbeats_sent;
-        }
+// Adds, updates or removes the group's entry in the heartbeat table of the peer's host. It must be
+// called after every change of the state that it reads.
+inline void router_state::update_heartbeat_entry(routed_group& group, group_peer& peer) noexcept {
+    const core::heartbeat_state& state = group.heartbeat;
+    const bool leads = group.is_idle_leader() && peer.listed;
+    const bool follows =
+        state.role == core::heartbeat_state::kind::follower && state.leader == peer.id;
+    const bool is_needed = peer.reachable && (leads || follows);
+    collect_heartbeat(group, peer);
+    if (is_needed) {
+        hosts_.at(peer.id).heartbeats.insert_or_assign(
+            group.self.group,
+            {state.term, state.commit, never, digest_of_incarnation(group.self.incarnation),
+             digest_of_incarnation(peer.incarnation), leads});
+    } else if (peer.has_heartbeat_entry) {
+        hosts_.at(peer.id).heartbeats.erase(group.self.group);
     }
-    for (auto& [id, host] : hosts_) {
-        if (host.connected) send_batch(id, host.batch, false);
-    }
+    peer.has_heartbeat_entry = is_needed;
 }
 
-inline void router_state::send_batch(node_id to, heartbeat_writer& items, bool is_reply) noexcept {
+// Moves the time of the last heartbeat from the host's table to the peer.
+inline void router_state::collect_heartbeat(const routed_group& group, group_peer& peer) noexcept {
+    if (!peer.has_heartbeat_entry) return;
+    heartbeat_entry& entry = *hosts_.at(peer.id).heartbeats.find(group.self.group);
+    if (entry.heard_at == never) return;
+    peer.heard_at = std::exchange(entry.heard_at, never);
+    peer.heard_term = entry.term;
+}
+
+// Sends a host the heartbeats of the idle leaders. An empty batch is sent too, because the receiver
+// detects a backlog by the absence of batches.
+inline void router_state::send_heartbeats(node_id to, const peer_host& host) noexcept {
+    batch_.clear();
+    host.heartbeats.for_each([&](u64 group, const heartbeat_entry& entry) {
+        if (!entry.leads) return;
+        if (batch_.count() == options_.batch_items_max) send_batch(to, false);
+        batch_.add({group, entry.term, entry.commit.value, entry.own_digest});
+        ++counters_.heartbeats_sent;
+    });
+    send_batch(to, false);
+}
+
+inline void router_state::send_batch(node_id to, bool is_reply) noexcept {
     // The link copies bytes without an owner if it cannot write them at once.
     send_frame(to, hosting::route::control, {},
-               heartbeat_batch{is_reply, bytes_view::of(items.bytes())});
-    items.clear();
+               heartbeat_batch{is_reply, bytes_view::of(batch_.bytes())});
+    batch_.clear();
 }
 
 // Handles a batch or the reply to one. Returns false if an item is malformed.
@@ -59,52 +75,42 @@ inline bool router_state::on_batch(node_id from, peer_host& host,
         host.alive_at = now_;
         host.bytes_since_alive = 0;
     }
-    replies_.clear();
+    batch_.clear();
     heartbeat_item item;
     for (heartbeat_reader reader(batch.items.bytes()); !reader.at_end();) {
         if (!reader.read(item)) return false;
         if (batch.is_reply) {
-            on_heartbeat_reply(from, item);
+            on_heartbeat_reply(from, host, item);
             continue;
         }
-        if (replies_.count() == options_.batch_items_max) send_batch(from, replies_, true);
-        replies_.add(answer_heartbeat(from, item));
+        if (batch_.count() == options_.batch_items_max) send_batch(from, true);
+        batch_.add(answer_heartbeat(host, item));
     }
-    if (replies_.count() != 0) send_batch(from, replies_, true);
+    if (batch_.count() != 0) send_batch(from, true);
     return true;
 }
 
-// Returns true if `item` comes from the data directory whose frames passed the identity checks.
-inline bool is_from_admitted_peer(const group_peer* peer, const heartbeat_item& item) noexcept {
-    return peer != nullptr && peer->reachable &&
-           item.sender == digest_of_incarnation(peer->incarnation);
-}
-
-inline heartbeat_item router_state::answer_heartbeat(node_id from,
+inline heartbeat_item router_state::answer_heartbeat(peer_host& host,
                                                      const heartbeat_item& item) noexcept {
-    routed_group* const group = groups_.find(item.group);
-    group_peer* const peer = group != nullptr ? group->find(from) : nullptr;
-    const core::heartbeat_state follows{core::heartbeat_state::kind::follower, from, item.term,
-                                        index_t{item.value}};
-    if (!is_from_admitted_peer(peer, item) || group->heartbeat != follows) {
+    heartbeat_entry* const entry = host.heartbeats.find(item.group);
+    if (entry == nullptr || entry->leads || !entry->matches(item) ||
+        entry->commit.value != item.value) {
         ++counters_.heartbeats_rejected;
         return {item.group, item.term, 0, 0};
     }
     ++counters_.heartbeats_accepted;
-    peer->heard_at = now_;
-    peer->heard_term = item.term;
-    return {item.group, item.term, 1, digest_of_incarnation(group->self.incarnation)};
+    entry->heard_at = now_;
+    return {item.group, item.term, 1, entry->own_digest};
 }
 
-inline void router_state::on_heartbeat_reply(node_id from, const heartbeat_item& item) noexcept {
-    routed_group* const group = groups_.find(item.group);
-    if (group == nullptr || !group->is_idle_leader() || group->heartbeat.term != item.term) return;
-    group_peer* const peer = group->find(from);
-    if (item.value == 1 && is_from_admitted_peer(peer, item)) {
-        peer->heard_at = now_;
-        peer->heard_term = item.term;
-    } else if (peer != nullptr) {
-        enqueue(*group, {core::peer_heard{from, item.term, now_, false}, {}});
+inline void router_state::on_heartbeat_reply(node_id from, peer_host& host,
+                                             const heartbeat_item& item) noexcept {
+    heartbeat_entry* const entry = host.heartbeats.find(item.group);
+    if (entry == nullptr || !entry->leads || entry->term != item.term) return;
+    if (item.value == 1 && entry->matches(item)) {
+        entry->heard_at = now_;
+    } else {
+        enqueue(*find_group(item.group), {core::peer_heard{from, item.term, now_, false}, {}});
     }
 }
 
@@ -132,13 +138,11 @@ inline void router_state::report_backlogs() noexcept {
         host.alive_at = now_;
         const peer_backlogged backlog{id, std::exchange(host.bytes_since_alive, 0)};
         ++counters_.backlogs;
-        groups_.for_each([&](routed_group& group) {
-            const group_peer* const peer = group.find(id);
+        for_each_group_of(id, [&](routed_group& group, const group_peer& peer) {
             const bool follows_another =
                 group.heartbeat.role == core::heartbeat_state::kind::follower &&
                 group.heartbeat.leader != id;
-            if (peer != nullptr && peer->reachable && !follows_another)
-                enqueue(group, {backlog, {}});
+            if (peer.reachable && !follows_another) enqueue(group, {backlog, {}});
         });
     }
 }

@@ -98,13 +98,16 @@ inline bool router_state::mark_reachable(routed_group& group, group_peer& peer,
     mark_unreachable(group, peer);
     peer.reachable = true;
     peer.incarnation = incarnation;
+    update_heartbeat_entry(group, peer);
     enqueue(group, {peer_state{peer.id, true}, {}});
     return true;
 }
 
 inline void router_state::mark_unreachable(routed_group& group, group_peer& peer) noexcept {
     peer.announced = false;
-    if (std::exchange(peer.reachable, false)) enqueue(group, {peer_state{peer.id, false}, {}});
+    if (!std::exchange(peer.reachable, false)) return;
+    update_heartbeat_entry(group, peer);
+    enqueue(group, {peer_state{peer.id, false}, {}});
 }
 
 // Sends the group's capabilities. If the connection's queue is full, the router retries in the next
@@ -120,6 +123,12 @@ inline void router_state::announce(routed_group& group, group_peer& peer) noexce
         hosts_.at(peer.id).owed_announcements.push_back(self.group);
 }
 
+inline void router_state::set_incarnation(routed_group& group, u64 incarnation) noexcept {
+    group.self.incarnation = incarnation;
+    for (group_peer& peer : group.peers) update_heartbeat_entry(group, peer);
+    announce_to_all(group);
+}
+
 inline void router_state::announce_to_all(routed_group& group) noexcept {
     for (group_peer& peer : group.peers) announce(group, peer);
 }
@@ -127,7 +136,7 @@ inline void router_state::announce_to_all(routed_group& group) noexcept {
 inline void router_state::repeat_owed_announcements(node_id id, peer_host& host) noexcept {
     const lean_vector<u64> owed = std::move(host.owed_announcements);
     for (const u64 each : owed) {
-        routed_group* const group = groups_.find(each);
+        routed_group* const group = find_group(each);
         group_peer* const peer = group != nullptr ? group->find(id) : nullptr;
         if (peer != nullptr && std::exchange(peer->announcement_owed, false))
             announce(*group, *peer);

@@ -24,9 +24,9 @@ inline void router_state::close() noexcept {
         const std::lock_guard hold(reserved_guard_);
         if (std::exchange(is_closed_, true)) return;
         is_running_ = false;
-        reserved_.for_each([this](routed_group& group) {
-            if (group.is_adopted) detach(group);
-            group.is_open = false;  // Another thread may destroy the group after this line.
+        reserved_.for_each([this](u64 /*id*/, routed_group* group) {
+            if (group->is_adopted) detach(*group);
+            group->is_open = false;  // Another thread may destroy the group after this line.
         });
         reserved_ = {};
     }
@@ -40,17 +40,18 @@ inline result<void> router_state::reserve(routed_group& group) noexcept {
     const u64 id = group.self.group;
     if (is_closed_) return error{errc::stopped, 0, router_errors.closed, id};
     if (reserved_.find(id) != nullptr) return error{errc::busy, 0, router_errors.group_open, id};
-    reserved_.insert(id, group);
+    reserved_.insert_or_assign(id, &group);
     group.is_open = true;
     return {};
 }
 
 inline void router_state::adopt(u64 id) noexcept {
     std::unique_lock hold(reserved_guard_);
-    routed_group* const group = reserved_.find(id);
+    routed_group* const* const reserved = reserved_.find(id);
+    routed_group* const group = reserved != nullptr ? *reserved : nullptr;
     if (group == nullptr || std::exchange(group->is_adopted, true)) return;
     hold.unlock();
-    groups_.insert(id, *group);
+    groups_.insert_or_assign(id, group);
     if (const owned<configuration> members = std::move(group->early_members))
         set_members(*group, *members);
 }
@@ -79,7 +80,9 @@ inline void router_state::detach(routed_group& group) noexcept {
 inline void router_state::set_members(routed_group& group, const configuration& members) noexcept {
     if (!group.is_adopted) return group.early_members.reset(new configuration(members));
     for (group_peer& peer : group.peers) {
-        if (members.find(peer.id) == nullptr && std::exchange(peer.listed, false)) unlist(peer.id);
+        if (members.find(peer.id) != nullptr || !std::exchange(peer.listed, false)) continue;
+        update_heartbeat_entry(group, peer);
+        unlist(peer.id);
     }
     forget_unused_peers(group);
     for (const member& each : members.members) {
@@ -89,6 +92,7 @@ inline void router_state::set_members(routed_group& group, const configuration& 
         group_peer& peer = peer_for(group, each.id);
         if (std::exchange(peer.listed, true)) continue;
         ++hosts_[each.id].listed_by;
+        update_heartbeat_entry(group, peer);
         if (!peer.reachable) announce(group, peer);
     }
 }
@@ -131,12 +135,10 @@ inline void router_state::on_connection(node_id id, u64 process) noexcept {
         ++counters_.connected_peers;
         report_host(id, true, {});
     }
-    groups_.for_each([&](routed_group& group) {
-        group_peer* const peer = group.find(id);
-        if (peer == nullptr) return;
+    for_each_group_of(id, [&](routed_group& group, group_peer& peer) {
         // An exit of the new process says nothing about the nodes that the old one announced.
-        if (restarted) peer->process = 0;
-        announce(group, *peer);
+        if (restarted) peer.process = 0;
+        announce(group, peer);
     });
 }
 
@@ -146,12 +148,10 @@ inline void router_state::on_disconnected(node_id id, peer_host& host) noexcept 
     host.waiting.clear();
     host.owed_announcements.clear();
     --counters_.connected_peers;
-    groups_.for_each([&](routed_group& group) {
-        group_peer* const peer = group.find(id);
-        if (peer == nullptr) return;
-        peer->announcement_owed = false;
-        mark_unreachable(group, *peer);
-        if (std::exchange(peer->flow, flow_state::open) != flow_state::open)
+    for_each_group_of(id, [&](routed_group& group, group_peer& peer) {
+        peer.announcement_owed = false;
+        mark_unreachable(group, peer);
+        if (std::exchange(peer.flow, flow_state::open) != flow_state::open)
             enqueue(group, {core::peer_congested{id, false}, {}});
     });
     report_host(id, false, {});
@@ -161,10 +161,9 @@ inline void router_state::on_disconnected(node_id id, peer_host& host) noexcept 
 inline void router_state::on_exit(node_id id, u64 process) noexcept {
     const peer_host* const host = hosts_.find(id);
     if (host == nullptr || host->connected || host->process != process) return;
-    groups_.for_each([&](routed_group& group) {
-        group_peer* const peer = group.find(id);
-        if (peer != nullptr && peer->process != 0)
-            enqueue(group, {peer_exited{id, std::exchange(peer->process, 0)}, {}});
+    for_each_group_of(id, [&](routed_group& group, group_peer& peer) {
+        if (peer.process != 0)
+            enqueue(group, {peer_exited{id, std::exchange(peer.process, 0)}, {}});
     });
 }
 

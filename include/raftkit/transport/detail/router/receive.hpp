@@ -56,7 +56,7 @@ inline bool router_state::on_frame(const hosting::received_frame& raw) noexcept 
         return true;
     if (const auto* batch = std::get_if<heartbeat_batch>(&frame.body))
         return on_batch(raw.peer, *host, *batch);
-    if (routed_group* const group = groups_.find(frame.tag.group)) {
+    if (routed_group* const group = find_group(frame.tag.group)) {
         deliver(*group, raw, frame);
     } else {
         on_unroutable(raw.peer, frame);
@@ -130,6 +130,7 @@ inline bool router_state::take_input(routed_group& group, bool is_first,
     for (std::size_t i = 0; is_first && i < group.peers.size(); ++i) {
         group_peer& peer = group.peers[i];
         report_congestion(group, peer);
+        collect_heartbeat(group, peer);
         if (peer.heard_at == never) continue;
         const core::peer_heard heard{peer.id, peer.heard_term, std::exchange(peer.heard_at, never)};
         inputs_.push_front(group.inputs, {heard, {}});

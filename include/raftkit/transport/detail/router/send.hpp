@@ -43,8 +43,10 @@ inline instant router_state::advance(instant now) noexcept {
         const duration interval = options_.heartbeat_interval;
         const bool is_on_time = now_ < next_batch_at_ + interval;
         next_batch_at_ = (is_on_time ? next_batch_at_ : now_) + interval;
-        for (auto& [id, host] : hosts_) repeat_owed_announcements(id, host);
-        send_heartbeats();
+        for (auto& [id, host] : hosts_) {
+            repeat_owed_announcements(id, host);
+            if (host.connected) send_heartbeats(id, host);
+        }
     }
     call_link(&link_table::flush);
     bool has_work = is_paused_ && inputs_.bytes() <= options_.queued_bytes_max;
@@ -80,7 +82,7 @@ inline bool router_state::resume_groups(node_id id, peer_host& host) noexcept {
     u32 resumed = 0;
     for (ring<u64>* queue : {&host.overtaken, &host.waiting}) {
         for (; !queue->empty() && resumed < options_.resumed_groups_max; queue->pop_front()) {
-            routed_group* const group = groups_.find(queue->front());
+            routed_group* const group = find_group(queue->front());
             group_peer* const peer = group != nullptr ? group->find(id) : nullptr;
             if (peer == nullptr || peer->flow != flow_state::waiting) continue;
             peer->flow = flow_state::resumed;

@@ -44,6 +44,7 @@ struct group_peer {
     bool listed = false;             // The peer is in the configuration.
     bool announced = false;          // The node has the peer's current announcement.
     bool announcement_owed = false;  // The group is in the host's `owed_announcements`.
+    bool has_heartbeat_entry = false;
     flow_state flow = flow_state::open;
     u32 sequence = 0;  // The sequence number of the peer's last announcement.
     u64 process = 0;   // The process id in that announcement, or 0.
@@ -74,13 +75,27 @@ struct routed_group {
     completion_port port;
     input_queues::queue inputs;
     core::about program;
-    u32 sequence = 0;       // The number of announcements so far.
-    u32 idle_position = 0;  // The index in the router's list, if this is an idle leader.
+    u32 sequence = 0;  // The number of announcements so far.
     // The router's close() clears this flag, possibly while another thread closes the handle.
     std::atomic<bool> is_open{false};
     bool is_adopted = false;
     // The configuration that members() received before the adoption.
     owned<configuration> early_members;
+};
+
+// The state from which the router sends or answers one group's batched heartbeats. It repeats data
+// of the group and its peer, because a batch would otherwise miss the CPU cache for every item. An
+// entry exists only while the peer is reachable, and so has passed the identity checks.
+struct heartbeat_entry {
+    bool matches(const heartbeat_item& item) const noexcept {
+        return item.term == term && item.sender == peer_digest;
+    }
+
+    term_t term;
+    index_t commit;
+    instant heard_at = never;  // The last heartbeat or "yes" that the group has not collected.
+    u32 own_digest = 0, peer_digest = 0;
+    bool leads = false;  // The group is an idle leader. Otherwise it follows the peer.
 };
 
 // The state that the router keeps for another host.
@@ -94,7 +109,7 @@ struct peer_host {
     ring<u64> overtaken, waiting;
     // The ids of the groups whose announcement did not fit into the connection's queue.
     lean_vector<u64> owed_announcements;
-    heartbeat_writer batch;
+    group_table<heartbeat_entry> heartbeats;
     // The last batch or backlog report, and the number of bytes that have arrived since then.
     instant alive_at;
     u64 bytes_since_alive = 0;
@@ -127,6 +142,7 @@ public:
     // ---- identity.hpp
     void expect(routed_group& group, node_id id, u64 incarnation) noexcept;
     void distrust(routed_group& group, node_id id) noexcept;
+    void set_incarnation(routed_group& group, u64 incarnation) noexcept;
     void announce_to_all(routed_group& group) noexcept;
 
     // ---- send.hpp
@@ -150,7 +166,6 @@ public:
     const hosting::router_options& options() const noexcept { return options_; }
     hosting::router_counters counters() const noexcept {
         hosting::router_counters current = counters_;
-        current.idle_leaders = idle_leaders_.size();
         current.queued_bytes = inputs_.bytes();
         return current;
     }
@@ -158,6 +173,19 @@ public:
 private:
     // Once a group has this many peers, it drops the frames of further ones.
     static constexpr std::size_t group_peers_max = 2 * peers_max;
+
+    // Returns null unless the group has been adopted.
+    routed_group* find_group(u64 id) noexcept {
+        routed_group* const* const found = groups_.find(id);
+        return found != nullptr ? *found : nullptr;
+    }
+    // Calls `visit(routed_group&, group_peer&)` for each adopted group with a peer on `host`.
+    template <class Visit>
+    void for_each_group_of(node_id host, Visit visit) {
+        groups_.for_each([&](u64 /*id*/, routed_group* group) {
+            if (group_peer* const peer = group->find(host)) visit(*group, *peer);
+        });
+    }
 
     // ---- lifecycle.hpp
     void detach(routed_group& group) noexcept;
@@ -200,11 +228,13 @@ private:
     bool resume_groups(node_id id, peer_host& host) noexcept;
 
     // ---- heartbeats.hpp
-    void send_heartbeats() noexcept;
-    void send_batch(node_id to, heartbeat_writer& items, bool is_reply) noexcept;
+    void update_heartbeat_entry(routed_group& group, group_peer& peer) noexcept;
+    void collect_heartbeat(const routed_group& group, group_peer& peer) noexcept;
+    void send_heartbeats(node_id to, const peer_host& host) noexcept;
+    void send_batch(node_id to, bool is_reply) noexcept;
     bool on_batch(node_id from, peer_host& host, const heartbeat_batch& batch) noexcept;
-    heartbeat_item answer_heartbeat(node_id from, const heartbeat_item& item) noexcept;
-    void on_heartbeat_reply(node_id from, const heartbeat_item& item) noexcept;
+    heartbeat_item answer_heartbeat(peer_host& host, const heartbeat_item& item) noexcept;
+    void on_heartbeat_reply(node_id from, peer_host& host, const heartbeat_item& item) noexcept;
     void on_bytes(node_id from, u64 bytes) noexcept;
     bool is_overdue(const peer_host& host) const noexcept;
     void report_backlogs() noexcept;
@@ -222,14 +252,13 @@ private:
 
     // The groups that are open, whether adopted or not. Any thread may open or release a group.
     std::mutex reserved_guard_;
-    group_table<routed_group> reserved_;
+    group_table<routed_group*> reserved_;
     bool is_closed_ = false;
 
-    group_table<routed_group> groups_;  // The adopted groups.
-    lean_vector<routed_group*> idle_leaders_;
+    group_table<routed_group*> groups_;  // The adopted groups.
     flat_map<node_id, peer_host> hosts_;
     input_queues inputs_;
-    heartbeat_writer replies_;
+    heartbeat_writer batch_;
 };
 
 }  // namespace detail
