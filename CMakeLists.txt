@@ -128,7 +128,8 @@ Libs: -pthread
 ]])
 
     install(TARGETS raftkit EXPORT raftkitTargets FILE_SET HEADERS FILE_SET adapters)
-    install(FILES include/raftkit/impl.cpp include/raftkit/compiled.cmake
+    install(FILES include/raftkit/impl.cpp include/raftkit/impl_groups.cpp
+                  include/raftkit/compiled.cmake
             DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/raftkit")
     install(DIRECTORY include/raftkit/docs/ DESTINATION "${CMAKE_INSTALL_DOCDIR}")
     install(EXPORT raftkitTargets NAMESPACE raftkit:: DESTINATION "${package_directory}")

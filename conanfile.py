@@ -59,7 +59,7 @@ class RaftkitConan(ConanFile):
         self.cpp_info.libdirs = []
         self.cpp_info.set_property("cmake_file_name", "raftkit")
         self.cpp_info.set_property("cmake_target_name", "raftkit::raftkit")
-        # raftkit::compiled
+        # raftkit::compiled and raftkit::compiled_groups
         self.cpp_info.set_property("cmake_build_modules", ["include/raftkit/compiled.cmake"])
         self.cpp_info.set_property("pkg_config_name", "raftkit")
         if self.settings.os in ("Linux", "FreeBSD"):

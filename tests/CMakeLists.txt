@@ -129,6 +129,14 @@ else()
     set_tests_properties(compiled/open PROPERTIES LABELS "compiled;threads"
         FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
 
+    # Hosts with many groups. Only one file uses header-only mode, because that compiles a whole node.
+    file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/groups/*_test.cpp")
+    set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/groups/header_only_test.cpp")
+    list(REMOVE_ITEM files "${header_only}")
+    raftkit_test_program(groups "groups;threads" ${files})
+    target_link_libraries(raftkit_groups_tests PRIVATE raftkit::compiled_groups)
+    raftkit_test_program(groups_header_only groups "${header_only}")
+
     raftkit_test_program(cxx23 cxx23 "${CMAKE_CURRENT_SOURCE_DIR}/cxx23/expected_test.cpp")
     target_compile_features(raftkit_cxx23_tests PRIVATE cxx_std_23)
     # libstdc++ hides std::expected from clang before 19, which supports it but reports older concepts.

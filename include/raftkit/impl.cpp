@@ -12,3 +12,5 @@
 #include <raftkit/open.hpp>
 #include <raftkit/policy/impl/execute.hpp>
 #include <raftkit/policy/impl/thread_executor.hpp>
+
+template class raftkit::detail::basic_erased_node<raftkit::wal, raftkit::tcp_transport>;

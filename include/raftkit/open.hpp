@@ -49,7 +49,7 @@ struct diagnose_open {
 // arguments. Defined in impl/host.hpp for header-only mode, and in impl/open_compiled.hpp for
 // precompiled mode.
 template <class Machine, class Policies>
-result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies);
+result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies);
 
 // Opens a host whose node is compiled in the calling translation unit. Defined in impl/host.hpp.
 template <class Transport, class Machine>
@@ -77,7 +77,7 @@ result<replicated<Machine>> handle_of(result<host_base*> host) {
 template <class Machine, class Policies = default_policies>
 result<replicated<Machine>> open(open_options options, Machine machine = {},
                                  Policies policies = {}) {
-    return detail::handle_of<Machine>(detail::open_host(options, machine, policies));
+    return detail::handle_of<Machine>(detail::open_single_node(options, machine, policies));
 }
 
 /// Starts a node as open(options, machine, policies) does, with the options, policies and
@@ -89,7 +89,7 @@ result<replicated<Machine>> open(detail::options_with<Policies, Components> chos
     using typed_host = detail::typed_host<tcp_transport, Machine>;
     if constexpr (std::is_same_v<Components, detail::open_components<>>) {
         return detail::handle_of<Machine>(
-            detail::open_host(chosen.options, machine, chosen.policies));
+            detail::open_single_node(chosen.options, machine, chosen.policies));
     } else if constexpr (requires { sizeof(typed_host); }) {
         return detail::handle_of<Machine>(
             typed_host::open(chosen.options, machine, chosen.policies, chosen.components));

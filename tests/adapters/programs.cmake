@@ -59,10 +59,12 @@ endif()
 # The remaining tests run whole nodes, in precompiled mode.
 if(OPENSSL_FOUND)
     raftkit_test_program(tls_open "adapters;threads" "${CMAKE_CURRENT_LIST_DIR}/tls_open_test.cpp"
+        "${CMAKE_CURRENT_LIST_DIR}/tls_host_test.cpp"
         "${CMAKE_CURRENT_LIST_DIR}/combinations_precompiled_test.cpp")
-    target_link_libraries(raftkit_tls_open_tests PRIVATE OpenSSL::SSL raftkit::compiled)
+    target_link_libraries(raftkit_tls_open_tests PRIVATE OpenSSL::SSL raftkit::compiled_groups)
 else()
     raftkit_adapter_not_tested(tls_open libssl-dev)
+    raftkit_adapter_not_tested(tls_host libssl-dev)
     raftkit_adapter_not_tested(combinations_precompiled libssl-dev)
 endif()
 

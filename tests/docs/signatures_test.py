@@ -1,4 +1,4 @@
-"""Checks that reference/open.md and reference/node.md declare the same API as the headers.
+"""Checks that reference/open.md, node.md and groups.md declare the same API as the headers.
 
 Each declaration in a block that names this test must exist in a header. Each public member of a documented class, and
 each public declaration of the headers in COMPLETE, must appear in such a block. Under a level-2 heading that names a
@@ -15,19 +15,21 @@ from declarations import (Declaration, Tokens, declarations_in, end_of, is_funct
                           variables_of)
 from pages import MANUAL, blocks_of
 
-PAGES = ("open.md", "node.md")
+PAGES = ("open.md", "node.md", "groups.md")
 COMPLETE = ("open.hpp", "open_over.hpp", "node/open_options.hpp", "node/replicated.hpp",
             "node/detail/handle/node_handle.hpp", "base/result.hpp",
             "node/node.hpp", "node/drive/impl/loop.hpp", "node/drive/impl/manual.hpp", "port/operation.hpp",
             "node/waited.hpp", "node/clocks.hpp", "snapshot/opened_snapshot.hpp", "node/recover_offline.hpp",
-            "node/restore_to.hpp")
+            "node/restore_to.hpp", "groups.hpp", "groups_custom.hpp", "node/hosting/options.hpp")
 PARTIAL = ("base/error.hpp", "base/error_text.hpp", "base/instant.hpp", "core/types.hpp", "port/damage.hpp",
            "port/request_key.hpp", "io/clock.hpp", "io/watcher.hpp", "concepts/observer.hpp",
            "snapshot/store/file/published.hpp")
 # The public members of this internal base class belong to `replicated`.
 BASES = {"detail::node_handle": "replicated"}
-# The node uses these members to queue a request. The constructor of the handle is for open().
-INTERNAL = re.compile(r"operation: .*\b(?:kind|next)\b|replicated: (?:explicit )?node_handle \(")
+# The node uses these members to queue a request. The constructors of the handles are for open() and
+# open_host(), and node_defaults() is the initializer of host_options::node.
+INTERNAL = re.compile(r"operation: .*\b(?:kind|next)\b|replicated: (?:explicit )?node_handle \("
+                      r"|group_host: explicit|hosting::: node_options node_defaults")
 # The pages show these internal types as the plain types that a caller passes.
 PLAIN_TYPES = (("detail :: ", ""), ("any_duration", "duration"), ("raftkit :: chrono_duration auto", "duration"),
                ("chrono_duration auto", "duration"), ("chrono_duration", "class"), ("int = 0 , ", ""),
@@ -128,7 +130,8 @@ def main() -> int:
                 if not any(documents((scope, text), each) for each in actual)]
     for scope, text in actual:
         # The level-2 headings stand for the heads of the large classes.
-        is_head = re.search(r"\b(?:class|struct) (?:result|replicated|open_options|loop|manual)$", text)
+        is_head = re.search(r"\b(?:class|struct) (?:result|replicated|(?:open|host|group)_options|group_host|loop"
+                            r"|manual)$", text)
         required = (scope in described or (scope, text) in complete) and not is_head
         if required and not INTERNAL.match(f"{scope}: {text}") and not any(
                 documents(overload_set(each), overload_set((scope, text))) for each in documented):

@@ -211,7 +211,7 @@ struct typed_host {
 
 #if RAFTKIT_BODIES
 template <class Machine, class Policies>
-result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
+result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies) {
     open_components<> defaults;
     return typed_host<tcp_transport, Machine>::open(options, machine, policies, defaults);
 }

@@ -43,7 +43,7 @@ result<host_base*> open_erased(open_options& options, erased_machine machine,
 
 #if !RAFTKIT_BODIES
 template <class Machine, class Policies>
-result<host_base*> open_host(open_options& options, Machine& machine, Policies& policies) {
+result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies) {
     using adapted = adapted_machine<Machine>;
     if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::checked);
     if (const error why = options.watcher.check_type<Machine>()) return why;

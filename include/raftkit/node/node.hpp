@@ -269,6 +269,13 @@ public:
     /// For drives: call it after poll() if another thread might make the next poll(). The calling
     /// thread then no longer counts as the event loop, so status() returns it the thread-safe copy.
     void release_thread() noexcept { impl_.release_thread(); }
+    /// For hosts: returns the phase, role, term and leader, at a fraction of the cost of status().
+    /// Call it on the event loop.
+    detail::brief_status brief_status() const noexcept { return impl_.brief_status(); }
+    /// For hosts: replaces two options at once, without validating them. Call it on the event loop.
+    void override_options(u32 priority, duration apply_slice) noexcept {
+        impl_.override_options(priority, apply_slice);
+    }
 
 private:
     friend struct detail::node_access;

@@ -87,6 +87,16 @@ struct node_status : core::status {
     bool ready() const noexcept { return readiness == node_readiness::state::ready; }
 };
 
+namespace detail {
+// The fields of node_status that a host reads after every poll of a group.
+struct brief_status {
+    node_phase phase = node_phase::recovering;
+    role_kind role = role_kind::follower;
+    term_t term;
+    node_id leader;
+};
+}  // namespace detail
+
 // One writer, many readers. Words are stored with release and loaded with acquire: a reader that
 // saw one word of a newer copy also sees that its sequence number changed.
 class published_status {

@@ -63,6 +63,17 @@ public:
     void publish_status() noexcept { driver_.publish(); }
     void wake_on_calls() noexcept { wakes_on_calls_ = true; }
     void release_thread() noexcept { driver_.release_thread(); }
+    detail::brief_status brief_status() const noexcept {
+        if (!parts_.core) return {parts_.phase, role_kind::follower, {}, {}};
+        const core::status& now = parts_.core->status();
+        if (now.stopped) return {parts_.phase, role_kind::follower, now.term, {}};
+        return {parts_.phase, now.role, now.term, now.leader};
+    }
+    void override_options(u32 priority, duration apply_slice) noexcept {
+        parts_.options.apply_slice = apply_slice;
+        if (std::exchange(parts_.options.priority, priority) != priority && parts_.core)
+            (void)parts_.core->reconfigure(parts_.options.for_core());
+    }
 
     StateMachine& machine() noexcept { return parts_.machine; }
     const StateMachine& machine() const noexcept { return parts_.machine; }

@@ -20,17 +20,24 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace hosting {
+class group_log;
+class group_transport;
+}  // namespace hosting
+
 namespace detail {
 
 // Hides a typed_node behind a pointer, and has the same member functions. It borrows the state
-// machine and the policies.
-class erased_node {
+// machine and the policies. impl.cpp instantiates it for a single node, and impl_groups.cpp for a
+// hosted group.
+template <class Storage, class Transport>
+class basic_erased_node {
 public:
     // If `machine` keeps no state, the node is a witness and stores only snapshot metadata.
-    erased_node(node_options&& options, wal&& log, tcp_transport&& transport, machine_proxy machine,
-                file_snapshots snapshots, policies_proxy policies);
-    erased_node(erased_node&&) = delete;
-    ~erased_node();
+    basic_erased_node(node_options&& options, Storage&& log, Transport&& transport,
+                      machine_proxy machine, file_snapshots snapshots, policies_proxy policies);
+    basic_erased_node(basic_erased_node&&) = delete;
+    ~basic_erased_node();
 
     template <class Reader>
     result<bool> bootstrap_from(Reader& snapshot) {
@@ -67,9 +74,11 @@ public:
     void publish_status() noexcept;
     void wake_on_calls() noexcept;
     void release_thread() noexcept;
+    detail::brief_status brief_status() const noexcept;
+    void override_options(u32 priority, duration apply_slice) noexcept;
 
-    wal& storage() noexcept;
-    tcp_transport& transport() noexcept;
+    Storage& storage() noexcept;
+    Transport& transport() noexcept;
     mailbox& inbox() noexcept;
     const node_options& options() const noexcept;
     const configuration* members() const noexcept;
@@ -91,6 +100,7 @@ private:
 
     impl* impl_;
 };
+using erased_node = basic_erased_node<wal, tcp_transport>;
 
 inline file_snapshots underlying_files(file_snapshots store) noexcept { return store; }
 template <class Store>
@@ -105,16 +115,18 @@ struct machine_holder {
     StateMachine held_machine;
 };
 
-template <class StateMachine, class SnapshotStore, class Policies>
-class precompiled_node : machine_holder<StateMachine>, public erased_node {
+template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
+class precompiled_node : machine_holder<StateMachine>,
+                         public basic_erased_node<Storage, Transport> {
 public:
-    precompiled_node(node_options options, wal log, tcp_transport transport, StateMachine machine,
+    precompiled_node(node_options options, Storage log, Transport transport, StateMachine machine,
                      SnapshotStore snapshots, Policies policies)
         : machine_holder<StateMachine>{StateMachine(std::move(machine))},
-          erased_node(std::move(options), std::move(log), std::move(transport),
-                      machine_proxy(&this->held_machine, machine_calls_of<StateMachine>),
-                      underlying_files(std::move(snapshots)),
-                      policies_proxy(&policies_, policy_calls_of<Policies>)),
+          basic_erased_node<Storage, Transport>(
+              std::move(options), std::move(log), std::move(transport),
+              machine_proxy(&this->held_machine, machine_calls_of<StateMachine>),
+              underlying_files(std::move(snapshots)),
+              policies_proxy(&policies_, policy_calls_of<Policies>)),
           policies_(std::move(policies)) {}
 
     StateMachine& machine() noexcept { return this->held_machine; }
@@ -144,7 +156,9 @@ struct diagnose_typed_parts;
 
 template <class Storage, class Transport, class SnapshotStore>
 inline constexpr bool are_precompiled =
-    std::is_same_v<Storage, wal> && std::is_same_v<Transport, tcp_transport> &&
+    ((std::is_same_v<Storage, wal> && std::is_same_v<Transport, tcp_transport>) ||
+     (std::is_same_v<Storage, hosting::group_log> &&
+      std::is_same_v<Transport, hosting::group_transport>)) &&
     (std::is_same_v<SnapshotStore, file_snapshots> ||
      std::is_same_v<SnapshotStore, metadata_snapshots<file_snapshots>>);
 
@@ -161,7 +175,7 @@ struct diagnose_parts {
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
 using node_impl =
     std::conditional_t<are_precompiled<Storage, Transport, SnapshotStore>,
-                       precompiled_node<StateMachine, SnapshotStore, Policies>,
+                       precompiled_node<Storage, Transport, StateMachine, SnapshotStore, Policies>,
                        typed_node<Storage, Transport, StateMachine, SnapshotStore, Policies>>;
 #endif
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <new>
 
+#include <raftkit/node/hosting/fixed_options.hpp>
 #include <raftkit/node/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -38,6 +39,9 @@ public:
             return option_errors.cluster_name_changed.with(next.cluster_name);
         if (next.snapshot_chunk_bytes != initial_.snapshot_chunk_bytes)
             return option_errors.chunk_bytes_changed.with(next.snapshot_chunk_bytes);
+        if (initial_.resources != nullptr) {
+            if (const error why = hosting::check_fixed_options(initial_, next)) return why;
+        }
         delete queued_.exchange(copy.release(), std::memory_order_acq_rel);
         return {};
     }

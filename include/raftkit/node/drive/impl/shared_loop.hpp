@@ -1,0 +1,288 @@
+#pragma once
+// The implementation of drive::shared_loop. It adds to hosting::scheduler everything that is not
+// deterministic: the poller, the clocks, the threads and the snapshot files.
+
+#include <array>
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include <raftkit/io/clock.hpp>
+#include <raftkit/io/poller.hpp>
+#include <raftkit/io/thread.hpp>
+#include <raftkit/node/drive/shared_loop.hpp>
+#include <raftkit/node/hosting/components.hpp>
+#include <raftkit/node/hosting/log_scrub_task.hpp>
+#include <raftkit/node/hosting/monitor.hpp>
+#include <raftkit/node/hosting/snapshot_files.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace drive {
+
+class shared_loop::impl {
+public:
+    impl(const host_options& options, detail::owned<hosting::shared_log> log,
+         detail::owned<hosting::router> network)
+        : has_custom_log_(log),
+          snapshot_root_(options.directory + "/snap"),
+          monitor_(options, &monotonic_now),
+          log_(log ? std::move(log)
+                   : detail::make_owned<hosting::shared_log>(hosting::wal_options_of(options),
+                                                             hosting::log_options_of(options))),
+          network_(network ? std::move(network)
+                           : hosting::make_router(options,
+                                                  tcp_transport(hosting::tcp_options_of(options)))),
+          scheduler_(host_options(options).observe(monitor_), *log_, *network_, real_clocks()),
+          quota_(options.quota) {}
+
+    result<void> open() {
+        const std::string& directory = scheduler_.options().directory;
+        if (const error why = hosting::check_host_options(scheduler_.options())) return why;
+        if (directory.empty())
+            return error{errc::invalid_option, 0, detail::host_errors.no_directory};
+        if (const error why = open_poller()) return why;
+        // The write-ahead log creates the data directory, but a custom Storage does not.
+        if (has_custom_log_) {
+            posix_files files;
+            if (const error why = snapshot_disk::make_durable_directory(files, directory).why())
+                return why;
+        }
+        if (const error why =
+                hosting::open_with_snapshots(scheduler_, posix_files{}, snapshot_root_).why())
+            return why;
+        if (!log_->set_aside_in().empty()) {
+            monitor_.lines().line(
+                "the log was corrupt and has been salvaged. The original is kept in %s",
+                log_->set_aside_in().c_str());
+        }
+        listening_at_ = network_->listening_at();
+        is_open_ = true;
+        return {};
+    }
+
+    void run_here() noexcept {
+        RAFTKIT_ASSERT(is_open_);
+        const impl* const outer = std::exchange(running_here, this);
+        {
+            hosting::log_scrub_task scrub(scheduler_, monitor_, executors_[0], monotonic_now());
+            for (instant deadline{}; !scheduler_.stopped();) deadline = iterate(deadline, scrub);
+        }
+        scheduler_.shut_down();
+        running_here = outer;
+    }
+
+    void remove(u64 group, operation& done) { scheduler_.run(*new removal(*this, group, done)); }
+
+private:
+    friend class shared_loop;
+
+    // The steps of removing a group: on the event loop, after the log's commit, and on a snapshot
+    // thread. The files are deleted last, because a crash before the commit keeps the replica.
+    struct removal : operation {
+        removal(impl& owner, u64 group, operation& done) noexcept
+            : operation(&write_tombstone), host(owner), replica{0, group, {}, 0}, request(done) {}
+
+        static void write_tombstone(operation& step, error why, byte_span) noexcept {
+            auto& self = static_cast<removal&>(step);
+            if (why) return self.complete(why);
+            self.finish = &on_durable;
+            const result<identity> removed = self.host.scheduler_.remove(self.replica.group, self);
+            if (!removed) return self.complete(removed.why());
+            self.replica = *removed;
+        }
+        static void on_durable(operation& step, error why, byte_span) noexcept {
+            auto& self = static_cast<removal&>(step);
+            if (why) return self.complete(why);
+            self.finish = &delete_files;
+            self.host.executor_of(self.replica.group).run(self);
+        }
+        static void delete_files(operation& step, error why, byte_span) noexcept {
+            auto& self = static_cast<removal&>(step);
+            if (why) return self.complete(why);
+            const std::string& root = self.host.snapshot_root_;
+            self.complete(hosting::delete_snapshots(posix_files{}, root, self.replica).why());
+        }
+        void complete(error why) noexcept {
+            operation& done = request;
+            delete this;
+            done.finish(done, why, {});
+        }
+
+        impl& host;
+        identity replica;
+        operation& request;
+    };
+
+    struct wake_watcher : watcher {
+        bool signalled = false;
+    };
+
+    static hosting::scheduler_options real_clocks() noexcept {
+        hosting::scheduler_options options;
+        options.clocks = {&monotonic_now, &unix_ns};
+        return options;
+    }
+
+    error open_poller() {
+        if (const error why = poller_.open().why()) return why;
+        if (const error why = scheduler_.inbox().open().why()) return why;
+        wakes_.fd = scheduler_.inbox().wake_fd();
+        wakes_.ready = [](watcher& self, u32) noexcept {
+            static_cast<wake_watcher&>(self).signalled = true;
+        };
+        if (const error why = poller_.add(wakes_, poll_in).why()) return why;
+        return network_->attach(poller_).why();
+    }
+
+    // An executor runs its jobs in order, and a node relies on that, so a group uses only one.
+    hosting::shared_executor& executor_of(u64 group) noexcept {
+        return executors_[group % executors_.size()];
+    }
+
+    instant iterate(instant deadline, hosting::log_scrub_task& scrub) noexcept {
+        mailbox& inbox = scheduler_.inbox();
+        instant now = monotonic_now();
+        const bool sleeps = deadline > now && inbox.may_sleep();
+        if (!poller_.wait(now, sleeps ? deadline : now) && sleeps) scheduler_.stop({});
+        inbox.woke(std::exchange(wakes_.signalled, false));
+        now = monotonic_now();
+        deadline = scheduler_.poll(now);
+        if (turn_end_ != nullptr) turn_end_(turn_end_context_);
+        {
+            const std::lock_guard hold(mutex_);
+            network_counters_ = network_->counters();
+        }
+        if (std::exchange(closed_count_, scheduler_.closed_count()) != scheduler_.closed_count())
+            group_closed_.notify_all();
+        return std::min({deadline, scrub.advance(now), monitor_.advance(now, scheduler_)});
+    }
+
+    static inline thread_local const impl* running_here = nullptr;
+
+    const bool has_custom_log_;
+    const std::string snapshot_root_;
+    poller poller_;
+    wake_watcher wakes_;
+    hosting::monitor monitor_;
+    detail::owned<hosting::shared_log> log_;
+    detail::owned<hosting::router> network_;
+    hosting::scheduler scheduler_;
+    snapshot_quota quota_;
+    std::string listening_at_;
+    bool is_open_ = false;
+    hook turn_end_ = nullptr;
+    void* turn_end_context_ = nullptr;
+    u64 closed_count_ = 0;
+
+    mutable std::mutex mutex_;  // Protects `network_counters_`, and the wait for `group_closed_`.
+    std::condition_variable group_closed_;
+    hosting::router_counters network_counters_;
+    std::mutex joining_;
+    thread thread_;
+    // Their destructors wait for removals that use the other members, so they come last.
+    std::array<hosting::shared_executor, 2> executors_;
+};
+
+RAFTKIT_INLINE shared_loop::shared_loop(const host_options& options)
+    : shared_loop(options, {}, {}) {}
+RAFTKIT_INLINE shared_loop::shared_loop(const host_options& options,
+                                        detail::owned<hosting::shared_log> log,
+                                        detail::owned<hosting::router> network)
+    : impl_(new impl(options, std::move(log), std::move(network))) {}
+RAFTKIT_INLINE shared_loop::~shared_loop() {
+    stop({});
+    join();
+    // The router may have been attached to the poller without having been opened.
+    impl_->network_->close();
+    detail::reject_submitted(impl_->scheduler_.inbox(), detail::host_errors.stopped);
+}
+
+RAFTKIT_INLINE result<void> shared_loop::open() { return impl_->open(); }
+RAFTKIT_INLINE result<void> shared_loop::start() {
+    const auto body = [](void* self) noexcept { static_cast<impl*>(self)->run_here(); };
+    return impl_->thread_.start(body, impl_.get());
+}
+RAFTKIT_INLINE void shared_loop::run_here() noexcept { impl_->run_here(); }
+
+RAFTKIT_INLINE result<hosting::group_parts> shared_loop::prepare(const group_options& group) {
+    result<node_options> options = impl_->scheduler_.prepare(group);
+    if (!options) return options.why();
+    return hosting::group_parts{std::move(*options),
+                                impl_->log_->log_of(group.id),
+                                impl_->network_->transport_of(group.id),
+                                file_snapshots::for_group(impl_->snapshot_root_),
+                                {.throttle = hosting::host_throttle(impl_->monitor_.throttle()),
+                                 .work_on = impl_->executor_of(group.id),
+                                 .quota = impl_->quota_,
+                                 .observer = {impl_->monitor_, group.id}}};
+}
+RAFTKIT_INLINE result<void> shared_loop::add(hosting::hosted_node& node) {
+    return impl_->scheduler_.add(node);
+}
+RAFTKIT_INLINE void shared_loop::stop(hosting::hosted_node& node, duration timeout) noexcept {
+    hosting::scheduler::close(node, timeout);
+}
+RAFTKIT_INLINE void shared_loop::join(const hosting::hosted_node& node) noexcept {
+    if (here()) return;
+    std::unique_lock hold(impl_->mutex_);
+    impl_->group_closed_.wait(hold, [&] { return node.closed(); });
+}
+RAFTKIT_INLINE void shared_loop::remove(u64 group, operation& done) { impl_->remove(group, done); }
+RAFTKIT_INLINE result<void> shared_loop::add_peer(node_id id, std::string_view address) {
+    return impl_->scheduler_.add_peer(id, address);
+}
+
+RAFTKIT_INLINE result<void> shared_loop::watch(watcher& source, u32 events) noexcept {
+    return impl_->poller_.add(source, events);
+}
+RAFTKIT_INLINE result<void> shared_loop::change(watcher& source, u32 events) noexcept {
+    return impl_->poller_.change(source, events);
+}
+RAFTKIT_INLINE void shared_loop::unwatch(watcher& source) noexcept {
+    impl_->poller_.remove(source);
+}
+RAFTKIT_INLINE void shared_loop::on_turn_end(hook callback, void* context) noexcept {
+    impl_->turn_end_ = callback;
+    impl_->turn_end_context_ = context;
+}
+RAFTKIT_INLINE void shared_loop::run(operation& job) noexcept { impl_->scheduler_.run(job); }
+
+RAFTKIT_INLINE void shared_loop::stop(duration timeout) noexcept {
+    impl_->scheduler_.stop(timeout);
+}
+RAFTKIT_INLINE void shared_loop::join() noexcept {
+    if (here()) return;
+    const std::lock_guard hold(impl_->joining_);
+    impl_->thread_.join();
+}
+RAFTKIT_INLINE bool shared_loop::here() const noexcept { return impl::running_here == impl_.get(); }
+RAFTKIT_INLINE bool shared_loop::ended() const noexcept { return impl_->scheduler_.stopped(); }
+RAFTKIT_INLINE error shared_loop::failure() const noexcept { return impl_->scheduler_.failure(); }
+
+RAFTKIT_INLINE std::vector<hosting::group_info> shared_loop::groups() const {
+    return impl_->scheduler_.groups();
+}
+RAFTKIT_INLINE void shared_loop::metrics(std::string& text) const {
+    hosting::host_readings readings{impl_->scheduler_.counts(), impl_->log_->counters(), {}};
+    {
+        const std::lock_guard hold(impl_->mutex_);
+        readings.network = impl_->network_counters_;
+    }
+    impl_->monitor_.write_metrics(text, readings);
+}
+RAFTKIT_INLINE const std::string& shared_loop::listening_at() const noexcept {
+    return impl_->listening_at_;
+}
+RAFTKIT_INLINE const node_options& shared_loop::node_defaults() const noexcept {
+    return impl_->scheduler_.options().node;
+}
+RAFTKIT_INLINE presets::log_lines& shared_loop::log_lines() noexcept {
+    return impl_->monitor_.lines();
+}
+RAFTKIT_INLINE hosting::router& shared_loop::network() noexcept { return *impl_->network_; }
+
+}  // namespace drive
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,95 @@
+#pragma once
+// The monitor turns the events of a host and of its groups into one set of metrics and one log.
+//
+//   scheduler ─────────────────────▶ monitor ─▶ counters, log lines, the application's observer
+//   group_observer of each group ──▶
+//
+// A failure often hits all groups at once. The logger merges lines that recur, whichever group they
+// name, and the monitor limits the rate of the remaining lines about groups.
+
+#include <string>
+#include <string_view>
+
+#include <raftkit/node/hosting/metric_table.hpp>
+#include <raftkit/node/hosting/policies.hpp>
+#include <raftkit/node/hosting/scheduler.hpp>
+#include <raftkit/policy/observe/counters.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace hosting {
+
+/// Only the event loop may use a monitor, except for write_metrics().
+class monitor {
+public:
+    /// The groups may write this many lines at once, and afterwards one line per second.
+    static constexpr u32 burst_lines = 20;
+
+    monitor(const host_options& options, clock_fn clock);
+    monitor(monitor&&) = delete;
+
+    /// Handles an event of the scheduler.
+    template <class Event>
+    void on(const Event& event) noexcept {
+        if constexpr (std::is_same_v<Event, log_persisted>) record_sync(event);
+        raftkit::tell(counters_, event);
+        if constexpr (std::is_same_v<Event, damage_found>) {
+            log_corruption(event.what);
+        } else {
+            raftkit::tell(lines_, event);
+        }
+        application_.on(event);
+    }
+    /// Handles an event of the node of `group`.
+    template <class Event>
+    void on_group_event(u64 group, const Event& event) noexcept {
+        raftkit::tell(counters_, event);
+        begin_group_lines(group);
+        raftkit::tell(lines_, event);
+        end_group_lines();
+    }
+    /// Writes the log lines that are due, and returns when to call it again.
+    instant advance(instant now, const scheduler& host);
+
+    /// Replaces the content of `text` with the metrics. Thread-safe.
+    void write_metrics(std::string& text, const host_readings& readings) const;
+
+    presets::log_lines& lines() noexcept { return lines_; }
+    host_throttle::state& throttle() noexcept { return throttle_; }
+
+private:
+    struct logger_settings {
+        presets::log_lines::level shows;
+        decltype(presets::log_lines::keep) keep;
+        void* keep_with;
+    };
+
+    void record_sync(const log_persisted& done) noexcept;
+    void log_corruption(const damage& found) noexcept;
+    void begin_group_lines(u64 group) noexcept;
+    void end_group_lines() noexcept;
+    void log_leaderless_groups(const scheduler& host);
+
+    const node_id self_;
+    const clock_fn clock_;
+    const host_observer application_;
+    const duration leaderless_pause_min_;
+    counters counters_;
+    presets::log_lines lines_;
+    host_throttle::state throttle_;
+
+    logger_settings application_settings_{};  // Valid while a group's event is being logged.
+    u32 lines_allowed_ = burst_lines;
+    u64 lines_omitted_ = 0;
+    instant refill_at_{}, summary_at_ = never;
+    instant leaderless_report_at_ = never, flush_repeats_at_{};
+    duration leaderless_pause_;
+};
+
+}  // namespace hosting
+
+RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/node/hosting/impl/monitor.hpp>
+#endif

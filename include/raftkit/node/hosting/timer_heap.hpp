@@ -1,0 +1,69 @@
+#pragma once
+// The deadlines of a host's groups, in a binary min-heap. Each node knows its position, so changing
+// a deadline leaves no stale entry behind. Only the event loop may use the heap.
+
+#include <vector>
+
+#include <raftkit/node/hosting/hosted_node.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace hosting {
+
+class timer_heap {
+public:
+    instant earliest() const noexcept { return timers_.empty() ? never : timers_.front().at; }
+
+    /// Sets the deadline of `node`. The value `never` removes the node from the heap.
+    void set(hosted_node& node, instant at) {
+        if (node.timer_position_ == hosted_node::no_timer) {
+            if (at == never) return;
+            timers_.emplace_back();
+            return sift({at, &node}, timers_.size() - 1);
+        }
+        if (at != never) return sift({at, &node}, node.timer_position_);
+        const u32 position = std::exchange(node.timer_position_, hosted_node::no_timer);
+        const timer last = timers_.back();
+        timers_.pop_back();
+        if (last.node != &node) sift(last, position);
+    }
+
+    /// Removes and returns a node whose deadline is not after `now`, or returns null.
+    hosted_node* take_due(instant now) {
+        if (timers_.empty() || timers_.front().at > now) return nullptr;
+        hosted_node* const node = timers_.front().node;
+        set(*node, never);
+        return node;
+    }
+
+private:
+    struct timer {
+        instant at;
+        hosted_node* node = nullptr;
+    };
+
+    // Stores `moved` in the heap, starting from the unused slot `hole`.
+    void sift(timer moved, std::size_t hole) noexcept {
+        while (hole > 0 && moved.at < timers_[(hole - 1) / 2].at) {
+            store(timers_[(hole - 1) / 2], hole);
+            hole = (hole - 1) / 2;
+        }
+        for (std::size_t child = 2 * hole + 1; child < timers_.size(); child = 2 * hole + 1) {
+            if (child + 1 < timers_.size() && timers_[child + 1].at < timers_[child].at) ++child;
+            if (moved.at <= timers_[child].at) break;
+            store(timers_[child], hole);
+            hole = child;
+        }
+        store(moved, hole);
+    }
+    void store(timer value, std::size_t position) noexcept {
+        timers_[position] = value;
+        value.node->timer_position_ = static_cast<u32>(position);
+    }
+
+    std::vector<timer> timers_;
+};
+
+}  // namespace hosting
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,17 @@
+// Runs hosts in header-only mode. The other tests in this folder use precompiled mode.
+
+#include <groups/support/hosts.hpp>
+
+using namespace group_tests;
+
+TEST_CASE("three hosts replicate several groups in header-only mode") {
+    hosts site(3);
+    site.start_all();
+    replicas<> first = site.create(1, {1, 2, 3}), second = site.create(2, {1, 2, 3});
+    first.add("one");
+    second.add("two");
+    for (u64 host = 1; host <= 3; ++host) {
+        CHECK(first.applies(host, "one"));
+        CHECK(second.applies(host, "two"));
+    }
+}
