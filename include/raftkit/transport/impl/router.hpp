@@ -13,7 +13,7 @@ namespace hosting {
 
 RAFTKIT_INLINE router::router(void* link, const detail::link_table& table,
                               const router_options& options)
-    : state_(new detail::router_state(link, table, options)) {}
+    : state_(new detail::router_state(link, table, options)), link_(link) {}
 RAFTKIT_INLINE router::router(router&& other) noexcept = default;
 RAFTKIT_INLINE router& router::operator=(router&& other) noexcept = default;
 RAFTKIT_INLINE router::~router() = default;

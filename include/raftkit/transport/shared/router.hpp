@@ -69,11 +69,18 @@ public:
     std::string listening_at() const noexcept;
     /// Returns the current statistics.
     router_counters counters() const noexcept;
+    /// Returns the link, for example to inspect its TLS streams. Requires: `Link` is the type that
+    /// was passed to the constructor.
+    template <host_link Link>
+    const Link& link() const noexcept {
+        return *static_cast<const Link*>(link_);
+    }
 
 private:
     router(void* link, const detail::link_table& table, const router_options& options);
 
     detail::owned<detail::router_state> state_;
+    const void* link_;  // `state_` owns it.
 };
 
 }  // namespace hosting

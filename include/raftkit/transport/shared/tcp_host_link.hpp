@@ -51,6 +51,11 @@ public:
     }
     std::string metadata_of(node_id peer) const { return state_->metadata_of(peer); }
     const std::string& listening_at() const noexcept { return state_->listening_at(); }
+    /// Calls `visit(peer, stream)` for each connection, as basic_tcp_transport::each_stream() does.
+    template <class Visit>
+    void each_stream(Visit visit) const {
+        state_->each_stream(visit);
+    }
 
 private:
     struct sink {
