@@ -34,8 +34,9 @@ target_link_libraries(locks_simulation PRIVATE raftkit::raftkit)
 
 # What servers have in common.
 include(serving/options.cmake)
-add_library(serving OBJECT serving/host.cpp serving/data_socket.cpp serving/snapshot_port.cpp
-    serving/client_address.cpp serving/client_limit.cpp serving/overview.cpp serving/overview_page.cpp ${serving_options_sources})
+add_library(serving OBJECT serving/exit_messages.cpp serving/data_socket.cpp serving/snapshot_port.cpp
+    serving/client_address.cpp serving/client_limit.cpp serving/overview.cpp serving/overview_json.cpp
+    serving/overview_page.cpp ${serving_options_sources})
 foreach(part IN ITEMS channel client_auth metrics_port new_user password_checker periodic_yield protection users)
     target_sources(serving PRIVATE serving/${part}.cpp)
 endforeach()

@@ -94,11 +94,11 @@ free_ports() { # count
     ((${#ports[@]} == $1))
 }
 
-start() { # id
+start() { # id, more options...
     local id=$1
     "$bin/kvd" --id "$id" --cluster "$cluster" --client "127.0.0.1:${client[$id]}" \
         --client-peers "$clients" --data "$work/data-$id" \
-        --snapshot-entries 5000 --trailing 500 --segment-bytes 262144 >>"$work/$id.log" 2>&1 &
+        --snapshot-entries 5000 --trailing 500 --segment-bytes 262144 "${@:2}" >>"$work/$id.log" 2>&1 &
     pids[$id]=$!
 }
 
@@ -144,6 +144,19 @@ wait_caught_up() { # id: it applied what the leader had committed
         sleep 0.1
     done
     die "node $1 did not catch up to entry $goal within 30 seconds"
+}
+
+leader_count() { cli "$1" RAFT STATUS | grep -c "leader=$2,"; } # the node to ask, the leader's id
+
+wait_until_spread() { # groups per node, ids...
+    local id even
+    for ((tries = 0; tries < 1200; ++tries)); do
+        even=yes
+        for id in "${@:2}"; do (($(leader_count "$2" "$id") == $1)) || even=''; done
+        [[ -n $even ]] && return 0
+        sleep 0.1
+    done
+    die "the leaders did not spread evenly within two minutes"
 }
 
 start_load() { # prefix, seconds
@@ -261,7 +274,28 @@ for id in 1 2 3; do
 done
 find_leader
 read_back
+keys=$(wc -l <"$work/acknowledged")
+
+heading "Start a new cluster with six Raft groups (--groups 6), and kill a node under load"
+for id in 1 2 3; do kill_node "$id" KILL; done
+rm -rf "$work"/data-? "$work/acknowledged"
+sharded=(--groups 6 --election-ms 500-1000)
+for id in 1 2 3; do start "$id" "${sharded[@]}"; done
+wait_until_spread 2 1 2 3
+echo_and_run redis-cli -p "${client[1]}" RAFT STATUS | grep -E '^\$|slots='
+start_load sharded 4
+sleep 1
+say_on_own_line "killing node 3, which leads two groups"
+kill_node 3 KILL
+wait_for_load
+wait_until_spread 3 1 2
+say "nodes 1 and 2 now lead three groups each"
+start 3 "${sharded[@]}"
+wait_until_spread 2 1 2 3
+say "node 3 has restarted, and every node leads two groups again"
+read_back
+((keys += $(wc -l <"$work/acknowledged")))
 
 say
-say "No acknowledged write was lost: $(wc -l <"$work/acknowledged") keys, $((SECONDS - began)) seconds."
+say "No acknowledged write was lost: $keys keys, $((SECONDS - began)) seconds."
 say "Next, read the manual: include/raftkit/docs/README.md"

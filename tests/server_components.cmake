@@ -13,9 +13,9 @@ endfunction()
 
 raftkit_example_library(raftkit_server_components
     kvd/commands kvd/data_commands kvd/database kvd/expiry_commands kvd/help kvd/keyspace kvd/once_args
-    kvd/options kvd/resp kvd/snapshot_format load/options
+    kvd/options kvd/resp kvd/slot_map kvd/snapshot_format load/options
     serving/client_address serving/client_auth serving/overview serving/overview_page serving/password_checker
-    serving/periodic_yield serving/users
+    serving/overview_json serving/periodic_yield serving/users
     serving/http_builtin_parser serving/http_head serving/http_reader serving/http_response)
 include("${PROJECT_SOURCE_DIR}/examples/serving/options.cmake")
 target_sources(raftkit_server_components PRIVATE ${serving_options_sources}

@@ -25,15 +25,18 @@ std::string session::own_port() const {
     return split_address(serving::redirect_address(link_.socket(), server_->values().client)).port;
 }
 
-std::string session::moved(raftkit::node_id leader, unsigned slot) const {
+std::string session::moved(const raft_group& group, raftkit::node_id leader, unsigned slot) const {
     if (!leader || leader == server_->values().id) {
-        if (server_->removed()) return "CLUSTERDOWN " + server_->removal_text();
-        const raftkit::node_status now = server_->status();
+        if (group.removed) return "CLUSTERDOWN " + server_->removal_text(group);
+        const raftkit::node_status now = group.status();
         const bool joining = now.readiness == raftkit::node_readiness::state::not_added;
         return (joining ? "CLUSTERDOWN this node is not a member yet"
                         : "CLUSTERDOWN no leader elected") +
+               (server_->is_sharded() ? " in group " + std::to_string(group.number) : "") +
                serving::first_start_suffix(server_->values(), now);
     }
+    // A command without keys has the slot 0, which the client would assign to the wrong node.
+    if (!group.slots.contains(slot)) slot = group.slots.first;
     const address leader_address = address_of(leader);
     if (!leader_address.known()) return "CLUSTERDOWN " + unknown_address(*server_, leader);
     return "MOVED " + std::to_string(slot) + " " + leader_address.text();

@@ -1,5 +1,6 @@
-// CLUSTER: what makes the cluster modes of client libraries follow the leader by themselves. There
-// is one shard: all slots belong to the leader, the others are its replicas.
+// Implements CLUSTER, with which the cluster modes of client libraries follow the leader. Without
+// --groups there is one shard: the leader owns all slots, and the other members are its replicas.
+// sharded_commands.cpp uses the same reply formats.
 
 #include <string>
 #include <utility>
@@ -24,25 +25,15 @@ std::int64_t port_number(const member_info& of) {
 // keep their slot table after an error, whereas an empty table leaves them no node to ask.
 bool reject_without_owner(session& self, raftkit::node_id leader) {
     if (leader && self.address_of(leader).known()) return false;
-    self.answer().error(self.moved(leader, 0));
+    self.answer().error(self.moved(self.group(), leader, 0));
     return true;
 }
 
 void slots(session& self, raftkit::node_id leader) {
     if (reject_without_owner(self, leader)) return;
     reply_writer reply = self.answer();
-    const std::vector<member_info> all = reachable_members(self);  // clients read from any of them
     reply.array(1);
-    reply.array(2 + all.size());
-    reply.integer(0);
-    reply.integer(16383);
-    for (const member_info& each : all) {
-        reply.array(4);
-        reply.bulk(each.endpoint.host);
-        reply.integer(port_number(each));
-        reply.bulk(each.name);
-        reply.array(0);
-    }
+    write_slot_range(reply, {}, reachable_members(self));  // Clients may read from any of them.
 }
 
 void shards(session& self, raftkit::node_id leader) {
@@ -51,14 +42,53 @@ void shards(session& self, raftkit::node_id leader) {
     std::vector<member_info> all = all_members(self);
     std::erase_if(all, [](const auto& each) { return !each.endpoint.known(); });
     reply.array(1);
+    write_shard(reply, {slot_range{}}, all);
+}
+
+// Operators need CLUSTER NODES during an outage, so it cannot fail. Like Valkey, it names the last
+// owner of the slots until there is a new one.
+void node_lines(session& self, raftkit::node_id leader) {
+    std::vector<member_info> all = all_members(self);
+    for (member_info& each : all) {
+        if (leader || each.id != self.group().last_leader) continue;
+        each.is_leader = true;
+        leader = each.id;
+    }
+    std::string text;
+    for (const member_info& each : all) {
+        text += each.is_leader ? node_line(self, each, {}, {slot_range{}})
+                               : node_line(self, each, leader, {});
+    }
+    self.answer().verbatim(text);
+}
+
+}  // namespace
+
+void write_slot_range(reply_writer& reply, slot_range range, std::span<const member_info> nodes) {
+    reply.array(2 + nodes.size());
+    reply.integer(range.first);
+    reply.integer(range.last);
+    for (const member_info& each : nodes) {
+        reply.array(4);
+        reply.bulk(each.endpoint.host);
+        reply.integer(port_number(each));
+        reply.bulk(each.name);
+        reply.array(0);
+    }
+}
+
+void write_shard(reply_writer& reply, const std::vector<slot_range>& ranges,
+                 std::span<const member_info> nodes) {
     reply.map(2);
     reply.bulk("slots");
-    reply.array(2);
-    reply.integer(0);
-    reply.integer(16383);
+    reply.array(2 * ranges.size());
+    for (const slot_range& each : ranges) {
+        reply.integer(each.first);
+        reply.integer(each.last);
+    }
     reply.bulk("nodes");
-    reply.array(all.size());
-    for (const member_info& each : all) {
+    reply.array(nodes.size());
+    for (const member_info& each : nodes) {
         reply.map(7);
         reply.bulk("id");
         reply.bulk(each.name);
@@ -77,52 +107,49 @@ void shards(session& self, raftkit::node_id leader) {
     }
 }
 
-// Operators need CLUSTER NODES during an outage, so it cannot fail. Like Valkey, it names the last
-// owner of the slots until there is a new one.
-void node_lines(session& self, raftkit::node_id leader) {
-    std::vector<member_info> all = all_members(self);
-    for (member_info& each : all) {
-        if (leader || each.id != self.host().last_leader()) continue;
-        each.is_leader = true;
-        leader = each.id;
-    }
+std::string node_line(session& client, const member_info& node, raftkit::node_id master,
+                      const std::vector<slot_range>& ranges) {
+    const bool is_self = node.id == client.host().values().id;
+    const std::string bus_port = split_address(client.host().peer_address(node.id)).port;
+    const bool known = node.endpoint.known();
+    std::string line = node.name + " " + (known ? node.endpoint.text() : ":0") + "@" + bus_port +
+                       " " + (is_self ? "myself," : "") + (node.is_leader ? "master" : "slave") +
+                       (node.unresponsive ? ",fail" : "") + (known ? " " : ",noaddr ") +
+                       (master ? node_name(master) : "-") + " 0 0 1 " +
+                       (node.unresponsive ? "disconnected" : "connected");
+    for (const slot_range& each : ranges) line += " " + each.text();
+    return line + "\n";
+}
+
+std::string cluster_info_text(const cluster_summary& cluster) {
     std::string text;
-    for (const member_info& each : all) {
-        const bool me = each.id == self.host().values().id;
-        std::string bus = split_address(self.host().peer_address(each.id)).port;
-        const bool known = each.endpoint.known();
-        text += each.name + " " + (known ? each.endpoint.text() : ":0") + "@" + bus + " " +
-                (me ? "myself," : "") + (each.is_leader ? "master" : "slave") +
-                (each.unresponsive ? ",fail" : "") + (known ? " " : ",noaddr ") +
-                (each.is_leader || !leader ? std::string("-") : node_name(leader)) + " " +
-                "0 0 1 " + (each.unresponsive ? "disconnected" : "connected") +
-                (each.is_leader ? " 0-16383" : "") + "\n";
-    }
-    self.answer().verbatim(text);
+    const auto add = [&](const char* name, const std::string& value) {
+        text += std::string("cluster_") + name + ":" + value + "\r\n";
+    };
+    add("enabled", "1");
+    add("state", cluster.slots_ok == slot_count ? "ok" : "fail");
+    add("slots_assigned", std::to_string(slot_count));
+    add("slots_ok", std::to_string(cluster.slots_ok));
+    add("slots_pfail", "0");
+    add("slots_fail", std::to_string(cluster.slots_failed));
+    add("known_nodes", std::to_string(cluster.known_nodes));
+    add("size", std::to_string(cluster.masters));
+    add("current_epoch", std::to_string(cluster.epoch));
+    add("my_epoch", std::to_string(cluster.epoch));
+    return text;
 }
-
-void cluster_info(session& self, const raftkit::node_status& now) {
-    std::string text = "cluster_enabled:1\r\ncluster_state:";
-    text += now.leader ? "ok" : "fail";
-    text += "\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:";
-    text += now.leader ? "16384" : "0";
-    text += "\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:";
-    text += std::to_string(self.host().members().size());
-    text += "\r\ncluster_size:1\r\ncluster_current_epoch:" + std::to_string(now.term.value);
-    text += "\r\ncluster_my_epoch:" + std::to_string(now.term.value) + "\r\n";
-    self.answer().verbatim(text);
-}
-
-}  // namespace
 
 void do_cluster(session& self, words args) {
-    const raftkit::node_status now = self.host().status();
+    if (same_text(args[1], "myid")) return self.answer().bulk(node_name(self.host().values().id));
+    if (same_text(args[1], "keyslot")) return self.answer().integer(key_slot(args[2]));
+    const raftkit::node_status now = self.group().status();
     if (same_text(args[1], "slots")) return slots(self, now.leader);
     if (same_text(args[1], "shards")) return shards(self, now.leader);
     if (same_text(args[1], "nodes")) return node_lines(self, now.leader);
-    if (same_text(args[1], "info")) return cluster_info(self, now);
-    if (same_text(args[1], "myid")) return self.answer().bulk(node_name(self.host().values().id));
-    self.answer().integer(key_slot(args[2]));  // CLUSTER KEYSLOT
+    self.answer().verbatim(cluster_info_text({.known_nodes = self.group().members().size(),
+                                              .masters = 1,
+                                              .slots_ok = now.leader ? slot_count : 0,
+                                              .epoch = now.term.value}));
 }
 
 }  // namespace kvd

@@ -79,7 +79,7 @@ struct permission {
 };
 permission permission_for(const command_row& row, words args);
 // The reply to CONFIG HELP and its like; empty: these words are something else.
-std::string help_of(const command_row& row, words args, int protocol);
+std::string help_of(const command_row& row, words args, int protocol, bool sharded = false);
 
 // Redis's words for what can't be run, and what may be run instead.
 std::string unknown_command(words args, bool hints = true);

@@ -38,13 +38,13 @@ constexpr subcommand_row subcommands[] = {
     {"config", "set", 4, role::admin, " client-peers|tls-client-peers <list>",
      "Set the members' client addresses (1=HOST:PORT,2=...) on this node until it restarts."},
     {"cluster", "info", 2, role::read, "",
-     "Return whether this node knows a leader, and the current term."},
+     "Return whether every hash slot has a leader, and the current term."},
     {"cluster", "keyslot", 3, role::read, " <key>", "Return the hash slot of a key."},
     {"cluster", "myid", 2, role::read, "", "Return this node's id in Redis's 40-character form."},
     {"cluster", "nodes", 2, role::read, "", "List the members, one per line."},
     {"cluster", "shards", 2, role::read, "", "List the members and their health."},
     {"cluster", "slots", 2, role::read, "",
-     "Return the leader and its replicas as the owners of all hash slots."},
+     "Return the nodes that serve each range of hash slots."},
     {"sentinel", "ckquorum", 3, role::read, " <cluster>",
      "Check whether enough members are reachable to elect a new leader."},
     {"sentinel", "get-master-addr-by-name", 3, role::read, " <cluster>",
@@ -223,7 +223,7 @@ permission permission_for(const command_row& row, words args) {
     return {row.needs, row.name, {}};
 }
 
-std::string help_of(const command_row& row, words args, int protocol) {
+std::string help_of(const command_row& row, words args, int protocol, bool sharded) {
     if (args.size() != 2 || !same_text(args[1], "help")) return "";
     const auto count = static_cast<std::size_t>(
         std::count_if(std::begin(subcommands), std::end(subcommands),
@@ -231,7 +231,15 @@ std::string help_of(const command_row& row, words args, int protocol) {
     if (count == 0) return "";
     std::string text;
     reply_writer reply(text, protocol);
-    reply.array(2 * count + 3);  // as in Redis: a title, two lines per subcommand, two for HELP
+    const bool takes_group = sharded && std::string_view(row.name) == "raft";
+    // As in Redis, there is a title, and two lines for each subcommand and for HELP.
+    reply.array(2 * count + (takes_group ? 5 : 3));
+    if (takes_group) {
+        reply.status("With --groups, a group number precedes the subcommand, as in RAFT 3 LEADER.");
+        reply.status(
+            "FOUND, METRICS, RELOAD and TLS take no number. Without a number, STATUS and SNAPSHOT "
+            "cover all groups.");
+    }
     reply.status(upper(row.name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
     for (const subcommand_row& each : subcommands) {
         if (each.container != row.name) continue;

@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <filesystem>
 
 #include <raftkit/config.hpp>
 #include <raftkit/io/clock.hpp>
+#include <serving/data_directory.hpp>
 
 #include "members.hpp"
 #include "server.hpp"
@@ -73,6 +73,14 @@ std::string human(raftkit::u64 bytes) {
 
 std::string in_seconds(raftkit::duration of) { return std::to_string(of.ns / 1'000'000'000); }
 
+// Returns the sum of `value(group)` over all groups.
+template <class Value>
+raftkit::u64 total(server& of, Value value) {
+    raftkit::u64 sum = 0;
+    for (const raft_group* each : of.groups()) sum += value(*each);
+    return sum;
+}
+
 void server_section(server& of, lines& out) {
     out.title("Server");
     out.add("redis_version", "7.0.15");
@@ -91,12 +99,14 @@ void clients_section(server& of, lines& out) {
     out.add("connected_clients", of.connections());
     out.add("maxclients", of.clients_max());
     out.add("blocked_clients", 0);
-    out.add("total_watched_keys", of.data().contents().watches().records().size());
+    out.add("total_watched_keys", total(of, [](const raft_group& group) {
+                return group.data().contents().watches().records().size();
+            }));
 }
 
 void memory_section(server& of, lines& out) {
     out.title("Memory");
-    const raftkit::u64 held = of.data().values().bytes(), resident = use_now().resident_bytes;
+    const raftkit::u64 held = of.stored_bytes(), resident = use_now().resident_bytes;
     out.add("used_memory", held);
     out.add("used_memory_human", human(held));
     out.add("used_memory_rss", resident);
@@ -110,12 +120,19 @@ void memory_section(server& of, lines& out) {
 // Client libraries wait until `loading` is 0 and a replica's link is up.
 void persistence_section(server& of, lines& out) {
     out.title("Persistence");
-    out.add("loading", of.serving() ? 0 : 1);
+    out.add("loading",
+            total(of, [](const raft_group& group) { return !group.serving; }) != 0 ? 1 : 0);
     out.add("aof_enabled", 1);
     out.add("aof_rewrite_in_progress", 0);
-    const node_status now = of.status();
-    out.add("rdb_bgsave_in_progress", now.saving ? 1 : 0);
-    out.add("rdb_changes_since_last_save", now.applied.value - now.newest_snapshot.at.index.value);
+    bool saving = false;
+    raftkit::u64 unsaved = 0;
+    for (const raft_group* each : of.groups()) {
+        const node_status now = each->status();
+        saving |= now.saving;
+        unsaved += now.applied.value - now.newest_snapshot.at.index.value;
+    }
+    out.add("rdb_bgsave_in_progress", saving ? 1 : 0);
+    out.add("rdb_changes_since_last_save", unsaved);
 }
 
 void stats_section(server& of, lines& out) {
@@ -124,20 +141,28 @@ void stats_section(server& of, lines& out) {
     out.add("total_commands_processed", of.commands_seen);
     out.add("instantaneous_ops_per_sec", of.commands_per_second());
     out.add("rejected_connections", of.connections_refused());
-    out.add("expired_keys", of.data().contents().expired_keys);
+    out.add("expired_keys", total(of, [](const raft_group& group) {
+                return group.data().contents().expired_keys;
+            }));
     out.add("evicted_keys", 0);
     out.add("evicted_clients", of.connections_evicted());
 }
 
 void replication_section(server& of, lines& out) {
-    const node_status now = of.status();
-    const bool leads = now.role == role_kind::leader;
     out.title("Replication");
+    if (of.is_sharded()) {
+        out.add("role", "master");
+        out.add("connected_slaves", 0);
+        return;
+    }
+    const raft_group& group = out.reader.group();
+    const node_status now = group.status();
+    const bool leads = now.role == role_kind::leader;
     out.add("role", leads ? "master" : "slave");
     if (leads) {
         std::vector<const raftkit::core::peer_status*> well;
         for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
-            if (!of.is_silent(now.peers[at].id)) well.push_back(&now.peers[at]);
+            if (!group.is_silent(now.peers[at].id)) well.push_back(&now.peers[at]);
         }
         out.add("connected_slaves", well.size());
         for (std::size_t at = 0; at < well.size(); ++at) {
@@ -155,7 +180,7 @@ void replication_section(server& of, lines& out) {
         out.add("master_port", port);
         out.add("master_link_status", now.leader ? "up" : "down");
         if (!now.leader) {
-            out.add("master_link_down_since_seconds", in_seconds(of.since_leader_changed()));
+            out.add("master_link_down_since_seconds", in_seconds(group.since_leader_changed()));
         }
         out.add("master_sync_in_progress", now.installing ? 1 : 0);
         out.add("slave_repl_offset", now.applied.value);
@@ -176,34 +201,28 @@ void cluster_section(server& of, lines& out) {
     out.title("Cluster");
     out.add("cluster_enabled", 1);
     char id[17];
-    std::snprintf(id, sizeof id, "%016llx", static_cast<unsigned long long>(of.status().cluster));
+    std::snprintf(id, sizeof id, "%016llx",
+                  static_cast<unsigned long long>(of.group(1).cluster_id));
     out.add("cluster_id", id);
 }
 
 void keyspace_section(server& of, lines& out) {
     out.title("Keyspace");
-    const raftkit::u64 keys = of.data().values().size();
-    const std::string expires = std::to_string(of.data().contents().expiries().records().size());
-    if (keys != 0)
-        out.add("db0", "keys=" + std::to_string(keys) + ",expires=" + expires + ",avg_ttl=0");
-}
-
-// As the files are now: recycled ones leave, and a node that only reads adds none.
-raftkit::u64 log_file_bytes(const std::string& directory) {
-    raftkit::u64 bytes = 0;
-    std::error_code ignored;
-    for (const auto& each : std::filesystem::directory_iterator(directory, ignored)) {
-        if (!each.path().filename().string().starts_with("wal-")) continue;
-        const auto size = each.file_size(ignored);  // it may just have gone
-        if (!ignored) bytes += size;
+    raftkit::u64 keys = 0, expires = 0;
+    for (const raft_group* each : of.groups()) {
+        if (of.is_sharded() && !each->leading) continue;  // as for DBSIZE
+        keys += each->data().values().size();
+        expires += each->data().contents().expiries().records().size();
     }
-    return bytes;
+    if (keys == 0) return;
+    out.add("db0",
+            "keys=" + std::to_string(keys) + ",expires=" + std::to_string(expires) + ",avg_ttl=0");
 }
 
-std::string silent_members(const server& of) {
+std::string silent_members(const raft_group& group) {
     std::string ids;
-    for (const auto& [id, role] : of.members()) {
-        if (of.is_silent(id)) ids += (ids.empty() ? "" : ",") + std::to_string(id.value);
+    for (const auto& [id, role] : group.members()) {
+        if (group.is_silent(id)) ids += (ids.empty() ? "" : ",") + std::to_string(id.value);
     }
     return ids;
 }
@@ -219,8 +238,13 @@ std::string wire_1_members(const node_status& now) {
 }
 
 void raft_lines(server& of, lines& out) {
-    const node_status now = of.status();
+    const raft_group& group = out.reader.group();
+    const node_status now = group.status();
     out.title("Raft");
+    if (of.is_sharded()) {
+        out.add("group", group.number);
+        out.add("slots", group.slots.text());
+    }
     out.add("role", raftkit::name_of(now.role));
     out.add("term", now.term.value);
     out.add("leader_id", now.leader.value);
@@ -230,15 +254,15 @@ void raft_lines(server& of, lines& out) {
     out.add("first_log_index", now.first.value);
     out.add("snapshot_index", now.newest_snapshot.at.index.value);
     out.add("snapshot_term", now.newest_snapshot.at.term.value);
-    out.add("members", of.member_ids());
-    out.add("wal_bytes", log_file_bytes(of.values().data));
+    out.add("members", group.member_ids());
+    out.add("wal_bytes", serving::log_file_bytes(of.values().log_directory()));
     out.add("snapshot_bytes", now.snapshot_bytes);
     out.add("snapshots_saved", now.snapshots_saved);
     out.add("snapshots_installed", now.snapshots_installed);
     out.add("level", now.level);
     out.add("once_agreed", now.keyed ? 1 : 0);
-    out.add("once_sessions", of.once_sessions());
-    out.add("once_bytes", of.once_bytes());
+    out.add("once_sessions", group.once_sessions());
+    out.add("once_bytes", group.once_bytes());
     out.add("voters_away", now.voters_away);
     out.add("care_waits_for", name_of(now.care.waits_for));
     if (now.care.id) out.add("care_of", now.care.id.value);
@@ -246,7 +270,7 @@ void raft_lines(server& of, lines& out) {
     out.add("wire", unsigned{now.speaks});
     out.add("wire_1_members", wire_1_members(now));
     if (now.role == raftkit::role_kind::leader) {
-        out.add("silent_members", silent_members(of));
+        out.add("silent_members", silent_members(group));
         out.add("spare_voters", now.spare_voters);  // how many more may fail
         std::string ids;
         for (raftkit::u32 at = 0; at < now.level_waits_for_count; ++at)
@@ -254,6 +278,23 @@ void raft_lines(server& of, lines& out) {
         out.add("level_next", now.level_next);
         out.add("level_waits_for", ids);
     }
+}
+
+void groups_summary(server& of, lines& out) {
+    out.title("Raft");
+    out.add("groups", of.values().groups);
+    out.add("groups_led", total(of, [](const raft_group& group) { return group.leading; }));
+    out.add("groups_without_leader",
+            total(of, [](const raft_group& group) { return !group.leader; }));
+    out.add("groups_not_ready",
+            total(of, [](const raft_group& group) { return !group.status().ready(); }));
+    out.add("wal_bytes", serving::log_file_bytes(of.values().log_directory()));
+    out.add("snapshot_bytes",
+            total(of, [](const raft_group& group) { return group.status().snapshot_bytes; }));
+}
+
+void raft_info_section(server& of, lines& out) {
+    of.is_sharded() ? groups_summary(of, out) : raft_lines(of, out);
 }
 
 void protection_section(server& of, lines& out) {
@@ -265,17 +306,13 @@ struct section {
     const char* name;
     void (*write)(server&, lines&);
 };
-constexpr section sections[] = {{"server", server_section},
-                                {"clients", clients_section},
-                                {"memory", memory_section},
-                                {"persistence", persistence_section},
-                                {"stats", stats_section},
-                                {"replication", replication_section},
-                                {"cpu", processor_section},
-                                {"cluster", cluster_section},
-                                {"keyspace", keyspace_section},
-                                {"protection", protection_section},
-                                {"raft", raft_lines}};
+constexpr section sections[] = {
+    {"server", server_section},     {"clients", clients_section},
+    {"memory", memory_section},     {"persistence", persistence_section},
+    {"stats", stats_section},       {"replication", replication_section},
+    {"cpu", processor_section},     {"cluster", cluster_section},
+    {"keyspace", keyspace_section}, {"protection", protection_section},
+    {"raft", raft_info_section}};
 
 }  // namespace
 
@@ -289,7 +326,7 @@ std::string info_text(session& by, words wanted) {
     for (const section& each : sections) {
         // Libraries take INFO for one dictionary of CRLF lines, and want Redis's `role` in it
         // (master or slave), not Raft's, which comes later. Its section has lines all the same.
-        if (all && each.write == raft_lines) out.end = "\n";
+        if (all && each.write == raft_info_section) out.end = "\n";
         if (all || named(each.name)) each.write(by.host(), out);
     }
     return out.text;
@@ -301,15 +338,34 @@ std::string raft_section(session& by) {
     return out.text;
 }
 
+std::string groups_section(session& by) {
+    lines out(by);
+    groups_summary(by.host(), out);
+    for (const raft_group* each : by.host().groups()) {
+        const node_status now = each->status();
+        std::string members = each->member_ids();
+        std::ranges::replace(members, ',', '+');
+        out.add(("group" + std::to_string(each->number)).c_str(),
+                "slots=" + each->slots.text() + ",leader=" + std::to_string(now.leader.value) +
+                    ",term=" + std::to_string(now.term.value) +
+                    ",applied=" + std::to_string(now.applied.value) +
+                    ",keys=" + std::to_string(each->data().values().size()) +
+                    ",members=" + members + ",state=" + name_of(now.readiness));
+    }
+    return out.text;
+}
+
 std::vector<std::string> member_lines(session& by) {
-    server& of = by.host();
-    const node_status now = of.status();
+    const server& of = by.host();
+    const raft_group& group = by.group();
+    const node_status now = group.status();
     std::vector<std::string> made;
-    for (const auto& [id, role] : of.members()) {
+    for (const auto& [id, role] : group.members()) {
         const address there = by.address_of(id);
         const std::string what = id == now.leader ? "leader" : role;
         made.push_back(std::to_string(id.value) + " " + what + " " + of.peer_address(id) + " " +
-                       (there.known() ? there.text() : "?") + (of.is_silent(id) ? " silent" : ""));
+                       (there.known() ? there.text() : "?") +
+                       (group.is_silent(id) ? " silent" : ""));
     }
     return made;
 }

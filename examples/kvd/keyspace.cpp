@@ -191,7 +191,7 @@ void entry_writer::add_watches(const watch_list& watches) {
     // A failed watch of any key aborts the transaction.
     std::array<std::byte, sizeof watch_list::failed> failed{};
     raftkit::store_le(failed.data(), watch_list::failed);
-    if (watches.exceeded_limit) args.insert(args.end(), {"", raftkit::as_text(failed)});
+    if (watches.was_rejected) args.insert(args.end(), {"", raftkit::as_text(failed)});
     add(watch_check_code, args);
 }
 

@@ -18,7 +18,8 @@ constexpr const char* server_version = "7.0.15";
 
 void hello_reply(session& self) {
     reply_writer reply = self.answer();
-    const raftkit::node_status now = self.host().status();
+    const bool is_master =
+        self.host().is_sharded() || self.group().status().role == raftkit::role_kind::leader;
     reply.map(7);
     reply.bulk("server");
     reply.bulk(server_name);
@@ -31,7 +32,7 @@ void hello_reply(session& self) {
     reply.bulk("mode");
     reply.bulk("cluster");
     reply.bulk("role");
-    reply.bulk(now.role == raftkit::role_kind::leader ? "master" : "replica");
+    reply.bulk(is_master ? "master" : "replica");
     reply.bulk("modules");
     reply.array(0);
 }
@@ -46,8 +47,8 @@ const char* name_error(std::string_view name) {
 
 // RAFT ADD id address [VOTER], PROMOTE id [FORCE], REMOVE id [FORCE]: one member of the list.
 void change_members(session& self, words args) {
-    server& host = self.host();
-    if (!host.leading()) return self.answer().error(self.moved(host.status().leader, 0));
+    const raft_group& group = self.group();
+    if (!group.leading) return self.answer().error(self.moved(group, group.status().leader, 0));
     std::int64_t number = 0;
     if (!parse_integer(args[2], number) || number <= 0)
         return self.answer().error("ERR the member id must be a positive integer");
@@ -62,13 +63,13 @@ void change_members(session& self, words args) {
         return self.answer().error("ERR only VOTER may follow the address, not '" +
                                    std::string(args.back().substr(0, 128)) + "'");
     }
-    if (voter && host.status().level == 1) {
-        return self.answer().error(
-            "ERR VOTER needs feature level 2: send RAFT LEVEL 2 first, or omit VOTER and send RAFT "
-            "PROMOTE when the node has caught up");
+    if (voter && group.status().level == 1) {
+        return self.answer().error("ERR VOTER needs feature level 2: send " + group.raft_command() +
+                                   " LEVEL 2 first, or omit VOTER and send " +
+                                   group.raft_command() + " PROMOTE when the node has caught up");
     }
     const raftkit::node_id id{static_cast<raftkit::u64>(number)};
-    raftkit::configuration next = *host.membership();
+    raftkit::configuration next = *group.membership();
     using enum serving::member_change;
     const auto how = voter                           ? add_voter
                      : adds                          ? add
@@ -81,16 +82,16 @@ void change_members(session& self, words args) {
 
 // RAFT REPLACE id new-id [address]
 void replace_member(session& self, words args) {
-    server& host = self.host();
+    const raft_group& group = self.group();
     if (args.size() > 5) return self.answer().error(wrong_arity("raft|replace"));
-    if (!host.leading()) return self.answer().error(self.moved(host.status().leader, 0));
+    if (!group.leading) return self.answer().error(self.moved(group, group.status().leader, 0));
     std::int64_t gone = 0, fresh = 0;
     if (!parse_integer(args[2], gone) || !parse_integer(args[3], fresh) || gone <= 0 || fresh <= 0)
         return self.answer().error(
             "ERR the ids of the old and the new member must be positive integers");
     const raftkit::node_id id{static_cast<raftkit::u64>(fresh)};
     const std::string address(args.size() == 5 ? args[4] : "");
-    const std::string why = serving::check_replacement(*host.membership(), id, address);
+    const std::string why = serving::check_replacement(*group.membership(), id, address);
     if (!why.empty()) return self.answer().error("ERR " + why);
     self.begin_replacement({static_cast<raftkit::u64>(gone)}, id, address);
 }
@@ -252,7 +253,7 @@ void do_info(session& self, words args) {
 }
 
 void do_role(session& self, words) {
-    const raftkit::node_status now = self.host().status();
+    const raftkit::node_status now = self.group().status();
     reply_writer reply = self.answer();
     if (now.role == raftkit::role_kind::leader) {
         std::vector<member_info> replicas = all_members(self);
@@ -266,7 +267,7 @@ void do_role(session& self, words) {
             reply.array(3);
             reply.bulk(each.endpoint.host);
             reply.bulk(each.endpoint.port);
-            reply.bulk(std::to_string(self.host().match_of(each.id)));
+            reply.bulk(std::to_string(self.group().match_of(each.id)));
         }
         return;
     }
@@ -330,7 +331,7 @@ void do_level(session& self, words args, const raftkit::node_status& agreed) {
 }  // namespace
 
 void do_raft(session& self, words args) {
-    const raftkit::node_status now = self.host().status();
+    const raftkit::node_status now = self.group().status();
     if (same_text(args[1], "status")) return self.answer().verbatim(raft_section(self));
     if (same_text(args[1], "metrics")) return self.answer().verbatim(self.host().metrics());
     if (same_text(args[1], "reload")) return self.begin_reload();

@@ -28,4 +28,9 @@ void do_subscribe(session&, words);  // and its like
 void do_raft(session&, words);
 void do_snapshot(session&, words);
 
+/// Returns the error for a command that is not available with --groups, or null.
+const char* sharded_refusal(const command_row& row);
+/// Runs a local command on a server with --groups.
+void run_sharded(session& client, const command_row& row, words args);
+
 }  // namespace kvd

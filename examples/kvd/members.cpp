@@ -16,11 +16,11 @@ std::string node_name(raftkit::node_id id) {
 }
 
 std::vector<member_info> all_members(session& client) {
-    const raftkit::node_id leader = client.host().status().leader;
+    const raftkit::node_id leader = client.group().status().leader;
     std::vector<member_info> members;
-    for (const auto& [id, role] : client.host().members()) {
+    for (const auto& [id, role] : client.group().members()) {
         members.push_back(
-            {id, node_name(id), client.address_of(id), id == leader, client.host().is_silent(id)});
+            {id, node_name(id), client.address_of(id), id == leader, client.group().is_silent(id)});
     }
     std::stable_partition(members.begin(), members.end(),
                           [](const auto& each) { return each.is_leader; });

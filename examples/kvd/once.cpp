@@ -36,9 +36,10 @@ std::string once_error_text(const once_request& op, raftkit::error why) {
     if (why.code == errc::reply_lost) return "EXECUTED " + to_string(why);
     if (why.code == errc::outcome_unknown && cause == errc::stale_session)
         return "FORGOTTEN " + to_string(why);
-    if (why.code == errc::busy && !op.client_request->host->status().keyed) {
-        return "ERR ONCE needs feature level 2: when every member runs this version, send RAFT "
-               "LEVEL 2. Nodes of version 0.1 cannot be members afterwards";
+    if (why.code == errc::busy && !op.client_request->group->status().keyed) {
+        return "ERR ONCE needs feature level 2: when every member runs this version, send " +
+               op.client_request->group->raft_command() +
+               " LEVEL 2. Nodes of version 0.1 cannot be members afterwards";
     }
     if (why.code == errc::busy) return "TRYAGAIN " + to_string(why);
     return {};
@@ -69,8 +70,9 @@ void complete_once_begin(raftkit::operation& self, raftkit::error why,
     if (why) {
         reply.error("TRYAGAIN " + to_string(why));
     } else {
-        reply.bulk(once_session_name(req.host->cluster_id(), req.host->latest_until(),
-                                     raftkit::os_random(), raftkit::os_random()));
+        reply.bulk(once_session_name(req.group->cluster_id, req.group->latest_until(),
+                                     raftkit::os_random(), raftkit::os_random(),
+                                     req.group->number));
     }
     req.finish(req, {}, raftkit::as_bytes(answer));
 }
@@ -87,11 +89,15 @@ std::string check_once_command(words command) {
 }  // namespace
 
 void do_once(session& self, words args) {
+    const bool sharded = self.host().is_sharded();
     if (same_text(args[1], "help")) {
         const char* const lines[] = {
-            "ONCE BEGIN",
-            "    Return a new session. It expires after ten minutes, not counting time without "
-            "writes.",
+            sharded ? "ONCE BEGIN <key>" : "ONCE BEGIN",
+            sharded
+                ? "    Return a new session for all keys in the Raft group of <key>. It expires "
+                  "after ten minutes, not counting time without writes."
+                : "    Return a new session. It expires after ten minutes, not counting time "
+                  "without writes.",
             "ONCE <session> <number> [DONE <number>] <command> [<arg> ...]",
             "    Execute a write command, or EXEC, at most once. A retry returns the same reply.",
             "    DONE confirms that you have received all replies up to that number.",
@@ -106,7 +112,12 @@ void do_once(session& self, words args) {
     if (!same_text(args[1], "begin"))
         return self.answer().error(
             "ERR ONCE expects BEGIN, or a session and a request number. Try ONCE HELP.");
-    if (!self.host().serving()) return self.answer().error(loading);
+    if (sharded && args.size() != 3) {
+        return self.answer().error(
+            "ERR with --groups, a session belongs to one Raft group: send ONCE BEGIN <key>");
+    }
+    if (sharded) self.select_group(self.host().slots().group_of_slot(key_slot(args[2])));
+    if (!self.group().serving) return self.answer().error(loading);
     self.begin_once_session();
 }
 
@@ -119,7 +130,7 @@ void session::begin_once_session() {
     op->deadline = server_->deadline();
     op->waits_for_leader = true;
     op->finish = &complete_once_begin;
-    server_->read_anywhere(*op.release());
+    group_->read_anywhere(*op.release());
 }
 
 // Encodes the commands into `entry_`. Returns an error if they exceed a size limit, or else "".
@@ -138,8 +149,14 @@ std::string session::write_once_entry(const std::vector<queued_command>& command
 }
 
 session::flow session::dispatch_once(words args) {
+    const bool sharded = server_->is_sharded();
+    if (sharded && !transaction_ && same_text(args[1], "begin")) {
+        do_once(*this, args);
+        return flow::on;
+    }
     once_args line;
-    std::string why = parse_once_args(args, server_->cluster_id(), line);
+    std::string why =
+        sharded ? route_once(args, line) : parse_once_args(args, group_->cluster_id, line);
     const bool has_no_arguments = line.command.size() == 1;
     const bool exec = has_no_arguments && same_text(line.command[0], "exec");
     // ONCE ... EXEC outside a transaction is a retry, and an earlier attempt may have been
@@ -153,8 +170,10 @@ session::flow session::dispatch_once(words args) {
         return flow::on;
     }
     if (why.empty() && !exec && !settles) why = check_once_command(line.command);
+    if (why.empty() && sharded && !settles)
+        why = check_once_group(exec ? nullptr : find_command(line.command[0]), line.command);
     const bool in_order = why.empty() && once_run_.record(line.key);
-    if (why.empty() && !server_->serving()) why = loading;
+    if (why.empty() && !group_->serving) why = loading;
     const command_row* row = nullptr;  // of a single command
     if (why.empty() && !exec && !settles)
         row = &variant_for(*find_command(line.command[0]), line.command);
@@ -180,21 +199,27 @@ session::flow session::dispatch_once(words args) {
     if (newest != nullptr && (!follows || settles)) return flow::wait;
     last_once_ = line.key;
 
+    start_once(line, row, {.exec = exec, .settles = settles, .in_order = in_order});
+    return flow::on;
+}
+
+// `row` is null unless the request is a single command.
+void session::start_once(const once_args& line, const command_row* row, once_form how) {
     auto op = std::make_unique<once_request>();
     std::vector<queued_command> commands = std::move(transaction_commands_);
-    if (exec && !settles && transaction_failed_)
+    if (how.exec && !how.settles && transaction_failed_)
         op->rejection = "EXECABORT Transaction discarded because of previous errors.";
     if (row != nullptr) commands.push_back(queue_of(*row, line.command));
     request& req = add_request(request::what_for::once);
-    if (!settles && op->rejection.empty())
-        op->rejection = write_once_entry(commands, exec, req.appends);
+    if (!how.settles && op->rejection.empty())
+        op->rejection = write_once_entry(commands, how.exec, req.appends);
     if (transaction_) drop_transaction();
     op->id = line.key;
     op->key = op->id.to_request_key();
-    op->key.in_order = in_order;
+    op->key.in_order = how.in_order;
     // A request that this node rejects is still proposed, but without its command. If an earlier
     // attempt was executed, the client then receives that attempt's reply instead of the rejection.
-    op->key.settles = settles || !op->rejection.empty();
+    op->key.settles = how.settles || !op->rejection.empty();
     if (!op->key.settles) op->entry = raftkit::as_text(entry_.bytes());
     if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
     if (!commands.empty()) req.slot = slot_of(*commands[0].row, views(commands[0].args));
@@ -205,8 +230,7 @@ session::flow session::dispatch_once(words args) {
     op->deadline = server_->deadline();
     op->waits_for_leader = true;
     op->finish = &complete_once;
-    server_->propose_once(*op.release());
-    return flow::on;
+    group_->propose_once(*op.release());
 }
 
 }  // namespace kvd

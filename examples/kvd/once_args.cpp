@@ -25,13 +25,16 @@ bool parse_hex(std::string_view text, u64& into) {
 
 std::string quoted(std::string_view text) { return "'" + std::string(text.substr(0, 128)) + "'"; }
 
-std::string parse_session_name(std::string_view name, u64 cluster, once_key& into) {
+std::string group_suffix(u64 group) { return group == 0 ? "" : "@" + std::to_string(group); }
+
+std::string parse_session_name(std::string_view name, u64 cluster, u64 group, once_key& into) {
     u64 session_cluster = 0;
     std::array<u64, 3> parts{};
     const bool valid =
-        name.size() == name_bytes && name[8] == '-' && name[19] == '-' &&
-        parse_hex(name.substr(0, 8), session_cluster) && parse_hex(name.substr(9, 10), parts[0]) &&
-        parse_hex(name.substr(20, 16), parts[1]) && parse_hex(name.substr(36), parts[2]);
+        name.size() >= name_bytes && name.substr(name_bytes) == group_suffix(group) &&
+        name[8] == '-' && name[19] == '-' && parse_hex(name.substr(0, 8), session_cluster) &&
+        parse_hex(name.substr(9, 10), parts[0]) && parse_hex(name.substr(20, 16), parts[1]) &&
+        parse_hex(name.substr(36, 16), parts[2]);
     if (!valid)
         return "ERR " + quoted(name) +
                " is not a valid session: use the value that ONCE BEGIN returns";
@@ -45,12 +48,13 @@ std::string parse_session_name(std::string_view name, u64 cluster, once_key& int
 
 }  // namespace
 
-std::string once_session_name(u64 cluster, raftkit::instant until, u64 random, u64 more_random) {
+std::string once_session_name(u64 cluster, raftkit::instant until, u64 random, u64 more_random,
+                              u64 group) {
     using number = unsigned long long;
     char name[64];
     std::snprintf(name, sizeof name, "%08llx-%010llx-%016llx%016llx", number{short_id(cluster)},
                   static_cast<number>(until.ns / millisecond), number{random}, number{more_random});
-    return name;
+    return name + group_suffix(group);
 }
 
 raftkit::any_member::request_key once_key::to_request_key() const {
@@ -70,11 +74,12 @@ bool once_sequence::record(const once_key& key) {
     return key.number != first_;
 }
 
-std::string parse_once_args(words args, u64 cluster, once_args& into) {
+std::string parse_once_args(words args, u64 cluster, once_args& into, u64 group) {
     const bool has_done = args.size() > 3 && same_text(args[3], "done");
     const std::size_t command_at = has_done ? 5 : 3;
     if (args.size() <= command_at) return wrong_arity("once");
-    if (std::string why = parse_session_name(args[1], cluster, into.key); !why.empty()) return why;
+    if (std::string why = parse_session_name(args[1], cluster, group, into.key); !why.empty())
+        return why;
     std::int64_t number = 0, done = 0;
     if (!parse_integer(args[2], number) || number < 1)
         return "ERR the request number must be a positive integer, not " + quoted(args[2]);

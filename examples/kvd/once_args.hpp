@@ -5,6 +5,8 @@
 //
 //   cluster - until - 128 random bits, in hexadecimal       until: log time, in milliseconds
 //   ONCE session number [DONE number] command ... | EXEC | SETTLE
+//
+// With --groups, the name ends with '@' and the decimal number of the session's group.
 
 #include <array>
 #include <string>
@@ -15,8 +17,9 @@
 
 namespace kvd {
 
+/// `group` is 0 without --groups.
 std::string once_session_name(raftkit::u64 cluster, raftkit::instant until, raftkit::u64 random,
-                              raftkit::u64 more_random);
+                              raftkit::u64 more_random, raftkit::u64 group = 0);
 
 struct once_key {
     std::array<char, 24> session{};  // the session's expiry time and its 128 random bits
@@ -46,7 +49,9 @@ struct once_args {
     words command;  // the command and its arguments; never empty
 };
 
-/// Parses the arguments of ONCE into `into`. Returns an error message or "".
-std::string parse_once_args(words args, raftkit::u64 cluster, once_args& into);
+/// Parses the arguments of ONCE into `into`. `group` is the group to which the session must belong,
+/// or 0 without --groups. Returns an error message or "".
+std::string parse_once_args(words args, raftkit::u64 cluster, once_args& into,
+                            raftkit::u64 group = 0);
 
 }  // namespace kvd

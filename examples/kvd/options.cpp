@@ -1,5 +1,7 @@
 #include "options.hpp"
 
+#include "slot_map.hpp"
+
 namespace kvd {
 
 namespace {
@@ -7,6 +9,13 @@ namespace {
 options& of(serving::options& common) { return static_cast<options&>(common); }
 
 constexpr serving::option_row rows[] = {
+    {"groups", "N",
+     "divide the keys among N Raft groups, from 1 to 1024, so that every node leads some of them. "
+     "Clients must use Redis Cluster mode. N is the same on all nodes, and can never change "
+     "(default: no sharding)",
+     [](serving::options& o, const std::string& t) {
+         return serving::take_number(t, 1, groups_max, of(o).groups);
+     }},
     {"max-memory", "BYTES",
      "reject writes that would grow the keys and values beyond BYTES in total; 0 means no limit "
      "(default: 0)",
@@ -51,6 +60,28 @@ std::string add_and_promote(const std::string& id, const std::string& address) {
     return "RAFT ADD " + id + " " + address + ", and RAFT PROMOTE " + id + " when it has caught up";
 }
 
+std::string add_to_every_group(const std::string& id, const std::string& address) {
+    return "RAFT <group> ADD " + id + " " + address + " VOTER, for every group";
+}
+
+// Returns why the other options cannot be combined with --groups, or "".
+std::string check_sharding(const options& opts) {
+    constexpr raftkit::u64 value_bytes_max = 30u << 20;  // The shared log takes entries of 32 MiB.
+    if (opts.priority != options().priority) {
+        return "--priority cannot be combined with --groups, which sets the priorities so that the "
+               "leaders spread evenly over the nodes";
+    }
+    if (opts.disk_format == 1) {
+        return "--disk-format 1 cannot be combined with --groups, because version 0.1 cannot open "
+               "the data directory of several groups in any format";
+    }
+    if (opts.value_bytes_max > value_bytes_max) {
+        return "--value-bytes-max: must be at most " + std::to_string(value_bytes_max) +
+               " with --groups, because of the size limit of the groups' shared log";
+    }
+    return {};
+}
+
 }  // namespace
 
 const serving::program program{
@@ -60,8 +91,11 @@ parsed parse_options(int count, char** arguments) {
     parsed made;
     static_cast<serving::parsed&>(made) =
         serving::parse_options(program, made.values, count, arguments);
-    made.values.add_and_promote = add_and_promote;
+    made.values.add_and_promote = made.values.groups == 0 ? add_and_promote : add_to_every_group;
     made.values.found_request = "RAFT FOUND";
+    if (made.want != wish::run || made.values.groups == 0) return made;
+    made.message = check_sharding(made.values);
+    if (!made.message.empty()) made.want = wish::wrong;
     return made;
 }
 

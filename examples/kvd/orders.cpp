@@ -43,7 +43,7 @@ void session::begin_snapshot() {
         if (done->nothing_new || why.code == raftkit::errc::no_snapshot) why = {};
         answer_by(*done->of, why, ":" + std::to_string(done->id.at.index.value) + "\r\n");
     };
-    server_->snapshot(*asked);
+    group_->snapshot(*asked);
 }
 
 void session::begin_transfer(raftkit::node_id to) {
@@ -55,7 +55,7 @@ void session::begin_transfer(raftkit::node_id to) {
         const std::unique_ptr<transfer_request> done(static_cast<transfer_request*>(&self));
         answer_by(*done->of, why, "+OK\r\n");
     };
-    server_->transfer(*asked);
+    group_->transfer(*asked);
 }
 
 void session::begin_raise() {
@@ -66,7 +66,7 @@ void session::begin_raise() {
         const std::unique_ptr<change_request> done(static_cast<change_request*>(&self));
         answer_by(*done->of, why, "+OK\r\n");
     };
-    server_->raise_level(*asked);
+    group_->raise_level(*asked);
 }
 
 void session::begin_replacement(raftkit::node_id gone, raftkit::node_id fresh, std::string at) {
@@ -85,7 +85,7 @@ void session::begin_replacement(raftkit::node_id gone, raftkit::node_id fresh, s
         reply_writer(advice, done->of->protocol).error("TRYAGAIN " + to_string(why));
         answer_by(*done->of, {}, advice);
     };
-    server_->replace_member(*asked);
+    group_->replace_member(*asked);
 }
 
 void session::begin_change(raftkit::configuration next, bool force) {
@@ -99,13 +99,15 @@ void session::begin_change(raftkit::configuration next, bool force) {
         if (why.where == raftkit::core::no_majority_answers) {
             std::string refusal;
             reply_writer(refusal, done->of->protocol)
-                .error("ERR " + serving::no_quorum_text(why.detail, "RAFT STATUS",
-                                                        "FORCE at the end of the command"));
+                .error("ERR " + serving::no_quorum_text(
+                                    why.detail,
+                                    (done->of->group->raft_command() + " STATUS").c_str(),
+                                    "FORCE at the end of the command"));
             return answer_by(*done->of, {}, refusal);
         }
         answer_by(*done->of, why, "+OK\r\n");
     };
-    server_->change_members(*asked);
+    group_->change_members(*asked);
 }
 
 }  // namespace kvd

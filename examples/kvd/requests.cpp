@@ -30,8 +30,9 @@ std::string error_text(const request& of, raftkit::error why) {
         case raftkit::outcome::not_done: break;
     }
     switch (why.code) {
-        case errc::not_leader: return of.owner->moved({why.detail}, of.slot);
-        case errc::leader_changed: return of.owner->moved(of.host->status().leader, of.slot);
+        case errc::not_leader: return of.owner->moved(*of.group, {why.detail}, of.slot);
+        case errc::leader_changed:
+            return of.owner->moved(*of.group, of.group->status().leader, of.slot);
         case errc::no_space:
             return write ? "ERR no space for the log" : "ERR no space on the device";
         case errc::too_large: return "ERR the request exceeds the maximum size of a log entry";
@@ -88,7 +89,7 @@ session::flow session::start_write(request::what_for use, std::vector<queued_com
     made.bytes = entry_.bytes().size();
     made.deadline = server_->deadline();
     server_->writes.add(made.bytes);
-    server_->propose(entry_.bytes(), made);
+    group_->propose(entry_.bytes(), made);
     if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
     return flow::on;
 }
@@ -104,16 +105,15 @@ session::flow session::start_read(std::vector<queued_command> commands, bool tra
     const options& told = server_->values();
     const bool bounded = readonly && told.staleness_ms != 0;
     // What a removed node has grows older for ever.
-    const bool member = !server_->removed();
+    const bool member = !group_->removed;
     if (member && (bounded || told.follower == follower_reads::linearizable)) {
         if (bounded)
             made.staleness_max =
                 raftkit::milliseconds(static_cast<raftkit::i64>(told.staleness_ms));
         made.waits_for_leader = true;
-        server_->read_anywhere(made);
-    } else if (member && !server_->leading() &&
-               (readonly || told.follower == follower_reads::stale)) {
-        made.confirmed = server_->caught_up_after_start();
+        group_->read_anywhere(made);
+    } else if (member && !group_->leading && (readonly || told.follower == follower_reads::stale)) {
+        made.confirmed = group_->caught_up_after_start;
         made.done = !made.confirmed;
         if (made.done) {
             reply_writer(made.reply, protocol).error(loading);
@@ -121,7 +121,7 @@ session::flow session::start_read(std::vector<queued_command> commands, bool tra
         }
         finished();
     } else {
-        server_->read(made);
+        group_->read(made);
     }
     return flow::on;
 }
@@ -130,6 +130,7 @@ request& session::add_request(request::what_for use) {
     auto* made = new request;
     made->owner = this;
     made->host = server_;
+    made->group = group_;
     made->use = use;
     made->protocol = protocol;
     made->finish = [](raftkit::operation& self, raftkit::error why,
@@ -165,8 +166,9 @@ bool session::carry_out(request& read) {
     reply_writer reply(read.reply, read.protocol);
     if (read.transaction) reply.array(read.commands.size());
     for (const queued_command& each : read.commands) {
-        server_->run_read(*each.row, views(each.args), reply);
+        read.group->run_read(*each.row, views(each.args), reply);
     }
+    if (read.scan_continues_in) rewrite_scan_cursor(read);
     // How long a reply is shows when it is there. Short ones always leave.
     read.done = !server_->crowded() || read.reply.size() <= serving::idle_buffer_bytes_max;
     if (!read.done) serving::release(read.reply);

@@ -42,18 +42,19 @@ void add_role(session& client, fields& list, const char* role) {
     list.insert(list.end(),
                 {{"info-refresh", "0"},
                  {"role-reported", role},
-                 {"role-reported-time", milliseconds(client.host().since_leader_changed())}});
+                 {"role-reported-time", milliseconds(client.group().since_leader_changed())}});
 }
 
 fields master_fields(session& client, const member_info& leader) {
     const server& host = client.host();
-    const std::size_t others = host.members().size() - 1;
+    const raft_group& group = client.group();
+    const std::size_t others = group.members().size() - 1;
     fields list = common_fields(client, host.values().cluster_name, leader, "master");
     add_role(client, list, "master");
-    list.insert(list.end(), {{"config-epoch", std::to_string(host.status().term.value)},
+    list.insert(list.end(), {{"config-epoch", std::to_string(group.status().term.value)},
                              {"num-slaves", std::to_string(others)},
                              {"num-other-sentinels", std::to_string(others)},
-                             {"quorum", std::to_string(host.voters() / 2 + 1)},
+                             {"quorum", std::to_string(group.voters() / 2 + 1)},
                              {"failover-timeout", milliseconds(host.values().election_max)},
                              {"parallel-syncs", std::to_string(others)}});
     return list;
@@ -69,7 +70,7 @@ fields replica_fields(session& client, const member_info& member, const address&
                  {"master-host", leader.host},
                  {"master-port", leader.port},
                  {"slave-priority", "100"},
-                 {"slave-repl-offset", std::to_string(client.host().match_of(member.id))},
+                 {"slave-repl-offset", std::to_string(client.group().match_of(member.id))},
                  {"replica-announced", "1"}});
     return list;
 }

@@ -1,11 +1,11 @@
 #include "server.hpp"
 
 #include <algorithm>
+#include <set>
 
-#include <raftkit/exactly_once.hpp>
-#include <raftkit/snapshot/store/chained.hpp>
-#include <raftkit/timers.hpp>
-#include <serving/host.hpp>
+#include <raftkit/io/thread.hpp>
+#include <serving/frontend.hpp>
+#include <serving/library_options.hpp>
 #include <serving/member_changes.hpp>
 
 #include "session.hpp"
@@ -14,95 +14,151 @@ namespace kvd {
 
 namespace {
 
-using serving_host =
-    serving::host<serving::node_of<raftkit::exactly_once<keyspace>, serving::policies,
-                                   raftkit::chained<raftkit::file_snapshots>>,
-                  server, session>;
-
-// All members share it, so that a SCAN may go on after a change of leader.
-raftkit::u64 map_seed(const options& of) {
-    raftkit::digest128_builder digest;
-    digest.update(raftkit::as_bytes("kvd " + of.cluster_name));
-    return digest.finish()[0];
+// Returns why --groups does not match the data directory or --join, or "". The library would reject
+// the mismatch too, but it cannot name the right value.
+std::string check_group_count(const options& opts) {
+    const raftkit::u64 stored = serving::stored_cluster_id(opts);
+    const auto groups = groups_of_cluster(opts.cluster_name, stored != 0 ? stored : opts.join);
+    if (!groups || *groups == opts.groups) return {};
+    return (stored != 0 ? "--data " + opts.data + ": the directory"
+                        : "--join " + serving::cluster_id_text(opts.join) + ": the cluster") +
+           " was created " + groups_option_text(*groups) +
+           ", and the number of groups cannot change. Start this node " +
+           groups_option_text(*groups);
 }
-
-// Larger than a value, a transaction or an MSET may be together with its lengths.
-raftkit::u64 command_bytes(const options& of) { return of.value_bytes_max + (1u << 20); }
 
 }  // namespace
 
-struct server::host : serving_host {
-    host(server& of, const options& values)
-        : serving_host(of, program.name, values, command_bytes(values), keyspace(map_seed(values)),
-                       {}) {}
-};
+keyspace make_keyspace(const options& opts) {
+    raftkit::digest128_builder digest;
+    digest.update(raftkit::as_bytes("kvd " + opts.cluster_name));
+    return keyspace(digest.finish()[0]);
+}
 
-server::server(const options& values) : options_(values) {}
+server::server(options values)
+    : options_(std::move(values)), slots_(std::max<raftkit::u64>(options_.groups, 1)) {}
 server::~server() = default;
 
 int server::open() {
-    // Also of the threads that are begun below. Without it: smaller groups, and more of them.
+    if (const std::string why = check_group_count(options_); !why.empty()) {
+        serving::say("%s: %s\n", program.name, why.c_str());
+        return 3;
+    }
+    // The threads that start below inherit this policy. It makes the batches of writes larger.
     (void)raftkit::use_batch_scheduling();
-    host_ = std::make_unique<host>(*this, options_);
-    const int exit_code = host_->open();
-    cluster_id_ = status().cluster;
-    return exit_code;
+    backend_ = is_sharded() ? make_sharded_backend(*this) : make_single_backend(*this);
+    clients_ = &backend_->clients();
+    if (const int exit_code = backend_->open(); exit_code != 0) return exit_code;
+    groups_ = backend_->groups();
+    updated_at_.resize(groups_.size());
+    for (raft_group* each : groups_) each->update(each->status());
+    return 0;
 }
 
-int server::run() { return host_->run(); }
-void server::ask_to_stop() noexcept { host_->ask_to_stop(); }
-void server::stop_by(const char* whom) {
-    host_->stopped_by = whom;
-    host_->ask_to_stop();
+int server::run() { return backend_->run(); }
+void server::ask_to_stop() noexcept { clients_->ask_to_stop(); }
+void server::stop_by(const char* command) {
+    clients_->stopped_by = command;
+    clients_->ask_to_stop();
 }
+
+raft_group& server::group(raftkit::u64 number) {
+    raft_group& found = *groups_[number - 1];
+    if (std::exchange(updated_at_[number - 1], polls_) != polls_) found.update(found.status());
+    return found;
+}
+
+std::span<raft_group* const> server::groups() {
+    for (raftkit::u64 number = 1; number <= groups_.size(); ++number) group(number);
+    return groups_;
+}
+
+raftkit::u64 server::stored_bytes() {
+    if (!stored_bytes_ || groups_.size() == 1) {
+        stored_bytes_ = 0;
+        for (const raft_group* each : groups_) *stored_bytes_ += each->data().values().bytes();
+    }
+    return *stored_bytes_;
+}
+
 void server::leader_changed(raftkit::node_id from, raftkit::node_id to) {
-    host_->each_session([&](session& each) { each.leader_changed(from, to); });
+    clients_->each_session([&](session& each) { each.leader_changed(from, to); });
 }
-std::string server::way_back_of(raftkit::node_id lost) const {
+
+void server::after_iteration(const raftkit::node_status& now) {
+    groups_.front()->update(now);
+    commits_.record(now.commit, raftkit::monotonic_now());
+}
+
+std::string server::way_back_of(raftkit::node_id lost, const raft_group& group) const {
     const std::string id = std::to_string(lost.value);
-    const std::string cluster = serving::cluster_id_text(status().cluster);
-    return "to bring node " + id + " back without its data, send the leader RAFT REMOVE " + id +
+    const std::string removal =
+        is_sharded() ? "each group's leader RAFT <group> REMOVE " : "the leader RAFT REMOVE ";
+    return "to bring node " + id + " back without its data, send " + removal + id +
            ". Only after the removal has succeeded, start node " + id +
-           " with a new --data and --join " + cluster + ", then send " +
-           options_.add_and_promote(id, host_->peer_address(lost)) +
+           " with a new --data and --join " + serving::cluster_id_text(group.cluster_id) +
+           ", then send " + options_.add_and_promote(id, peer_address(lost)) +
            ". If there is no leader, keep every data directory and start the missing members";
 }
+
 std::string server::way_on_of(raftkit::node_id small) const {
     return "node " + std::to_string(small.value) +
            " cannot receive the largest values that this node accepts: upgrade it to this version, "
            "or restart it with --value-bytes-max " +
            std::to_string(options_.value_bytes_max);
 }
-std::string server::removal_text() const {
+
+std::string server::removal_text(const raft_group& group) const {
     const std::string id = std::to_string(options_.id.value);
-    return "node " + id + " was removed from the cluster, whose members are " + member_ids() +
-           ": stop this node, or add it again by sending RAFT ADD " + id + " " +
-           host_->peer_address(options_.id) + " to the leader, and RAFT PROMOTE " + id +
-           " when it has caught up";
+    const std::string raft = group.raft_command();
+    return "node " + id + " was removed from " +
+           (is_sharded() ? "group " + std::to_string(group.number) : "the cluster") +
+           ", whose members are " + group.member_ids() + ": stop this node" +
+           (is_sharded() ? " once it has left every group" : "") + ", or add it again by sending " +
+           raft + " ADD " + id + " " + peer_address(options_.id) + " to the leader, and " + raft +
+           " PROMOTE " + id + " when it has caught up";
 }
-bool server::removed() const { return host_->removed; }
-bool server::serving() const { return host_->serving; }
-bool server::caught_up_after_start() const { return host_->caught_up_after_start; }
-raftkit::node_id server::last_leader() const { return host_->last_leader(); }
-bool server::leading() const { return host_->leading; }
-serving::readiness_report server::readiness() const { return host_->readiness(); }
-serving::auth_state& server::door() { return host_->guard.auth; }
+
+serving::auth_state& server::door() { return clients_->guard.auth; }
 void server::reload(std::function<void(const std::string& why)> then) {
-    host_->guard.reload(std::move(then));
+    clients_->guard.reload(std::move(then));
 }
-std::vector<std::pair<std::string, std::string>> server::protection() const {
-    return host_->guard.status_fields(host_->node.transport());
+
+std::vector<raftkit::node_id> server::node_ids() const {
+    std::set<raftkit::node_id> ids{options_.id};
+    for (const raft_group* group : groups_) {
+        if (group->leader) ids.insert(group->leader);
+        const raftkit::configuration* members = group->membership();
+        if (members == nullptr) continue;
+        for (const raftkit::member& each : members->members) ids.insert(each.id);
+    }
+    return {ids.begin(), ids.end()};
 }
-raftkit::u64 server::connections() const { return host_->connections(); }
-raftkit::u64 server::connections_seen() const { return host_->connections_seen; }
-raftkit::u64 server::connections_refused() const { return host_->connections_refused; }
-raftkit::u64 server::connections_evicted() const { return host_->connections_evicted; }
-int server::clients_max() const { return host_->clients_max(); }
-std::string server::metrics() const { return host_->metrics(); }
-serving::overview server::overview(const serving::channel& asks) const {
-    return host_->overview_for(asks);
+
+std::string server::peer_address(raftkit::node_id member) const {
+    if (const auto listed = options_.cluster.find(member); listed != options_.cluster.end())
+        return listed->second;
+    for (const raft_group* each : groups_) {
+        const raftkit::configuration* members = each->membership();
+        const raftkit::member* known = members != nullptr ? members->find(member) : nullptr;
+        if (known != nullptr) return known->address;
+    }
+    return {};
 }
-raftkit::node_status server::status() const { return host_->status(); }
+
+std::string server::change_client_peers(const std::string& list, bool tls) {
+    std::string why = tls ? serving::change_tls_client_peers(options_, list)
+                          : serving::change_client_peers(options_, list);
+    if (why.empty()) backend_->announce_client_addresses();
+    return why;
+}
+
+raftkit::u64 server::connections() const { return clients_->connections(); }
+raftkit::u64 server::connections_seen() const { return clients_->connections_seen; }
+raftkit::u64 server::connections_refused() const { return clients_->connections_refused; }
+raftkit::u64 server::connections_evicted() const { return clients_->connections_evicted; }
+int server::clients_max() const { return clients_->clients_max(); }
+raftkit::u64 server::client_bytes() const { return clients_->memory().bytes(); }
 
 raftkit::u64 server::commands_per_second() {
     const raftkit::instant now = raftkit::monotonic_now();
@@ -114,94 +170,13 @@ raftkit::u64 server::commands_per_second() {
     return rate_;
 }
 
-const keyspace& server::data() const { return host_->node.machine(); }
-void server::run_read(const command_row& row, words args, reply_writer& reply) const {
-    data().run(row, args, reply, host_->node.machine().timer_state().now);
-}
-bool server::has_agreed() const {
-    has_agreed_ = has_agreed_ || status().commands >= keyspace::commands;
-    return has_agreed_;
-}
-raftkit::instant server::deadline() const { return raftkit::monotonic_now() + options_.request; }
-void server::propose(raftkit::byte_span entry, raftkit::operation& done) {
-    host_->node.propose(entry, done);
-}
-void server::propose_once(raftkit::any_member::write& done) { host_->node.propose_once(done); }
-raftkit::instant server::latest_until() const { return host_->node.machine().latest_until(); }
-raftkit::u64 server::once_sessions() const { return host_->node.machine().requests().sessions(); }
-raftkit::u64 server::once_bytes() const { return host_->node.machine().requests().bytes(); }
-void server::replace_member(raftkit::member_care::replacement& done) {
-    host_->node.replace_member(done);
-}
-void server::read(raftkit::operation& done) { host_->node.read(done); }
-void server::read_anywhere(raftkit::any_member::read& done) { host_->node.read_anywhere(done); }
-void server::snapshot(raftkit::snapshot_ticket& done) { host_->node.snapshot_now(done); }
-void server::transfer(raftkit::leadership_transfer& done) { host_->node.transfer(done); }
-std::string server::found_cluster() { return host_->found_cluster(); }
-void server::raise_level(raftkit::operation& done) { host_->node.raise_level(done); }
-void server::change_members(raftkit::membership_change& done) { host_->node.change_members(done); }
-const raftkit::configuration* server::membership() const { return host_->node.members(); }
-
-std::vector<std::pair<raftkit::node_id, std::string>> server::members() const {
-    std::vector<std::pair<raftkit::node_id, std::string>> made;
-    const raftkit::configuration* now = membership();
-    if (now == nullptr) return made;
-    for (const raftkit::member& each : now->members) {
-        made.emplace_back(each.id, each.role == raftkit::member_role::voter ? "voter" : "learner");
-    }
-    return made;
-}
-
-std::string server::member_ids() const {
-    return membership() != nullptr ? serving::member_ids(*membership()) : "";
-}
-
-std::size_t server::voters() const {
-    const auto all = members();
-    return static_cast<std::size_t>(std::count_if(
-        all.begin(), all.end(), [](const auto& each) { return each.second == "voter"; }));
-}
-
-bool server::is_silent(raftkit::node_id member) const {
-    return host_->view().is_unresponsive(member, status());
-}
-
-raftkit::duration server::lag_of(raftkit::index_t match) const {
-    return host_->commits.lag_of(match, raftkit::monotonic_now());
-}
-
-raftkit::u64 server::match_of(raftkit::node_id member) const {
-    const raftkit::node_status now = status();
-    for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
-        if (now.peers[at].id == member) return now.peers[at].match.value;
-    }
-    return member == now.self ? now.applied.value : 0;
-}
-
-raftkit::duration server::since_leader_changed() const {
-    return host_->view().since_leader_changed();
-}
-
-std::string server::peer_address(raftkit::node_id of) const { return host_->peer_address(of); }
-std::string server::client_address(raftkit::node_id of, const serving::channel& asks) const {
-    return host_->client_address(of, asks);
-}
-std::string server::change_client_peers(const std::string& list, bool tls) {
-    std::string why = tls ? serving::change_tls_client_peers(options_, list)
-                          : serving::change_client_peers(options_, list);
-    if (why.empty()) host_->announce_client_addresses();
-    return why;
-}
-
-bool server::crowded() const { return host_->memory().over_limit(); }
-void server::park(session& who) { host_->park(who); }
-void server::count_bytes(session& who) { host_->count_bytes(who); }
-raftkit::u64 server::client_bytes() const { return host_->memory().bytes(); }
-
-bool server::has_time() { return host_->has_time(); }
-void server::next_turn(session& who, bool served) { host_->next_turn(who, served); }
-void server::change(session& who, raftkit::u32 events) { (void)host_->loop.change(who, events); }
-void server::flush_later(session& who) { host_->flush_later(who); }
-void server::forget(session& who) { host_->forget(who); }
+void server::change(session& who, raftkit::u32 events) { clients_->calls().change(who, events); }
+void server::flush_later(session& who) { clients_->flush_later(who); }
+void server::forget(session& who) { clients_->forget(who); }
+bool server::has_time() { return clients_->has_time(); }
+void server::next_turn(session& who, bool served) { clients_->next_turn(who, served); }
+void server::park(session& who) { clients_->park(who); }
+void server::count_bytes(session& who) { clients_->count_bytes(who); }
+bool server::crowded() const { return clients_->memory().over_limit(); }
 
 }  // namespace kvd

@@ -1,141 +1,146 @@
 #pragma once
-// One kvd: a node of the kit, its clients' sockets on the node's own loop, and what both need of
-// each other. Everything here runs on the loop thread.
+// One kvd process: its Raft groups, its clients, and the functions that sessions and commands call.
+// Everything except ask_to_stop() runs on the event loop.
 
+#include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/poller.hpp>
-#include <raftkit/io/socket.hpp>
-#include <raftkit/node/status.hpp>
-#include <raftkit/port/operation.hpp>
-#include <serving/channel.hpp>
 #include <serving/client_auth.hpp>
-#include <serving/overview.hpp>
-#include <serving/readiness.hpp>
+#include <serving/commit_history.hpp>
 #include <serving/write_window.hpp>
 
+#include "backend.hpp"
 #include "growth.hpp"
-#include "keyspace.hpp"
-#include "options.hpp"
 
 namespace kvd {
 
-class session;
-
 class server {
 public:
-    explicit server(const options& values);
+    explicit server(options values);
     server(server&&) = delete;
     ~server();
 
-    // Opens the data directory and both ports. The error's message was printed; the value is the
-    // exit code.
+    /// Opens the data directory and the ports. Returns 0, or else prints the reason and returns the
+    /// exit code.
     int open();
-    // Serves until somebody asks to stop; returns the exit code.
+    /// Serves clients until the server stops, and returns the exit code.
     int run();
-    // From a signal handler: hand over, save, leave. From a command: the log says which one.
+    /// Starts a shutdown. It may be called from a signal handler.
     void ask_to_stop() noexcept;
+    /// Starts a shutdown, and names `command` as its cause in the log.
     void stop_by(const char* command);
 
-    void leader_changed(raftkit::node_id from, raftkit::node_id to);
-
-    // For sessions and commands.
     const options& values() const { return options_; }
-    raftkit::node_status status() const;
-    raftkit::u64 cluster_id() const { return cluster_id_; }
-    // For the log, when a member has lost its data directory.
-    std::string way_back_of(raftkit::node_id lost) const;
-    // And when one of an earlier version has a lower limit for values.
+    /// Returns true if the server runs with --groups.
+    bool is_sharded() const { return options_.groups != 0; }
+    const slot_map& slots() const { return slots_; }
+    /// Returns the group `number`, with up-to-date fields. Without --groups, the only group is 1.
+    raft_group& group(raftkit::u64 number);
+    /// Returns all groups, with up-to-date fields.
+    std::span<raft_group* const> groups();
+    /// Returns the size of the keys and values in all groups, for --max-memory. With --groups, the
+    /// size is measured once per event-loop iteration.
+    raftkit::u64 stored_bytes();
+
+    // The backend calls these functions. serving::host does so only without --groups.
+    void leader_changed(raftkit::node_id from, raftkit::node_id to);
+    void after_iteration(const raftkit::node_status& now);
+    void set_removed(bool removed) { groups_.front()->removed = removed; }
+    std::string way_back_of(raftkit::node_id lost) const { return way_back_of(lost, *groups_[0]); }
+    std::string removal_text() const { return removal_text(*groups_[0]); }
+    /// Marks the fields of all groups as out of date. Call it after polling the groups.
+    void groups_polled() {
+        ++polls_;
+        stored_bytes_.reset();
+    }
+
+    /// Returns the advice for a member of `group` that has lost its data directory.
+    std::string way_back_of(raftkit::node_id lost, const raft_group& group) const;
+    /// Returns the advice for a member of an earlier version that has a lower limit for values.
     std::string way_on_of(raftkit::node_id small) const;
-    // And when this node is no member any more, also for its clients.
-    std::string removal_text() const;
-    bool removed() const;
-    std::string metrics() const;                                     // as Prometheus reads them
-    serving::overview overview(const serving::channel& asks) const;  // for one of its clients
-    bool serving() const;
-    /// Returns false while a stale read could return older data than before the last restart.
-    bool caught_up_after_start() const;
-    bool leading() const;
-    /// Returns the most recent leader that this process has known, or 0.
-    raftkit::node_id last_leader() const;
-    serving::readiness_report readiness() const;
+    /// Returns the advice for this node after it was removed from `group`.
+    std::string removal_text(const raft_group& group) const;
+
+    std::string metrics() const { return backend_->metrics(); }
+    serving::overview overview(const serving::channel& asks) const {
+        return backend_->overview(asks);
+    }
+    serving::readiness_report readiness() const { return backend_->readiness(); }
+    std::vector<std::pair<std::string, std::string>> protection() const {
+        return backend_->protection();
+    }
     serving::auth_state& door();
     void reload(std::function<void(const std::string& why)> then);
-    std::vector<std::pair<std::string, std::string>> protection() const;
-    const keyspace& data() const;
-    /// Executes a command that changes nothing on this node's state, at the replicated time.
-    void run_read(const command_row& row, words args, reply_writer& reply) const;
-    /// Returns true if the cluster has agreed on the command version of this software.
-    bool has_agreed() const;
-    raftkit::instant deadline() const;
-    void propose(raftkit::byte_span entry, raftkit::operation& done);
-    void propose_once(raftkit::any_member::write& done);
-    raftkit::instant latest_until() const;
-    raftkit::u64 once_sessions() const;
-    raftkit::u64 once_bytes() const;
-    void replace_member(raftkit::member_care::replacement& done);
-    void read(raftkit::operation& done);
-    void read_anywhere(raftkit::any_member::read& done);
-    void snapshot(raftkit::snapshot_ticket& done);
-    void transfer(raftkit::leadership_transfer& done);
-    /// Returns why this node cannot found its cluster, or nothing if it now will.
-    std::string found_cluster();
-    void raise_level(raftkit::operation& done);
-    void change_members(raftkit::membership_change& done);
-    const raftkit::configuration* membership() const;  // null: none is known yet
-    std::vector<std::pair<raftkit::node_id, std::string>> members() const;  // id, role
-    std::string member_ids() const;                                         // 1,2,3
-    std::size_t voters() const;
-    bool is_silent(raftkit::node_id member) const;
+    /// Returns why this node cannot bootstrap its cluster, or "" if it now will.
+    std::string found_cluster() { return backend_->found_cluster(); }
+    /// Returns the deadline of a request that starts now.
+    raftkit::instant deadline() const { return raftkit::monotonic_now() + options_.request; }
     /// Returns how long ago the first entry after `match` was committed, or 0 if there is none.
-    raftkit::duration lag_of(raftkit::index_t match) const;
-    raftkit::u64 match_of(
-        raftkit::node_id member) const;              // what it has of the log, as far as known
-    raftkit::duration since_leader_changed() const;  // or since there is none
-    std::string peer_address(raftkit::node_id of) const;
-    // For one of its clients; empty: not known.
-    std::string client_address(raftkit::node_id of, const serving::channel& asks) const;
-    // --client-peers or --tls-client-peers from now on; why not, or empty.
+    /// Only a server without --groups records this.
+    raftkit::duration lag_of(raftkit::index_t match) const {
+        return commits_.lag_of(match, raftkit::monotonic_now());
+    }
+
+    /// Returns the ids of this node and of the members of all groups, in ascending order.
+    std::vector<raftkit::node_id> node_ids() const;
+    /// Returns true if the node `id` is disconnected or does not respond.
+    bool is_silent(raftkit::node_id id) const { return backend_->is_silent(id); }
+    /// Returns the address at which other nodes reach `member`, or "" if it is unknown.
+    std::string peer_address(raftkit::node_id member) const;
+    /// Returns the address at which the client `asks` can reach `member`, or "" if it is unknown.
+    std::string client_address(raftkit::node_id member, const serving::channel& asks) const {
+        return backend_->client_address(member, asks);
+    }
+    /// Replaces --client-peers or --tls-client-peers. Returns an error message or "".
     std::string change_client_peers(const std::string& list, bool tls);
+
     raftkit::u64 connections() const;
     raftkit::u64 connections_seen() const;
     raftkit::u64 connections_refused() const;
     raftkit::u64 connections_evicted() const;
     int clients_max() const;
-    raftkit::u64 commands_seen = 0;
-    raftkit::u64 commands_per_second();  // since somebody asked last, a second ago at least
-    const raftkit::instant begun = raftkit::monotonic_now();
+    raftkit::u64 client_bytes() const;
+    /// Returns the average since the previous measurement, which is at least a second old.
+    raftkit::u64 commands_per_second();
 
-    // Sockets. A session that wants to write says so once a turn.
+    // These functions call their counterparts in serving::frontend.
     void change(session& who, raftkit::u32 events);
     void flush_later(session& who);
     void forget(session& who);
-
-    serving::write_window writes;
-    // For work that may take long, before each piece of it. Whoever has some left says so, and
-    // whether anything was done for him: the others come first then.
     bool has_time();
     void next_turn(session& who, bool served);
-    bool busy() const { return writes.is_full(); }
-    // All clients together hold too much: what is large waits until some have read.
-    bool crowded() const;
-    void park(session& who);  // until there is room
+    void park(session& who);
     void count_bytes(session& who);
-    raftkit::u64 client_bytes() const;
+    /// Returns true while too many writes are in progress to accept more.
+    bool busy() const { return writes.is_full(); }
+    /// Returns true while the clients' buffers exceed --max-client-memory.
+    bool crowded() const;
+
+    const raftkit::instant begun = raftkit::monotonic_now();
+    raftkit::u64 commands_seen = 0;
+    serving::write_window writes;
     growing_values growing;
 
 private:
-    struct host;
-
     options options_;
-    std::unique_ptr<host> host_;
+    slot_map slots_;
+    std::unique_ptr<backend> backend_;
+    serving::frontend<server, session>* clients_ = nullptr;
+    std::vector<raft_group*> groups_;
+    // A group's fields are updated on first use after each poll, so that an event-loop iteration
+    // does no work for idle groups. `updated_at_` holds the value of `polls_` at that update.
+    std::vector<raftkit::u64> updated_at_;
+    raftkit::u64 polls_ = 0;
+    std::optional<raftkit::u64> stored_bytes_;
+    serving::commit_history commits_;
     raftkit::instant rate_from_ = begun;
-    raftkit::u64 rate_ = 0, rate_counted_ = 0, cluster_id_ = 0;
-    mutable bool has_agreed_ = false;  // An agreement is permanent, so has_agreed() caches it.
+    raftkit::u64 rate_ = 0, rate_counted_ = 0;
 };
 
 }  // namespace kvd

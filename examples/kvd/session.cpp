@@ -22,6 +22,8 @@ constexpr std::size_t stranger_requests_max = 64, stranger_out_pause = 64u << 10
 session::session(server& of, serving::channel link, raftkit::u64 id)
     : who(of.door(), raftkit::server_tools::remote_host(link.socket()), [this] { leave(); }),
       server_(&of),
+      group_(&of.group(1)),
+      pinned_group_(group_),
       link_(std::move(link)),
       id_(id),
       parser_(of.values().value_bytes_max + (1u << 20)) {
@@ -113,7 +115,8 @@ void session::process() {
             ++server_->commands_seen;
             parsed_ = true;
         }
-        if (dispatch(parser_.args()) == flow::wait) break;
+        const words args = parser_.args();
+        if ((server_->is_sharded() ? dispatch_sharded(args) : dispatch(args)) == flow::wait) break;
         parsed_ = false;
     }
     processing_ = false;
@@ -176,29 +179,49 @@ session::flow session::dispatch(words args) {
     if (row->data != nullptr && (row->flags & stale_flag) != 0) {
         if (row->code == unwatch_code) release_watches();
         reply_writer reply = answer();
-        server_->run_read(*row, args, reply);
+        group_->run_read(*row, args, reply);
         return flow::on;
     }
     if (row->data != nullptr) return dispatch_data(*row, args);
-    // It may be a write or a read: everything before it ends first.
-    if (same_text(row->name, "exec") && transaction_ &&
-        (!requests_.empty() || (transaction_needs_agreement() && waits_for_agreement())))
-        return flow::wait;
-    if (const std::string why = subcommand_error(*row, args, !who.is_unauthenticated());
+    return dispatch_local(*row, args);
+}
+
+session::flow session::dispatch_local(const command_row& row, words args) {
+    if (row.local == &do_exec && transaction_ && exec_waits()) return flow::wait;
+    const bool sharded = server_->is_sharded();
+    if (const char* why = sharded ? sharded_refusal(row) : nullptr) {
+        fail(why);
+        return flow::on;
+    }
+    if (const std::string why = subcommand_error(row, args, !who.is_unauthenticated());
         !why.empty()) {
         fail(why);
         return flow::on;
     }
-    if (const std::string help = help_of(*row, args, protocol); !help.empty()) {
+    if (const std::string help = help_of(row, args, protocol, sharded); !help.empty()) {
         answer().raw(help);
         return flow::on;
     }
-    row->local(*this, args);
+    sharded ? run_sharded(*this, row, args) : row.local(*this, args);
     return flow::on;
 }
 
 session::flow session::dispatch_data(const command_row& row, words args) {
-    if (!server_->serving()) {
+    if (server_->is_sharded()) {
+        if (row.first_key == 0) return dispatch_keyless(row, args);
+        std::string why = route(row, args);
+        if (why.empty() && row.code == watch_code) why = pin_group();
+        if (!why.empty()) {
+            watches_.was_rejected |= row.code == watch_code;
+            fail(why);
+            return flow::on;
+        }
+        const bool reads_locally =
+            (row.flags & read_flag) != 0 &&
+            (readonly || server_->values().follower == follower_reads::stale);
+        if (!reads_locally && waits_for_leader(*group_)) return flow::wait;
+    }
+    if (!group_->serving) {
         fail(loading);
         return flow::on;
     }
@@ -211,7 +234,7 @@ session::flow session::dispatch_data(const command_row& row, words args) {
         return start_write(request::what_for::write, nullptr, &row, args);
     if (row.code == watch_code) return start_watch(row, args);
     const bool small = (row.flags & fast_flag) != 0 && args.size() <= 2;
-    if ((small && server_->leading() && follows_write()) || needs_current_time(row, args))
+    if ((small && group_->leading && follows_write()) || needs_current_time(row, args))
         return start_write(request::what_for::logged_read, nullptr, &row, args);
     std::vector<queued_command> one;
     one.push_back(queue_of(row, args));
@@ -221,8 +244,8 @@ session::flow session::dispatch_data(const command_row& row, words args) {
 // On an idle leader, the replicated clock can be seconds behind, so TTL would report too much time.
 // Such a read goes through the log, which brings the clock up to date.
 bool session::needs_current_time(const command_row& row, words args) const {
-    return (row.flags & clock_flag) != 0 && server_->leading() &&
-           server_->data().contents().expiries().find(args[1]);
+    return (row.flags & clock_flag) != 0 && group_->leading &&
+           group_->data().contents().expiries().find(args[1]);
 }
 
 // What can be refused before anything is logged, in Redis's words. A follower redirects first: its
@@ -237,7 +260,7 @@ std::string session::refusal(const command_row& row, words args) const {
 }
 
 std::string session::growth_refusal(const command_row& row, words args, bool anywhere) const {
-    if ((row.flags & denyoom_flag) == 0 || (!anywhere && !server_->leading())) return {};
+    if ((row.flags & denyoom_flag) == 0 || (!anywhere && !group_->leading)) return {};
     const raftkit::u64 value_max = server_->values().value_bytes_max;
     raftkit::u64 added = 0, longest = 0;
     for (const std::string_view each : args.subspan(1)) {
@@ -245,7 +268,7 @@ std::string session::growth_refusal(const command_row& row, words args, bool any
         longest = std::max<raftkit::u64>(longest, each.size());
     }
     if (row.code == append_code) {
-        const auto old = server_->data().contents().find(args[1]);
+        const auto old = group_->data().contents().find(args[1]);
         const auto growing = server_->growing.find(args[1]);
         longest = std::max<raftkit::u64>(
             longest, (old ? old->size() : 0) + args[2].size() +
@@ -255,8 +278,7 @@ std::string session::growth_refusal(const command_row& row, words args, bool any
         return "ERR string exceeds maximum allowed size (--value-bytes-max " +
                std::to_string(value_max) + ")";
     const raftkit::u64 memory_max = server_->values().max_memory;
-    const raftkit::u64 held = server_->data().values().bytes() + server_->writes.bytes();
-    if (memory_max != 0 && held + added > memory_max)
+    if (memory_max != 0 && server_->stored_bytes() + server_->writes.bytes() + added > memory_max)
         return "OOM command not allowed when used memory > 'maxmemory'.";
     return {};
 }
@@ -419,8 +441,9 @@ void session::leader_changed(raftkit::node_id from, raftkit::node_id to) {
 }
 
 // MOVED is for those who follow it. Who goes on asking here does not, and has to look for the
-// leader.
+// leader. With --groups, a correct client is redirected each time a group's leader moves.
 bool session::ignores_redirects() {
+    if (server_->is_sharded()) return false;
     const raftkit::instant now = raftkit::monotonic_now();
     if (now - redirected_at_ > raftkit::minutes(1)) redirected_at_ = now;
     return now - redirected_at_ > raftkit::seconds(5);

@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,7 +54,8 @@ struct request : raftkit::any_member::read {
         logged_read,
         once,
         once_begin,
-        watch
+        watch,
+        every_group
     };
 
     bool in_log() const {
@@ -62,6 +64,7 @@ struct request : raftkit::any_member::read {
 
     session* owner = nullptr;  // null: its connection is gone
     server* host = nullptr;
+    raft_group* group = nullptr;
     what_for use = what_for::answered;
     bool done = false;
     bool confirmed = false;  // a read that may be carried out now, or later
@@ -72,6 +75,8 @@ struct request : raftkit::any_member::read {
     std::string reply;
     std::vector<queued_command> commands;  // of a read
     growth appends;                        // of a write
+    /// Set for a SCAN with --groups: the group that follows this one, or 0 if there is none.
+    std::optional<raftkit::u64> scan_continues_in;
 };
 
 class session : public raftkit::watcher {
@@ -112,8 +117,14 @@ public:
     server& host() { return *server_; }
     // Where this client reaches a member; if that is not known, "?" and port 0.
     address address_of(raftkit::node_id member) const;
-    std::string own_port() const;                                     // on which this node listens
-    std::string moved(raftkit::node_id leader, unsigned slot) const;  // for what only a leader does
+    std::string own_port() const;  // on which this node listens
+    /// Returns the error that redirects the client to `leader`, or says why it cannot.
+    std::string moved(const raft_group& group, raftkit::node_id leader, unsigned slot) const;
+    /// Returns the group of the current command. With --groups, the command must select it first.
+    raft_group& group() const { return *group_; }
+    void select_group(raftkit::u64 number) { group_ = &server_->group(number); }
+    /// The number in "RAFT <group> <subcommand>", or empty. Valid during that command.
+    std::string_view group_argument;
     reply_writer answer();  // the reply of the current command; call once
     int protocol = 2;
     bool readonly = false;
@@ -129,6 +140,7 @@ public:
     void log_in(std::string_view user, std::string_view password, std::function<void()> on_success);
     void begin_reload();
     void begin_snapshot();
+    void begin_snapshots();  ///< Takes a snapshot of every group.
     void begin_transfer(raftkit::node_id to);
     void begin_raise();
     void begin_once_session();
@@ -147,6 +159,25 @@ private:
     void send_http_response(const serving::http::response& content);
     flow dispatch_data(const command_row& row, words args);
     flow dispatch_once(words args);
+    struct once_form {
+        bool exec = false, settles = false, in_order = false;
+    };
+    void start_once(const once_args& line, const command_row* row, once_form how);
+    flow dispatch_local(const command_row& row, words args);
+    bool exec_waits();
+
+    // These functions are used only with --groups (routing.cpp and every_group.cpp).
+    flow dispatch_sharded(words args);
+    std::string route(const command_row& row, words args);
+    std::string pin_group();
+    std::string route_in_transaction(const command_row& row, words args);
+    std::string route_once(words args, once_args& into);
+    std::string check_once_group(const command_row* row, words command);
+    bool waits_for_leader(const raft_group& group);
+    flow dispatch_keyless(const command_row& row, words args);
+    flow start_scan(const command_row& row, words args, std::span<raft_group* const> led);
+    static void rewrite_scan_cursor(request& scan);
+
     /// Returns true if a command of version 1 should wait, because an agreement may be imminent.
     bool waits_for_agreement();
     /// Returns the error for a command that the cluster has not enabled yet, or else "".
@@ -184,6 +215,8 @@ private:
     }
 
     server* server_;
+    raft_group* group_;
+    raft_group* pinned_group_;  // the group of the watches and of the transaction
     serving::channel link_;
     raftkit::u64 id_;
     request_parser parser_;
@@ -195,6 +228,7 @@ private:
          end_of_input_ = false, parked_ = false, sent_away_ = false, held_back_ = false;
     raftkit::instant redirected_at_{};  // for the first time in the last minute
     bool transaction_ = false, transaction_failed_ = false;
+    bool transaction_has_keys_ = false;  // It is maintained only with --groups.
     std::vector<queued_command> transaction_commands_;
     std::size_t transaction_bytes_ = 0;  // as a log entry
     unsigned logged_reads_ = 0;          // under way

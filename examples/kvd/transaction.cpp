@@ -23,7 +23,9 @@ void session::queue_in_transaction(const command_row* row, words args) {
         return fail("ERR Command not allowed inside a transaction");
     }
     // As in Redis: what only its words say is found out by EXEC, which goes on with the rest.
-    if (const std::string why = growth_refusal(*row, args); !why.empty()) {
+    std::string why = server_->is_sharded() ? route_in_transaction(*row, args) : std::string();
+    if (why.empty()) why = growth_refusal(*row, args);
+    if (!why.empty()) {
         transaction_failed_ = true;
         return fail(why);
     }
@@ -49,7 +51,7 @@ void session::begin_transaction() {
 }
 
 void session::drop_transaction() {
-    transaction_ = transaction_failed_ = false;
+    transaction_ = transaction_failed_ = transaction_has_keys_ = false;
     transaction_commands_.clear();
     release_watches();
 }
@@ -59,15 +61,26 @@ bool session::transaction_needs_agreement() const {
                        [](const queued_command& each) { return needs_agreement(*each.row); });
 }
 
+// Selects the transaction's group. Returns true if EXEC has to wait. It may be a write or a read, so
+// all earlier requests must complete first.
+bool session::exec_waits() {
+    if (!requests_.empty()) return true;
+    if (server_->is_sharded()) {
+        select_group(pinned_group_->number);
+        if (transaction_has_keys_ && waits_for_leader(*group_)) return true;
+    }
+    return transaction_needs_agreement() && waits_for_agreement();
+}
+
 // Returns why EXEC cannot run `commands`, or "".
 std::string session::transaction_error(const std::vector<queued_command>& commands) {
     if (transaction_failed_) return "EXECABORT Transaction discarded because of previous errors.";
-    if (!commands.empty() && !server_->serving()) return loading;
+    if (!commands.empty() && !group_->serving) return loading;
     growth before;  // one command may lengthen what the next one does
     for (const queued_command& each : commands) {
         const std::vector<std::string_view> args = views(each.args);
         std::string why = agreement_error(*each.row, args);
-        if (!why.empty() && !server_->leading()) return why;
+        if (!why.empty() && !group_->leading) return why;
         // There may be less room than when it was queued, or the leader was another node then.
         if (why.empty()) why = growth_refusal(*each.row, args);
         if (!why.empty()) return "EXECABORT Transaction discarded because of: " + why;
@@ -91,8 +104,11 @@ void session::run_transaction() {
         start_write(request::what_for::write, &commands, nullptr, {});
         if (!commands.empty())
             requests_.back()->slot = slot_of(*commands[0].row, views(commands[0].args));
-    } else if (commands.empty()) {
-        answer().array(0);
+    } else if (commands.empty() || (server_->is_sharded() && !transaction_has_keys_)) {
+        reply_writer reply = answer();
+        reply.array(commands.size());
+        for (const queued_command& each : commands)
+            group_->run_read(*each.row, views(each.args), reply);
     } else {
         start_read(std::move(commands), true);
     }

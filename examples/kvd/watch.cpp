@@ -14,7 +14,7 @@ session::flow session::start_watch(const command_row& row, words args) {
     for (const std::string_view key : args.subspan(1))
         bytes += watches_.keys.contains(key) ? 0 : watch_list::bytes_of(key);
     if (bytes > watch_list::bytes_max) {
-        watches_.exceeded_limit = true;
+        watches_.was_rejected = true;
         fail(
             "ERR the watched keys of this connection would exceed 512 KiB, so its next EXEC will "
             "return nil: send UNWATCH, and watch fewer keys");
@@ -55,7 +55,7 @@ void session::release_watches() {
     // A WATCH that is in progress here belongs to a closed connection, and its index is unknown.
     std::erase_if(watches_.keys,
                   [](const auto& watch) { return watch.second == watch_list::in_progress; });
-    watches_.exceeded_limit = false;
+    watches_.was_rejected = false;
     if (watches_.empty()) return;
     entry_writer entry;
     entry.begin(protocol, true);
@@ -65,7 +65,7 @@ void session::release_watches() {
             const std::unique_ptr<raftkit::operation> completed(&self);
         });
     op->deadline = server_->deadline();
-    server_->propose(entry.bytes(), *op.release());
+    pinned_group_->propose(entry.bytes(), *op.release());
 }
 
 }  // namespace kvd

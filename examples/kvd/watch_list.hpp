@@ -21,13 +21,14 @@ struct watch_list {
     static std::size_t bytes_of(std::string_view key) { return key.size() + 16; }
 
     /// Returns true if EXEC does not depend on any WATCH.
-    bool empty() const { return keys.empty() && !exceeded_limit; }
+    bool empty() const { return keys.empty() && !was_rejected; }
 
     /// For each key, the log index of its WATCH.
     std::map<std::string, raftkit::u64, std::less<>> keys;
     std::size_t bytes = 0;
-    /// True if a WATCH was rejected because of `bytes_max`. The next transaction is then aborted.
-    bool exceeded_limit = false;
+    /// True if a WATCH has failed and its keys are not in `keys`, for example because of
+    /// `bytes_max`. The next transaction is then aborted.
+    bool was_rejected = false;
 };
 
 }  // namespace kvd

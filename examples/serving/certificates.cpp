@@ -153,7 +153,7 @@ std::vector<certificates::warning> certificates::warnings() const {
     return all;
 }
 
-tls_status certificates::status(const peer_transport& link) const {
+tls_status certificates::status(const peer_connections& link) const {
     tls_status report;
     const raftkit::i64 now = tls::seconds_now();
     link.each_stream([&](raftkit::node_id id, const tls::stream& each) {

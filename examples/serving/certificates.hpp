@@ -51,7 +51,7 @@ public:
         bool urgent = false;
     };
     std::vector<warning> warnings() const;
-    tls_status status(const peer_transport& link) const;
+    tls_status status(const peer_connections& link) const;
 
     /// Prepares for TLS clients. `on_established` receives each client whose handshake succeeds. A
     /// client that uses plain TCP receives the text `plain_tcp_reply`. Returns false on a system

@@ -9,6 +9,13 @@
 
 namespace serving {
 
+// The reasons why a node rejects the request to bootstrap a cluster.
+inline constexpr const char* still_opening_text =
+    "this node is still opening its data directory; try again in a moment";
+inline constexpr const char* not_founding_text =
+    "this node is not waiting to bootstrap a cluster: it runs without --found on-request, or its "
+    "cluster already exists";
+
 /// Returns the instructions that tell an operator how to add this node to a cluster. They name this
 /// server's own options and commands.
 inline raftkit::server_tools::join_steps join_steps_of(const options& opts) {

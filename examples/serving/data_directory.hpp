@@ -1,7 +1,7 @@
 #pragma once
-// Detects a --data path that is probably a mistake, such as a snapshot or a folder inside another
-// node's directory. A node would start empty there, although the operator expects the existing
-// data.
+// Examines a data directory. A --data path can be a mistake, such as a snapshot or a folder inside
+// another node's directory. A node would start empty there, although the operator expects the
+// existing data.
 
 #include <filesystem>
 #include <string>
@@ -50,6 +50,18 @@ inline std::string check_data_directory(const std::string& data) {
             return "this is a snapshot store" + restore + "one of the snap-* directories in it";
     }
     return {};
+}
+
+/// Returns the current size of the log files in `directory`.
+inline raftkit::u64 log_file_bytes(const std::string& directory) {
+    raftkit::u64 bytes = 0;
+    std::error_code ignored;
+    for (const auto& each : std::filesystem::directory_iterator(directory, ignored)) {
+        if (!each.path().filename().string().starts_with("wal-")) continue;
+        const auto size = each.file_size(ignored);  // The file may just have been deleted.
+        if (!ignored) bytes += size;
+    }
+    return bytes;
 }
 
 }  // namespace serving

@@ -8,18 +8,24 @@
 
 namespace serving {
 
-bool belongs_to_cluster(const options& opts, const std::string& cluster_name) {
+raftkit::u64 stored_cluster_id(const options& opts) {
     raftkit::posix_files files;
     const raftkit::wal_options wal = make_wal_options(opts);
     const auto found =
         raftkit::identity_store<raftkit::posix_files>(files, wal.directory, wal.file_mode).read();
-    const raftkit::u64 cluster = found && *found ? (*found)->self.cluster : opts.join;
+    return found && *found ? (*found)->self.cluster : 0;
+}
+
+bool belongs_to_cluster(const options& opts, const std::string& cluster_name) {
+    const raftkit::u64 stored = stored_cluster_id(opts);
+    const raftkit::u64 cluster = stored != 0 ? stored : opts.join;
     return cluster != 0 &&
            raftkit::same_cluster_name(cluster, raftkit::cluster_id_of(cluster_name, {}));
 }
 
-raftkit::node_options make_node_options(const options& opts, raftkit::u64 command_bytes_max) {
-    raftkit::node_options out;
+raftkit::node_options make_node_options(const options& opts, raftkit::u64 command_bytes_max,
+                                        const raftkit::node_options& defaults) {
+    raftkit::node_options out = defaults;
     out.who.self = opts.id;
     out.cluster_name = opts.cluster_name;
     out.who.cluster = opts.join;

@@ -24,7 +24,7 @@ std::string certificates::load() {
 }
 raftkit::u64 certificates::generation() const { return 0; }
 std::vector<certificates::warning> certificates::warnings() const { return {}; }
-tls_status certificates::status(const peer_transport&) const { return {}; }
+tls_status certificates::status(const peer_connections&) const { return {}; }
 
 bool certificates::open(const loop_handle&, unauthenticated_slots&, const char*,
                         const std::function<void(channel)>&) {

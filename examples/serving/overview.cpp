@@ -1,13 +1,10 @@
 #include "overview.hpp"
 
 #include <algorithm>
-#include <cstdio>
 
 #include <raftkit/base/error_text.hpp>
-#include <raftkit/config.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "pasted_text.hpp"
 #include "readiness.hpp"
 #include "size_text.hpp"
 
@@ -18,17 +15,22 @@ using raftkit::u64;
 
 namespace {
 
-std::string json_number(u64 value) { return std::to_string(value); }
-std::string json_number_or_null(u64 value) {
-    return value == raftkit::unmeasured ? "null" : json_number(value);
-}
-const char* json_bool(bool value) { return value ? "true" : "false"; }
-
-std::string node_list_text(const std::vector<u64>& ids) {
-    std::string text = ids.size() == 1 ? "Node " : "Nodes ";
-    for (std::size_t at = 0; at < ids.size(); ++at)
-        text += (at == 0 ? "" : at + 1 == ids.size() ? " and " : ", ") + json_number(ids[at]);
+// Returns a text such as "Node 1" or "Nodes 1, 2 and 3". A long list ends with "and 5 more".
+std::string list_text(const std::string& noun, const std::vector<u64>& ids, std::size_t shown_max) {
+    std::string text = noun + (ids.size() == 1 ? " " : "s ");
+    for (std::size_t at = 0; at < std::min(ids.size(), shown_max); ++at)
+        text += (at == 0 ? "" : at + 1 == ids.size() ? " and " : ", ") + std::to_string(ids[at]);
+    if (ids.size() > shown_max) text += " and " + std::to_string(ids.size() - shown_max) + " more";
     return text;
+}
+std::string node_list_text(const std::vector<u64>& ids) {
+    return list_text("Node", ids, raftkit::peers_max);
+}
+
+std::string unresponsive_text(const std::vector<u64>& ids) {
+    return node_list_text(ids) + (ids.size() == 1
+                                      ? " is not responding. Check that it is running. "
+                                      : " are not responding. Check that they are running. ");
 }
 
 // Uses the same threshold as the Prometheus alert in alerts.yml: the disk must have free space for
@@ -44,8 +46,8 @@ std::string startup_text(const raftkit::node_status& now) {
     std::string text = "This node is starting (" + std::string(name_of(now.phase)) + "). ";
     const raftkit::recovery_progress& progress = now.recovery;
     if (progress.entries_total != 0) {
-        text += "Log entries applied: " + json_number(progress.entries) + " of " +
-                json_number(progress.entries_total) + ". ";
+        text += "Log entries applied: " + std::to_string(progress.entries) + " of " +
+                std::to_string(progress.entries_total) + ". ";
     }
     return text;
 }
@@ -84,7 +86,7 @@ std::string isolation_text(const overview& view) {
                " one node. If the cluster already exists, start its other members instead. ";
     }
     if (view.removed) {
-        return "Node " + json_number(now.self.value) +
+        return "Node " + std::to_string(now.self.value) +
                " was removed from the cluster and receives no updates. See its log for the next "
                "steps. ";
     }
@@ -93,14 +95,14 @@ std::string isolation_text(const overview& view) {
         return "This node is waiting to be added to the cluster: " + view.join.add + ". ";
     if (now.leader) return {};
     return "This node has had no leader for " +
-           json_number(static_cast<u64>(view.since_leader_changed.ns) / 1'000'000'000) +
+           std::to_string(static_cast<u64>(view.since_leader_changed.ns) / 1'000'000'000) +
            " s, so it cannot accept writes. ";
 }
 
 // Describes how many more voter failures the cluster can tolerate. Only a leader knows this.
 std::string fault_tolerance_text(const raftkit::node_status& now) {
     if (now.spare_voters == 0) return "If one more voter fails, writes will stop. ";
-    return "The cluster can tolerate " + json_number(now.spare_voters) +
+    return "The cluster can tolerate " + std::to_string(now.spare_voters) +
            (now.spare_voters == 1 ? " more voter failure. " : " more voter failures. ");
 }
 
@@ -110,46 +112,85 @@ std::string old_version_text(const raftkit::node_status& now) {
     u64 count = 0;
     for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
         if (now.peers[at].speaks == 1)
-            ids += (count++ == 0 ? "" : ", ") + json_number(now.peers[at].id.value);
+            ids += (count++ == 0 ? "" : ", ") + std::to_string(now.peers[at].id.value);
     }
     if (count == 0) return {};
     const std::string node = count == 1 ? "Node " + ids + " runs" : "Nodes " + ids + " run";
     return node + " version 0.1" +
-           (now.level > 1 ? ", which does not support feature level " + json_number(now.level) +
+           (now.level > 1 ? ", which does not support feature level " + std::to_string(now.level) +
                                 " and must be upgraded. "
                           : ", so the feature level stays at 1 until all members are upgraded. ");
 }
 
-class json_writer {
-public:
-    json_writer& open(const char* name = nullptr, char bracket = '{') {
-        begin(name);
-        text += bracket;
-        return *this;
+void add_host_warnings(const overview& view, health_report& report) {
+    if (disk_is_nearly_full(view)) {
+        report.add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
+                                        " free, which may not be enough for the next snapshots. ");
     }
-    json_writer& close(char bracket = '}') {
-        text += bracket;
-        return *this;
-    }
-    // `literal` is a JSON literal, such as a number, true or null.
-    json_writer& add(const char* name, const std::string& literal) {
-        begin(name);
-        text += literal;
-        return *this;
-    }
-    json_writer& add_string(const char* name, std::string_view value) {
-        return add(name, '"' + json_text(value) + '"');
-    }
-    std::string text;
+    for (const std::string& each : view.protection.urgent_warnings)
+        report.add(health::warning, "Security: " + each + ". ");
+}
 
-private:
-    void begin(const char* name) {
-        if (!text.empty() && text.back() != '{' && text.back() != '[') text += ',';
-        if (name != nullptr) text += '"' + std::string(name) + "\":";
+// Assesses a server with several groups.
+health_report assess_groups(const overview& view) {
+    using state = raftkit::node_readiness::state;
+    std::vector<u64> leaderless, not_ready, diverged, unresponsive;
+    for (const overview::group& each : view.groups) {
+        const bool is_member = each.readiness != state::not_member;
+        if (!each.leader && is_member) leaderless.push_back(each.number);
+        if (each.readiness != state::ready) not_ready.push_back(each.number);
+        if (each.diverged) diverged.push_back(each.number);
     }
-};
+    for (const overview::member& each : view.members) {
+        if (each.unresponsive) unresponsive.push_back(each.id.value);
+    }
+    const auto groups = [](const std::vector<u64>& numbers) {
+        return list_text("group", numbers, 8);
+    };
+    const raftkit::node_status& now = view.status;
+    const bool first_start =
+        now.waits_for_count != 0 || now.awaits_founding || now.readiness == state::not_added;
+    health_report report;
+    if (const std::string waits = first_start ? isolation_text(view) : ""; !waits.empty()) {
+        report.add(health::problem, waits);
+    } else if (!leaderless.empty()) {
+        report.add(health::problem, "This node knows no leader of " + groups(leaderless) +
+                                        ", so it cannot serve or redirect writes to those slots. ");
+    } else if (!not_ready.empty()) {
+        report.add(health::warning, "This node is not ready in " + groups(not_ready) + ": " +
+                                        why_not_ready(now) + ". ");
+    }
+    if (!diverged.empty()) {
+        report.add(health::problem, "This node's state differs from the leader's in " +
+                                        groups(diverged) + ". See its log for the next steps. ");
+    }
+    if (!unresponsive.empty() && now.waits_for_count == 0)
+        report.add(health::warning, unresponsive_text(unresponsive));
+    add_host_warnings(view, report);
+    if (report.severity == health::ok) {
+        report.text =
+            view.members.size() < 2
+                ? "This node is the only member, so its data is not replicated. "
+                : "All " + std::to_string(view.members.size()) + " nodes are responding. ";
+        report.text += "Every group has a leader, and this node leads " +
+                       std::to_string(view.groups_led_by(now.self)) + " of " +
+                       std::to_string(view.groups.size()) + ". ";
+    }
+    report.text.pop_back();
+    return report;
+}
 
 }  // namespace
+
+u64 overview::groups_led_by(raftkit::node_id id) const {
+    return static_cast<u64>(std::ranges::count(groups, id, &group::leader));
+}
+
+u64 overview::groups_with_member(raftkit::node_id id) const {
+    return static_cast<u64>(std::ranges::count_if(groups, [id](const group& each) {
+        return std::ranges::count(each.voters, id) + std::ranges::count(each.learners, id) != 0;
+    }));
+}
 
 const overview::member* overview::find(raftkit::node_id id) const {
     const auto at = std::find_if(members.begin(), members.end(),
@@ -234,11 +275,8 @@ bool needs_operator(const raftkit::member_care::status& autopilot) {
 }
 
 health_report assess_health(const overview& view) {
+    if (!view.groups.empty()) return assess_groups(view);
     health_report report;
-    const auto add = [&](health severity, const std::string& text) {
-        report.severity = std::max(report.severity, severity);
-        report.text += text;
-    };
     const raftkit::node_status& now = view.status;
     const bool is_leader = now.role == raftkit::role_kind::leader;
     std::vector<u64> unresponsive, receiving;
@@ -264,57 +302,52 @@ health_report assess_health(const overview& view) {
         installs |= what == "receive" || what == "restore";
     }
     if (const std::string isolated = isolation_text(view); !isolated.empty()) {
-        add(health::problem, isolated);
+        report.add(health::problem, isolated);
     } else if (!now.ready() && now.phase == node_phase::serving) {
-        add(health::warning, "This node is not ready: " + std::string(why_not_ready(now)) + ". ");
+        report.add(health::warning,
+                   "This node is not ready: " + std::string(why_not_ready(now)) + ". ");
     }
     if (now.divergences != 0) {
-        add(health::problem,
-            "This node's state differs from the leader's. See this node's log for the next "
-            "steps. ");
+        report.add(health::problem,
+                   "This node's state differs from the leader's. See this node's log for the next "
+                   "steps. ");
     }
-    if (now.phase != node_phase::serving) add(health::warning, startup_text(now));
-    if (!unresponsive.empty() && now.waits_for_count == 0) {
-        add(health::warning,
-            node_list_text(unresponsive) +
-                (unresponsive.size() == 1 ? " is not responding. Check that it is running. "
-                                          : " are not responding. Check that they are running. "));
-    }
+    if (now.phase != node_phase::serving) report.add(health::warning, startup_text(now));
+    if (!unresponsive.empty() && now.waits_for_count == 0)
+        report.add(health::warning, unresponsive_text(unresponsive));
     if (const std::string autopilot = autopilot_text(now); !autopilot.empty())
-        add(health::warning, autopilot + " ");
+        report.add(health::warning, autopilot + " ");
     if (now.voters_away != 0 && now.ready() && !is_leader) {
-        add(health::warning,
+        report.add(
+            health::warning,
             "A member is still waiting to be promoted to voter. See the leader's status page "
             "before you stop a voter. ");
     }
     if (!receiving.empty()) {
-        add(health::warning, node_list_text(receiving) +
-                                 (receiving.size() == 1 ? " is receiving a snapshot and stores"
-                                                        : " are receiving a snapshot and store") +
-                                 " no new entries until the transfer completes. ");
+        report.add(health::warning,
+                   node_list_text(receiving) +
+                       (receiving.size() == 1 ? " is receiving a snapshot and stores"
+                                              : " are receiving a snapshot and store") +
+                       " no new entries until the transfer completes. ");
     }
-    if (!waiting.empty()) add(health::warning, waiting);
+    if (!waiting.empty()) report.add(health::warning, waiting);
     if (installs) {
-        add(health::warning,
-            "This node is installing a snapshot. Its data is stale until the installation "
-            "completes. ");
+        report.add(health::warning,
+                   "This node is installing a snapshot. Its data is stale until the installation "
+                   "completes. ");
     }
     const std::string old_versions = old_version_text(now);
-    if (now.level > 1 && !old_versions.empty()) add(health::warning, old_versions);
-    if (report.severity != health::ok && is_leader) add(health::warning, fault_tolerance_text(now));
-    if (disk_is_nearly_full(view)) {
-        add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
-                                 " free, which may not be enough for the next snapshots. ");
-    }
-    for (const std::string& each : view.protection.urgent_warnings)
-        add(health::warning, "Security: " + each + ". ");
+    if (now.level > 1 && !old_versions.empty()) report.add(health::warning, old_versions);
+    if (report.severity != health::ok && is_leader)
+        report.add(health::warning, fault_tolerance_text(now));
+    add_host_warnings(view, report);
     if (report.severity == health::ok) {
         report.text =
             view.members.size() < 2
                 ? "This node is running. It is the only member, so its data is not replicated. "
-                : "All " + json_number(view.members.size()) + " members are responding. ";
+                : "All " + std::to_string(view.members.size()) + " members are responding. ";
         if (is_leader && view.members.size() > 1 && now.spare_voters != 0)
-            report.text += "The cluster can tolerate " + json_number(now.spare_voters) +
+            report.text += "The cluster can tolerate " + std::to_string(now.spare_voters) +
                            (now.spare_voters == 1 ? " voter failure. " : " voter failures. ");
     }
     if (now.level == 1) report.text += old_versions;
@@ -329,92 +362,6 @@ health_report assess_health(const overview& view) {
 const char* role_of(const overview& view, const overview::member& node) {
     if (node.id == view.status.leader) return "leader";
     return node.voter ? "follower" : "learner";
-}
-
-std::string json_text(std::string_view text) {
-    std::string out;
-    for (const character& each : split_characters(text)) {
-        const auto byte = static_cast<unsigned char>(each.bytes[0]);
-        if (each.kind == character_kind::not_utf8) {
-            out += "\\ufffd";
-            // '<' is escaped too, so that the JSON can be embedded in HTML.
-        } else if (byte < 0x20 || byte == 0x7f || byte == '<') {
-            char code[8];
-            std::snprintf(code, sizeof code, "\\u%04x", byte);
-            out += code;
-        } else {
-            if (byte == '"' || byte == '\\') out += '\\';
-            out += each.bytes;
-        }
-    }
-    return out;
-}
-
-std::string overview_json(const overview& view) {
-    const raftkit::node_status& now = view.status;
-    const health_report report = assess_health(view);
-    char cluster[20];
-    std::snprintf(cluster, sizeof cluster, "%016llx", static_cast<unsigned long long>(now.cluster));
-    json_writer out;
-    out.open();
-    out.add_string("state", name_of(report.severity)).add_string("summary", report.text);
-    out.add_string("time", raftkit::server_tools::utc_text(view.unix_ms).data());
-    out.add_string("program", view.program).add_string("version", RAFTKIT_VERSION_STRING);
-    out.open("cluster").add_string("name", view.cluster_name).add_string("id", cluster).close();
-    out.open("node").add("id", json_number(now.self.value)).add_string("role", name_of(now.role));
-    out.add_string("phase", name_of(now.phase)).add("term", json_number(now.term.value));
-    out.add("leader", now.leader ? json_number(now.leader.value) : "null");
-    out.add("first_log_index", json_number(now.first.value));
-    out.add("last_log_index", json_number(now.last.value));
-    out.add("commit_index", json_number(now.commit.value));
-    out.add("applied_index", json_number(now.applied.value));
-    const bool is_leader = now.role == raftkit::role_kind::leader;
-    out.add("spare_voters", is_leader ? json_number(now.spare_voters) : "null");
-    out.add("level", json_number(now.level)).add("keyed_requests", json_bool(now.keyed));
-    out.add("voters_away", json_number(now.voters_away));
-    out.add_string("care_waits_for", name_of(now.care.waits_for));
-    out.add("ready", json_bool(now.ready())).add_string("readiness", name_of(now.readiness));
-    out.add("uptime_seconds", json_number(static_cast<u64>(view.uptime.ns) / 1'000'000'000))
-        .close();
-    out.open("members", '[');
-    for (const overview::member& each : view.members) {
-        out.open().add("id", json_number(each.id.value)).add_string("role", role_of(view, each));
-        out.add("voter", json_bool(each.voter)).add("silent", json_bool(each.unresponsive));
-        out.add("match_index", json_number_or_null(each.match))
-            .add("lag", json_number_or_null(each.lag));
-        out.add_string("address", each.address)
-            .add_string("client_address", each.client_address)
-            .close();
-    }
-    out.close(']').open("snapshots");
-    out.add("index", json_number(now.newest_snapshot.at.index.value));
-    out.add("bytes", json_number(now.snapshot_bytes)).add("kept", json_number(now.snapshots_kept));
-    out.open("under_way", '[');
-    for (const overview::transfer& each : view.transfers) {
-        out.open().add_string("what", each.activity);
-        out.add("peer", each.peer ? json_number(each.peer.value) : "null");
-        out.add("index", json_number(each.index)).add("bytes", json_number(each.bytes));
-        if (each.wait_reason) out.add_string("waits", to_string(each.wait_reason));
-        out.add("bytes_total", each.bytes_total != 0 ? json_number(each.bytes_total) : "null")
-            .close();
-    }
-    out.close(']').close();
-    out.open("disk")
-        .add_string("directory", view.directory)
-        .add("free_bytes", json_number_or_null(view.free_bytes));
-    out.add("log_bytes", json_number(now.log_bytes)).close();
-    out.open("protection")
-        .add_string("peers", view.protection.peers)
-        .add_string("clients", view.protection.clients);
-    out.open("certificates", '[');
-    for (const auto& [file, expiry] : view.protection.certificates)
-        out.open().add_string("file", file).add_string("ends", expiry).close();
-    out.close(']').open("open_to_all", '[');
-    for (const std::string& each : view.protection.open_ports) out.add_string(nullptr, each);
-    out.close(']').close();
-    out.open("warnings", '[');
-    for (const std::string& each : view.warnings) out.add_string(nullptr, each);
-    return out.close(']').close().text + "\n";
 }
 
 }  // namespace serving

@@ -2,6 +2,7 @@
 // A node's view of itself and its cluster at one moment, for the status page (overview_page.hpp)
 // and for overview_json(). Both outputs escape all names that users supplied.
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +34,22 @@ struct overview {
         raftkit::u64 index = 0, bytes = 0;
         raftkit::u64 bytes_total = 0;  ///< The total size, or 0 if it is not known yet.
         raftkit::error wait_reason{};  ///< Why the transfer has not started, if it is waiting.
+        raftkit::u64 group = 0;        ///< The snapshot's group, or 0 on a server with one group.
+    };
+    /// This node's replica of one group, on a server with several groups.
+    struct group {
+        raftkit::u64 number = 0;
+        std::string slots;        ///< The range of hash slots, such as "0-4095".
+        raftkit::node_id leader;  ///< 0 if no leader is known.
+        std::vector<raftkit::node_id> voters, learners;
+        raftkit::u64 term = 0, commit = 0, applied = 0, keys = 0;
+        raftkit::node_readiness::state readiness = raftkit::node_readiness::state::ready;
+        bool diverged = false;  ///< Whether this replica's state differs from the leader's.
     };
 
     std::string program, cluster_name, directory;
+    /// With several groups, this is the status of the first group that is not ready, if there is
+    /// one. Its sizes of the log and of the snapshots are then the totals of all groups.
     raftkit::node_status status;
     std::vector<member> members;
     std::vector<transfer> transfers;
@@ -54,7 +68,12 @@ struct overview {
             urgent_warnings;  ///< Problems that will soon lock out peers or clients.
     } protection;
     raftkit::server_tools::join_steps join;  ///< Instructions for adding this node to a cluster.
+    std::vector<group> groups;               ///< Empty unless the server runs with --groups.
 
+    /// Returns the number of `groups` whose leader is `id`.
+    raftkit::u64 groups_led_by(raftkit::node_id id) const;
+    /// Returns the number of `groups` in which `id` is a member.
+    raftkit::u64 groups_with_member(raftkit::node_id id) const;
     const member* find(raftkit::node_id id) const;
     /// Fills in the replication progress and `transfers`. Requires that `status` and `members` are
     /// set.
@@ -68,6 +87,11 @@ constexpr const char* name_of(health severity) {
 struct health_report {
     health severity = health::ok;
     std::string text;  ///< Sentences that describe the problems and their consequences.
+
+    void add(health level, const std::string& sentences) {
+        severity = std::max(severity, level);
+        text += sentences;
+    }
 };
 /// Assesses the health of the node and its cluster.
 health_report assess_health(const overview& view);

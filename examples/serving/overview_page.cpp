@@ -64,6 +64,7 @@ footer { display: flex; flex-wrap: wrap; gap: 4px 20px; margin-top: 20px;
   tr { display: grid; grid-template-columns: 9fr 6fr 6fr 4fr; gap: 0 8px; padding: 4px 0;
     border-bottom: 1px solid var(--line); }
   th, td { padding: 0; border: 0; white-space: normal; overflow-wrap: anywhere; }
+  #groups + div tr { grid-template-columns: 3fr 7fr 5fr 6fr; }
   th:nth-child(n+5), #snapshots + div thead { display: none; }
   td[data-name], #snapshots + div td { grid-column: 1 / -1; text-align: left; }
   td[data-name] { color: var(--quiet); }
@@ -157,14 +158,31 @@ std::string link_to(const overview& view, const overview::member& member) {
            escape_html(member.client_address) + std::string(overview_path) + "\">" + name + "</a>";
 }
 
+// Returns the heading and the start of a table. A column whose name begins with '#' holds numbers.
+std::string table_start(const std::string& id, const char* title,
+                        std::initializer_list<std::string> columns) {
+    std::string text = "<h2 id=\"" + id + "\">" + title +
+                       "</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" "
+                       "aria-labelledby=\"" +
+                       id + "\"><table>\n<thead><tr>";
+    for (const std::string& each : columns) {
+        text += each[0] == '#' ? "<th scope=\"col\" class=\"number\">" + each.substr(1)
+                               : "<th scope=\"col\">" + each;
+        text += "</th>";
+    }
+    return text + "</tr></thead>\n<tbody>\n";
+}
+
+std::string address_cells(const overview::member& member) {
+    return "<td data-name=\"Peer address\">" + escape_html(member.address) +
+           "</td><td data-name=\"Client address\">" +
+           (member.client_address.empty() ? "–" : escape_html(member.client_address)) + "</td>";
+}
+
 std::string members_section(const overview& view) {
-    std::string text =
-        "<h2 id=\"members\">Members</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" "
-        "aria-labelledby=\"members\"><table>\n<thead><tr><th scope=\"col\">Node</th><th "
-        "scope=\"col\">State</th><th scope=\"col\">Role</th><th scope=\"col\" "
-        "class=\"number\">Lag</th><th scope=\"col\" class=\"number\">Match index</th><th "
-        "scope=\"col\">Peer address</th><th scope=\"col\">Client "
-        "address</th></tr></thead>\n<tbody>\n";
+    std::string text = table_start(
+        "members", "Members",
+        {"Node", "State", "Role", "#Lag", "#Match index", "Peer address", "Client address"});
     for (const overview::member& each : view.members) {
         // A pre-candidate is shown as "candidate", because the longer word is too wide for a phone.
         const bool campaigning = view.status.role == raftkit::role_kind::candidate ||
@@ -175,10 +193,7 @@ std::string members_section(const overview& view) {
                 (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td>" + role +
                 "</td><td class=\"number\">" + number_or_dash(each.lag) +
                 "</td><td class=\"number\" data-name=\"Match index\">" +
-                number_or_dash(each.match) + "</td><td data-name=\"Peer address\">" +
-                escape_html(each.address) + "</td><td data-name=\"Client address\">" +
-                (each.client_address.empty() ? "–" : escape_html(each.client_address)) +
-                "</td></tr>\n";
+                number_or_dash(each.match) + "</td>" + address_cells(each) + "</tr>\n";
     }
     text += "</tbody></table></div>\n";
     const overview::member* leader = view.find(view.status.leader);
@@ -191,8 +206,50 @@ std::string members_section(const overview& view) {
     return text;
 }
 
+// Lists the nodes of a cluster with several groups.
+std::string nodes_section(const overview& view) {
+    std::string text =
+        table_start("members", "Nodes",
+                    {"Node", "State", "#Leads", "#Groups", "Peer address", "Client address"});
+    for (const overview::member& each : view.members) {
+        text += "<tr><td>" + link_to(view, each) + "</td><td>" +
+                (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td class=\"number\">" +
+                number(view.groups_led_by(each.id)) + "</td><td class=\"number\">" +
+                number(view.groups_with_member(each.id)) + "</td>" + address_cells(each) +
+                "</tr>\n";
+    }
+    return text + "</tbody></table></div>\n";
+}
+
+std::string groups_section(const overview& view) {
+    std::string text = table_start(
+        "groups", "Groups",
+        {"Group", "Slots", "Leader", "Replica", "#Keys", "#Term", "#Applied index", "Members"});
+    for (const overview::group& each : view.groups) {
+        std::string state = name_of(each.readiness), members;
+        std::ranges::replace(state, '_', ' ');
+        for (const raftkit::node_id id : each.voters) members += ", " + number(id.value);
+        for (const raftkit::node_id id : each.learners)
+            members += ", " + number(id.value) + " (learner)";
+        const bool ready = each.readiness == raftkit::node_readiness::state::ready;
+        text += "<tr><td>" + number(each.number) + "</td><td>" + escape_html(each.slots) +
+                "</td><td>" + (each.leader ? "node " + number(each.leader.value) : "<b>none</b>") +
+                "</td><td>" + (ready ? state : "<b>" + state + "</b>") +
+                "</td><td class=\"number\" data-name=\"Keys\">" + number(each.keys) +
+                "</td><td class=\"number\" data-name=\"Term\">" + number(each.term) +
+                "</td><td class=\"number\" data-name=\"Applied index\">" + number(each.applied) +
+                "</td><td data-name=\"Members\">" + (members.empty() ? "–" : members.substr(2)) +
+                "</td></tr>\n";
+    }
+    return text + "</tbody></table></div>\n";
+}
+
 std::string node_section(const overview& view) {
     const raftkit::node_status& now = view.status;
+    const std::string uptime =
+        definition_item("Uptime", duration_text(static_cast<u64>(view.uptime.ns) / 1'000'000'000));
+    const std::string cluster = definition_item("Cluster id", cluster_id_text(now.cluster));
+    if (!view.groups.empty()) return "<h2>This node</h2>\n<dl>\n" + uptime + cluster + "</dl>\n";
     return "<h2>This node</h2>\n<dl>\n" + definition_item("Role", name_of(now.role)) +
            definition_item("Term", number(now.term.value)) +
            definition_item("Leader", now.leader ? "node " + number(now.leader.value) : "unknown") +
@@ -202,12 +259,11 @@ std::string node_section(const overview& view) {
            definition_item("Log entries", now.last < now.first ? "empty"
                                                                : number(now.first.value) + " to " +
                                                                      number(now.last.value)) +
-           definition_item("Uptime",
-                           duration_text(static_cast<u64>(view.uptime.ns) / 1'000'000'000)) +
+           uptime +
            definition_item(
                "Feature level",
                number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
-           definition_item("Cluster id", cluster_id_text(now.cluster)) + "</dl>\n";
+           cluster + "</dl>\n";
 }
 
 std::string activity_text(const overview::transfer& transfer) {
@@ -221,15 +277,13 @@ std::string activity_text(const overview::transfer& transfer) {
 }
 
 std::string snapshots_section(const overview& view) {
-    std::string text = "<h2 id=\"snapshots\">Snapshots in progress</h2>\n";
-    if (view.transfers.empty()) return text + "<p class=\"quiet\">None.</p>\n";
-    text +=
-        "<div class=\"wide\" tabindex=\"0\" role=\"region\" "
-        "aria-labelledby=\"snapshots\"><table>\n<thead><tr><th scope=\"col\">Activity</th><th "
-        "scope=\"col\">Progress</th><th scope=\"col\" "
-        "class=\"number\">Index</th></tr></thead>\n<tbody>\n";
+    if (view.transfers.empty())
+        return "<h2 id=\"snapshots\">Snapshots in progress</h2>\n<p class=\"quiet\">None.</p>\n";
+    std::string text =
+        table_start("snapshots", "Snapshots in progress", {"Activity", "Progress", "#Index"});
     for (const overview::transfer& each : view.transfers) {
-        const std::string activity = activity_text(each);
+        const std::string activity =
+            (each.group != 0 ? "group " + number(each.group) + ": " : "") + activity_text(each);
         std::string done = size_text(each.bytes);
         if (each.bytes_total != 0) {
             const u64 percent = static_cast<u64>(
@@ -251,11 +305,14 @@ std::string disk_section(const overview& view) {
     const u64 newest = now.newest_snapshot.at.index.value;
     const std::string free =
         view.free_bytes == raftkit::unmeasured ? "–" : size_text(view.free_bytes);
+    const std::string snapshots =
+        view.groups.empty()
+            ? definition_item("Newest snapshot",
+                              newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
+                  definition_item("Snapshot index", newest == 0 ? "–" : number(newest))
+            : definition_item("Newest snapshots", size_text(now.snapshot_bytes));
     return "<h2>Disk</h2>\n<dl>\n" + definition_item("Free space", free) +
-           definition_item("Log size", size_text(now.log_bytes)) +
-           definition_item("Newest snapshot",
-                           newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
-           definition_item("Snapshot index", newest == 0 ? "–" : number(newest)) +
+           definition_item("Log size", size_text(now.log_bytes)) + snapshots +
            definition_item("Snapshots kept", number(now.snapshots_kept)) +
            definition_item("Data directory", escape_html(view.directory), " class=\"whole\"") +
            "</dl>\n";
@@ -331,8 +388,10 @@ std::string overview_page(const overview& view, const std::string& nonce) {
             "</span></h1><span class=\"quiet\">as of <time>" + time + "</time></span></header>\n";
     text += "<p class=\"state " + state + "\" role=\"status\"><b>" + state + "</b>" +
             escape_html(report.text) + "</p>\n";
-    text += members_section(view) + snapshots_section(view) + node_section(view) +
-            disk_section(view) + security_section(view) + warnings_section(view);
+    text +=
+        view.groups.empty() ? members_section(view) : nodes_section(view) + groups_section(view);
+    text += snapshots_section(view) + node_section(view) + disk_section(view) +
+            security_section(view) + warnings_section(view);
     text += "</main>\n<footer>";
     text +=
         "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Refresh "

@@ -164,7 +164,8 @@ void protection::apply_reload(const reload_result& loaded) {
     for (const reload_callback& each : callbacks) each(loaded.why);
 }
 
-std::string protection::metrics(const std::string& labels, const peer_transport& transport) const {
+std::string protection::metrics(const std::string& labels,
+                                const peer_connections& transport) const {
     std::string text;
     const char* name = "";
     const auto begin = [&](const char* next, const char* type, const char* help) {
@@ -223,7 +224,7 @@ std::string protection::metrics(const std::string& labels, const peer_transport&
 }
 
 std::vector<std::pair<std::string, std::string>> protection::status_fields(
-    const peer_transport& transport) const {
+    const peer_connections& transport) const {
     const protection_options& security = options_->protection;
     const tls_status tls_state = tls.status(transport);
     const users* const accounts = auth.passwords.current_users();
@@ -248,7 +249,7 @@ std::vector<std::pair<std::string, std::string>> protection::status_fields(
     return all;
 }
 
-void protection::describe(const peer_transport& transport, overview& into) const {
+void protection::describe(const peer_connections& transport, overview& into) const {
     const protection_options& security = options_->protection;
     const tls_status tls_state = tls.status(transport);
     overview::security_summary& summary = into.protection;

@@ -37,11 +37,11 @@ public:
     using reload_callback = std::function<void(const std::string& why)>;
     void reload(reload_callback on_done);
 
-    std::string metrics(const std::string& labels, const peer_transport& transport) const;
+    std::string metrics(const std::string& labels, const peer_connections& transport) const;
     /// Returns the security status as pairs of name and value, for an operator.
     std::vector<std::pair<std::string, std::string>> status_fields(
-        const peer_transport& transport) const;
-    void describe(const peer_transport& transport, overview& into) const;
+        const peer_connections& transport) const;
+    void describe(const peer_connections& transport, overview& into) const;
 
     auth_state auth;
     certificates tls;

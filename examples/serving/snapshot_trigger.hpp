@@ -7,6 +7,8 @@
 
 #include <raftkit/policy/defaults.hpp>
 
+#include "options.hpp"
+
 namespace serving {
 
 struct snapshot_trigger {
@@ -42,5 +44,14 @@ private:
         return by_entries && by_entries->count == raftkit::trigger::by_hand;
     }
 };
+
+/// Applies --snapshot-entries and --trailing to a node's policies, whose trigger is a
+/// snapshot_trigger.
+template <class Policies>
+void apply_snapshot_options(const options& opts, Policies& policies) {
+    if (opts.snapshot_entries_given) policies.trigger.set_entry_count(opts.snapshot_entries);
+    policies.compaction.entries = opts.trailing;
+    if (opts.trailing_given) policies.compaction.bytes = raftkit::compaction::trailing::unlimited;
+}
 
 }  // namespace serving

@@ -1,6 +1,8 @@
 #pragma once
 // The servers' TLS types. A build without OpenSSL has placeholders, and no option can enable TLS.
 
+#include <functional>
+
 #if defined(SERVING_TLS)
 #include <raftkit/adapters/tls_stream.hpp>
 #endif
@@ -10,6 +12,7 @@ namespace serving {
 
 #if defined(SERVING_TLS)
 using peer_transport = raftkit::tls::transport;
+using peer_stream = raftkit::tls::stream;
 struct client_tls : raftkit::tls::session {
     client_tls(const raftkit::tls::credentials& credentials, bool dialled, std::string host)
         : session(credentials, dialled, {}, std::move(host)),
@@ -22,7 +25,19 @@ struct client_tls : raftkit::tls::session {
 };
 #else
 using peer_transport = raftkit::tcp_transport;
+using peer_stream = raftkit::tcp_streams::plain_stream;
 struct client_tls {};
 #endif
+
+/// A reference to the connections of a node's transport, or of the link that several groups share.
+struct peer_connections {
+    using visitor = std::function<void(raftkit::node_id peer, const peer_stream&)>;
+
+    template <class Link>
+    peer_connections(const Link& link)
+        : each_stream([&link](const visitor& visit) { link.each_stream(visit); }) {}
+
+    std::function<void(const visitor&)> each_stream;
+};
 
 }  // namespace serving

@@ -103,7 +103,7 @@ def values_of(name: str, text: str) -> set[str]:
 
 
 def overview_fields() -> Iterator[str]:
-    body = first_match(r"std::string overview_json\(.*?\{(.*?)\n\}", source("examples/serving/overview.cpp"))
+    body = first_match(r"void write_node\((.*)", source("examples/serving/overview_json.cpp"))
     path: list[str] = []
     for call, name, array in re.findall(r"""\.(open|close|add|add_string)\((?:"(\w+)")?(, '\[')?""", body):
         if call == "open":

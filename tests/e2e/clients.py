@@ -61,8 +61,8 @@ class Writers:
         for mode in modes:
             wait_until(lambda: self.written(mode) > had[mode] + 5000, "writes of " + mode)
 
-    def end(self, cluster):
-        """Reads back what was acknowledged. The errors of each mode, by kind."""
+    def stop(self):
+        """Stops the writers, and returns the errors of each mode, by kind."""
         errors = {}
         for process in self.running.values():
             process.terminate()
@@ -73,6 +73,11 @@ class Writers:
             assert process.returncode == 0, (mode, said)
             errors[mode] = json.loads(said.splitlines()[-1])
             assert "wrong value" not in errors[mode], (mode, said)
+        return errors
+
+    def end(self, cluster):
+        """Stops the writers, reads back the acknowledged writes, and returns the errors as stop() does."""
+        errors = self.stop()
         with cluster.leader().connect() as one:
             for mode, book in self.books.items():
                 with open(book, "rb") as file:

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import sys
 
-from support import DEADLINE, FAULTS, HERE, KVD, KVLOAD, SLOW, TIMED, folder, port_block, run, spawn, tests_of
+from support import DEADLINE, FAULTS, HERE, KVD, KVLOAD, SHORT, SLOW, TIMED, folder, port_block, run, spawn, tests_of
 
 PAGES = os.path.join(HERE, "../../include/raftkit/docs/operations")
 
@@ -139,6 +139,15 @@ def test_kvd_page():
     commands = "".join(sections_of("../servers/kvd.md", ["Starting a cluster", "kvload"]).values())
     commands = re.sub("[67]10", lambda found: ports[found[0]], commands.replace("--seconds 10", "--keys 200"))
     follow(BEFORE + commands + "kill $(jobs -p); wait")
+
+
+def test_sharding_page():
+    """the commands of the sharding page start a cluster, add a node, and restore a backup that can be joined"""
+    ports = {"610": port_prefix(), "710": port_prefix()}
+    sections = sections_of("../servers/kvd-sharding.md", ["Starting a cluster", "Adding a node", "Backup and restore"])
+    start, add, restore = (re.sub("[67]10", lambda found: ports[found[0]], text) for text in sections.values())
+    check = '\n[ "$(redis-cli -c -p %s1 GET greeting)" = hello ]\n' % ports["610"]
+    follow(BEFORE + start + add + check + restore + check + "rm -r data4\n" + add + "kill $(jobs -p); wait", SHORT)
 
 
 if __name__ == "__main__":

@@ -276,3 +276,15 @@ TEST_CASE("every accepted option value is valid for all components of a node") {
     CHECK(!check_values({"--cluster", "1=[::1]:" + std::string(300, '0') + "1", "--id", "1"}));
     CHECK(check_values({"--join", "ffffffffffffffff"}));
 }
+
+TEST_CASE("--groups is rejected together with the options that it cannot honour") {
+    const std::string base = node_lines + client_line + "data = data1\n";
+    CHECK(from_file(base + "groups = 1024\n").values.groups == 1024);
+    check_rejected(from_file(base + "groups = 1025\n"), "at most 1024");
+    check_rejected(from_file(base + "groups = 0\n"), "at least 1");
+    for (const char* line :
+         {"priority = 50\n", "disk-format = 1\n", "value-bytes-max = 40000000\n"}) {
+        CHECK(from_file(base + line).want == kvd::wish::run);
+        check_rejected(from_file(base + line + "groups = 4\n"), "with --groups");
+    }
+}

@@ -298,3 +298,32 @@ TEST_CASE("a pre-candidate is shown as a candidate in its own row of the page") 
     seen.status.leader = {};
     CHECK(has(overview_page(seen, "n"), "node 1 (this node)</td><td>up</td><td>candidate</td>"));
 }
+
+TEST_CASE(
+    "with several groups, the page counts each node's leaders and names the groups in trouble") {
+    overview view = healthy_overview();
+    for (raftkit::u64 number = 1; number <= 12; ++number) {
+        overview::group& each = view.groups.emplace_back();
+        each.number = number;
+        each.slots = "0-" + std::to_string(number);
+        each.leader = {number <= 7 ? 1U : 2U};
+        each.voters = {{1}, {2}};
+    }
+    view.groups[0].learners = {{3}};
+    CHECK(assess_health(view).text ==
+          "All 3 nodes are responding. Every group has a leader, and this node leads 7 of 12.");
+    const std::string json = overview_json(view);
+    CHECK(has(json, R"({"id":2,"silent":false,"groups":12,"groups_led":5,)"));
+    CHECK(has(json, R"({"id":3,"silent":false,"groups":1,"groups_led":0,)"));
+    CHECK(has(json, R"("voters":[1,2],"learners":[3],"readiness":"ready"})"));
+    CHECK(has(json, R"("node":{"id":1,"ready":true,)"));
+    CHECK(has(overview_page(view, "n"), "<tr><td>8</td><td>0-8</td><td>node 2</td><td>ready</td>"));
+
+    view.groups[3].readiness = view.status.readiness = raftkit::node_readiness::state::catching_up;
+    CHECK(assess_health(view).severity == health::warning);
+    CHECK(assess_health(view).text ==
+          "This node is not ready in group 4: it is catching up with the leader.");
+    for (std::size_t at = 2; at < view.groups.size(); ++at) view.groups[at].leader = {};
+    CHECK(assess_health(view).severity == health::problem);
+    CHECK(has(assess_health(view).text, "no leader of groups 3, 4, 5, 6, 7, 8, 9, 10 and 2 more,"));
+}

@@ -5,6 +5,7 @@
 //
 // With KVD_LOGIN=USER:PASSWORD it logs in, and with KVD_CA=FILE it speaks TLS. KVD_NAME is the
 // cluster's name, for sentinels. KVD_ANSWER_MS is the time after which a request is given up (3000).
+// With KVD_REFRESH_SLOTS=1, node-redis in cluster mode is made to reload its slot table after an error.
 //
 // The last line of its output is JSON: the errors by kind.
 // What a library repeats by itself is switched off: a write that was repeated unasked could be
@@ -97,6 +98,10 @@ async function main() {
         await new Promise((go) => setTimeout(go, 40));  // Leaves CPU time for other tests.
       } catch (error) {
         count(error);
+        // node-redis reloads its table only after MOVED, which a dead node cannot send. A request
+        // without a routing key goes to another node.
+        if (mode === 'redis-cluster' && process.env.KVD_REFRESH_SLOTS)
+          client.sendCommand(undefined, false, ['EXISTS', key]).catch(() => {});
         await new Promise((go) => setTimeout(go, 50));
       }
     }

@@ -1,8 +1,13 @@
-#include "host.hpp"
+#include "exit_messages.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdarg>
+#include <cstdio>
+#include <cstring>
 
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/io/clock.hpp>
 #include <raftkit/server_tools.hpp>
 
 #include "corruption_location.hpp"
@@ -58,6 +63,11 @@ void set_level(raftkit::presets::log_lines& lines, log_level wanted) {
     lines.turned_off = wanted == log_level::all
                            ? "--log problems writes fewer lines, --log nothing turns them off"
                            : "--log nothing turns these lines off, --log all writes more";
+}
+
+int say_not_started(const char* program, const std::string& why) {
+    say("%s: can't start: %s\n", program, why.c_str());
+    return 1;
 }
 
 int say_damaged(const char* program, const std::string& file, raftkit::u64 offset,

@@ -1,0 +1,342 @@
+// kvd with --groups: one node for each group, all on one drive::shared_loop. The groups share the
+// event loop, the log and the peer port.
+
+#include <deque>
+#include <filesystem>
+#include <set>
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/node/drive/shared_loop.hpp>
+#include <raftkit/node/hosting/components.hpp>
+#include <raftkit/policy/observe/tee.hpp>
+#include <raftkit/snapshot/store/chained.hpp>
+#include <raftkit/timers.hpp>
+#include <serving/client_advice.hpp>
+#include <serving/frontend.hpp>
+#include <serving/library_options.hpp>
+#include <serving/snapshot_trigger.hpp>
+
+#include "group_backup.hpp"
+#include "group_status.hpp"
+#include "session.hpp"
+
+namespace kvd {
+
+namespace {
+
+namespace hosting = raftkit::hosting;
+using raftkit::u64;
+
+struct group_policies : hosting::policies {
+    group_policies(hosting::policies defaults, const options& opts)
+        : hosting::policies(std::move(defaults)), observer{{hosting::policies::observer, {}, {}}} {
+        serving::apply_snapshot_options(opts, *this);
+        std::get<serving::cluster_view>(observer.observers).election_timeout = opts.election_max;
+    }
+
+    serving::snapshot_trigger trigger{};
+    raftkit::compaction::trailing compaction{};
+    raftkit::tee<hosting::group_observer, serving::cluster_view, serving::snapshot_sends> observer;
+};
+
+// One group's node, together with the objects that refer to it.
+struct replica {
+    using store = raftkit::chained<raftkit::file_snapshots>;
+    using node_type = raftkit::node<hosting::group_log, hosting::group_transport,
+                                    raftkit::exactly_once<keyspace>, store, group_policies>;
+
+    replica(hosting::group_parts parts, const options& opts)
+        : node(std::move(parts.options), std::move(parts.log), std::move(parts.transport),
+               make_keyspace(opts), store(std::move(parts.snapshots)),
+               group_policies(std::move(parts.policies), opts)),
+          hosted(node),
+          group(node) {}
+
+    serving::cluster_view& view() {
+        return std::get<serving::cluster_view>(node.policies().observer.observers);
+    }
+
+    node_type node;
+    hosting::hosted_node hosted;
+    group_on_node<node_type> group;
+};
+
+class sharded_backend final : public backend, private serving::frontend<server, session> {
+public:
+    explicit sharded_backend(server& owner)
+        : frontend(owner, program.name, owner.values()),
+          wal_(serving::make_wal_options(*options_)),
+          host_options_(make_host_options(owner.values())),
+          loop_(host_options_, {},
+                hosting::make_router(
+                    host_options_, guard.tls.transport(hosting::tcp_options_of(host_options_)))) {}
+
+    int open() override;
+    int run() override;
+    serving::frontend<server, session>& clients() override { return *this; }
+    std::vector<raft_group*> groups() override {
+        std::vector<raft_group*> all;
+        for (replica& each : replicas_) all.push_back(&each.group);
+        return all;
+    }
+
+    std::string metrics() override {
+        std::string text;
+        loop_.metrics(text);
+        return text + guard.metrics(
+                          "group=\"0\",node=\"" + std::to_string(options_->id.value) + '"', link());
+    }
+    serving::readiness_report readiness() override { return groups_readiness(*server_); }
+    serving::overview overview(const serving::channel& asks) override;
+    std::vector<std::pair<std::string, std::string>> protection() override {
+        return guard.status_fields(link());
+    }
+    std::string client_address(raftkit::node_id member, const serving::channel& asks) override;
+    bool is_silent(raftkit::node_id id) override;
+    void announce_client_addresses() override {
+        // Two valid addresses always fit.
+        (void)loop_.network().announce_metadata(
+            serving::client_address_announcement(*options_, bound_client_address()));
+    }
+    std::string found_cluster() override;
+
+    // Receives the host's reports about rejected connections.
+    void on(const raftkit::rejected& event) noexcept;
+
+private:
+    using link_type = hosting::tcp_host_link<serving::peer_stream>;
+
+    raftkit::host_options make_host_options(const options& opts);
+    const link_type& link() { return loop_.network().link<link_type>(); }
+    int open_groups();
+    int open_group(u64 number, const std::optional<raftkit::digest128>& backup);
+    int say_group_failed(replica& failed, const raftkit::error& why);
+    void after_iteration();
+    void check_groups(raftkit::instant now);
+    void warn_once(const std::string& text);
+
+    raftkit::wal_options wal_;
+    raftkit::damage log_damage_;
+    raftkit::host_options host_options_;
+    raftkit::drive::shared_loop loop_;
+    std::deque<replica> replicas_;
+    raftkit::server_tools::first_start_log first_start_;
+    raftkit::instant next_check_{};
+    std::set<std::string> warned_;
+    replica* failed_ = nullptr;  // the group that closed by itself, which stops the server
+};
+
+raftkit::host_options sharded_backend::make_host_options(const options& opts) {
+    raftkit::host_options host;
+    host.node = serving::make_node_options(opts, opts.command_bytes_max(), host.node);
+    host.node.bootstrap.reset();
+    host.node.who.cluster = 0;
+    host.name(sharded_cluster_name(opts.cluster_name, opts.groups)).data_in(opts.data);
+    for (const auto& [id, address] : opts.cluster) host.peer(id.value, address);
+    host.listen = opts.listen;
+    host.storage = &wal_;
+    host.found = &log_damage_;
+    return host.observe(*this);
+}
+
+int sharded_backend::open() {
+    if (const int exit_code = prepare(); exit_code != 0) return exit_code;
+    configure(loop_.log_lines());
+    if (const raftkit::result<void> done = loop_.open(); !done) {
+        if (log_damage_.file.empty())
+            return serving::say_not_opened(program_, *options_, done.why());
+        return serving::say_damaged(program_, log_damage_.file, log_damage_.offset,
+                                    log_damage_.where);
+    }
+    int exit_code = open_groups();
+    if (exit_code != 0) return exit_code;
+    exit_code = start(
+        loop_, loop_.log_lines(), [this] { return metrics(); }, [this] { return readiness(); });
+    if (exit_code != 0) return exit_code;
+    loop_.on_turn_end(
+        [](void* self) noexcept { static_cast<sharded_backend*>(self)->after_iteration(); }, this);
+    announce_client_addresses();
+    serving::say_ready(options_->id, bound_client_address(), loop_.listening_at());
+    first_start_.to = &loop_.log_lines();
+    first_start_.how = serving::join_steps_of(*options_);
+    // A new directory is no warning, so the status page does not get that line.
+    const auto keep = std::exchange(loop_.log_lines().keep, nullptr);
+    (void)first_start_.begin(replicas_.front().group.status(), options_->data);
+    loop_.log_lines().keep = keep;
+    guard.log_startup_warnings();
+    return 0;
+}
+
+int sharded_backend::open_groups() {
+    const options& opts = server_->values();
+    std::optional<raftkit::digest128> backup;
+    // An interrupted first start may have created only some of the groups.
+    if (!opts.begin_with.empty() && loop_.groups().size() < opts.groups) {
+        if (const std::string why = check_group_backups(opts, backup.emplace()); !why.empty()) {
+            serving::say("%s: cannot bootstrap from --begin-with %s: %s\n", program_,
+                         opts.begin_with.c_str(), why.c_str());
+            return 3;
+        }
+    } else if (!opts.begin_with.empty()) {
+        loop_.log_lines().line("--begin-with ignored: %s already holds data", opts.data.c_str());
+    }
+    for (u64 number = 1; number <= opts.groups; ++number) {
+        if (const int exit_code = open_group(number, backup); exit_code != 0) return exit_code;
+    }
+    return 0;
+}
+
+// `backup` is the digest of all snapshots of --begin-with, if they are needed.
+int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest128>& backup) {
+    const options& opts = server_->values();
+    std::vector<u64> ids;
+    for (const auto& [id, address] : opts.cluster) ids.push_back(id.value);
+    raftkit::group_options wanted(number);
+    auto parts = loop_.prepare(opts.join != 0 ? wanted.join(opts.join) : wanted.members(ids));
+    if (!parts) return serving::say_not_opened(program_, opts, parts.why());
+    // Each snapshot would give its group another cluster id, but --join needs one id for all groups.
+    raftkit::node_options& node_options = parts->options;
+    if (backup && node_options.bootstrap) {
+        node_options.who.cluster =
+            raftkit::cluster_id_of(node_options.cluster_name, *node_options.bootstrap, *backup);
+    }
+    replica& opened = replicas_.emplace_back(std::move(*parts), opts);
+    opened.group.number = number;
+    opened.group.slots = server_->slots().slots_of(number);
+    if (!opts.begin_with.empty()) {
+        const auto begun =
+            opened.node.bootstrap_if_new([&] { return open_group_backup(opts, number); });
+        if (!begun) return serving::say_not_begun(program_, opts.begin_with, begun.why());
+    }
+    // A closed node is no longer polled, so sessions must stop sending it requests at once.
+    opened.hosted.on_closed(
+        [](void* owner) noexcept { static_cast<server*>(owner)->groups_polled(); }, server_);
+    const raftkit::result<void> added = loop_.add(opened.hosted);
+    return added ? 0 : say_group_failed(opened, added.why());
+}
+
+int sharded_backend::say_group_failed(replica& failed, const raftkit::error& why) {
+    const std::string prefix =
+        std::string(program_) + ": group " + std::to_string(failed.group.number);
+    if (const raftkit::damage* found = failed.node.found()) {
+        return serving::say_damaged(prefix.c_str(),
+                                    found->file.empty() ? options_->data : found->file,
+                                    found->offset, found->where);
+    }
+    if (!failed.hosted.closed()) return serving::say_not_opened(prefix.c_str(), *options_, why);
+    serving::say("%s: stopped: %s\n", prefix.c_str(), to_string(why).c_str());
+    return why.code == raftkit::errc::foreign ? 3 : 1;  // A restart would not help.
+}
+
+int sharded_backend::run() {
+    loop_.run_here();
+    close_sessions();
+    if (const raftkit::error why = loop_.failure(); why && !stopping_) {
+        serving::say("%s: stopped: %s\n", program_, to_string(why).c_str());
+        return 1;
+    }
+    return failed_ != nullptr ? say_group_failed(*failed_, failed_->node.status().stop_cause) : 0;
+}
+
+serving::overview sharded_backend::overview(const serving::channel& asks) {
+    serving::overview page = empty_overview(asks);
+    describe_groups(*server_, asks, page);
+    page.status.log_bytes = serving::log_file_bytes(server_->values().log_directory());
+    std::error_code failed;
+    const auto space = std::filesystem::space(options_->data, failed);
+    if (!failed) page.free_bytes = space.available;
+    guard.describe(link(), page);
+    return page;
+}
+
+std::string sharded_backend::client_address(raftkit::node_id member, const serving::channel& asks) {
+    std::string address = configured_client_address(member, asks);
+    if (address.empty()) {
+        address = serving::announced_client_address(loop_.network().metadata_of(member),
+                                                    asks.secured(), server_->peer_address(member));
+    }
+    return address.empty() ? "" : serving::redirect_address(asks.socket(), address);
+}
+
+// A node that hangs keeps its connections, so only a leader notices that it does not respond.
+bool sharded_backend::is_silent(raftkit::node_id id) {
+    if (id == options_->id) return false;
+    if (!loop_.network().is_connected(id)) return true;
+    for (const raft_group* each : server_->groups()) {
+        if (each->leading && each->since_leader_changed() > options_->election_max &&
+            each->membership()->find(id) != nullptr)
+            return each->is_silent(id);
+    }
+    return false;
+}
+
+std::string sharded_backend::found_cluster() {
+    bool founds = false;
+    for (replica& each : replicas_) {
+        const raftkit::node_status now = each.group.status();
+        if (now.phase == raftkit::node_phase::recovering) return serving::still_opening_text;
+        if (!now.awaits_founding) continue;
+        raftkit::node_options changed = each.node.options();
+        changed.founds_cluster = founds = true;
+        if (const auto done = each.node.reconfigure(changed); !done) return to_string(done.why());
+    }
+    return founds ? "" : serving::not_founding_text;
+}
+
+// The library's own message can name only the cluster name, which includes the number of groups.
+void sharded_backend::on(const raftkit::rejected& event) noexcept {
+    if (std::string_view(event.why.where).find("another cluster") == std::string_view::npos) return;
+    warn_once((event.peer ? "node " + std::to_string(event.peer.value) : "another node") +
+              " was started with a different --groups or --cluster-name. This node runs " +
+              groups_option_text(server_->values().groups) + " and --cluster-name " +
+              options_->cluster_name + ", and all nodes need the same values");
+}
+
+// All groups tend to report the same problem, but the operator needs to read it only once.
+void sharded_backend::warn_once(const std::string& text) {
+    constexpr std::size_t remembered_max = 100;
+    if (warned_.size() == remembered_max) warned_.clear();
+    if (warned_.insert(text).second) loop_.log_lines().line("%s", text.c_str());
+}
+
+void sharded_backend::after_iteration() {
+    server_->groups_polled();
+    if (const raftkit::instant now = raftkit::monotonic_now(); now >= next_check_) {
+        next_check_ = now + raftkit::milliseconds(500);
+        check_groups(now);
+    }
+    serve_sessions();
+}
+
+// Logs what needs the operator's attention, and stops the server if a group has failed. A node that
+// lacks one group could not redirect that group's clients.
+void sharded_backend::check_groups(raftkit::instant now) {
+    for (replica& each : replicas_) {
+        const raftkit::node_status status = each.group.status();
+        each.group.update(status);
+        if (each.hosted.closed() && !stopping_ && failed_ == nullptr) {
+            failed_ = &each;
+            loop_.stop(raftkit::milliseconds(3900));
+        }
+        const raftkit::node_id wiped = each.view().take_wiped_member(options_->id);
+        const bool leads_itself = wiped == options_->id && each.group.leading;
+        if (wiped && !leads_itself && !options_->heal)
+            warn_once(server_->way_back_of(wiped, each.group));
+        const bool removed = each.view().is_removed(each.node.members(), status, now);
+        if (std::exchange(each.group.removed, removed) != removed && removed)
+            calls().warn(server_->removal_text(each.group));
+        if (serving::needs_operator(status.care)) warn_once(serving::autopilot_text(status));
+    }
+    const raftkit::node_status least_ready = least_ready_status(*server_);
+    if (options_->join == 0 || least_ready.waits_for_count == 0)
+        (void)first_start_.look(least_ready);
+    report_to_service_manager(least_ready);
+}
+
+}  // namespace
+
+std::unique_ptr<backend> make_sharded_backend(server& owner) {
+    return std::make_unique<sharded_backend>(owner);
+}
+
+}  // namespace kvd

@@ -1,0 +1,436 @@
+"""kvd --groups: routing by hash slot, the commands that cover several groups, administration, and cluster clients
+while a node is killed."""
+
+import binascii
+import collections
+import json
+import shutil
+import subprocess
+import time
+import urllib.error
+import urllib.request
+
+from clients import Writers, need_libraries
+from protection import Authority, Guarded, need_tls, new_user
+from support import (DEADLINE, SHORT, Cluster, Error, Load, Node, NotRun, encode, info, run, tests_of,
+                     wait_until)
+
+GROUPS = 6
+
+
+def slot_of(key):
+    tag = key.partition("{")[2].partition("}")[0] if "}" in key.partition("{")[2] else ""
+    return binascii.crc_hqx((tag or key).encode(), 0) % 16384
+
+
+def group_of(key):
+    return slot_of(key) * GROUPS // 16384 + 1
+
+
+def keys_in(group, count):
+    return [key for key in ("key%d" % k for k in range(40 * GROUPS + 20 * count)) if group_of(key) == group][:count]
+
+
+KEY = {group: keys_in(group, 1)[0] for group in range(1, GROUPS + 1)}
+
+
+def groups_of(node):
+    """Returns the fields of each group in RAFT STATUS, by group number."""
+    lines = (line.split(":") for line in node.ask("RAFT", "STATUS").decode().split("\r\n") if ":slots=" in line)
+    return {int(name[5:]): dict(field.split("=") for field in fields.split(",")) for name, fields in lines}
+
+
+def http_get(node, path):
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                "http://127.0.0.1:%d%s" % (node.client, path), timeout=DEADLINE) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as response:
+        return response.code, response.read().decode()
+
+
+class Sharding:
+    """The methods of a cluster whose nodes run with --groups. They tolerate a change of leader at any moment."""
+
+    def start(self):
+        for node in self.nodes:
+            node.start()
+        self.wait_until_ready()
+        for group in KEY:
+            wait_until(lambda: self.ask("RAFT", group, "LEVEL", 2) == "OK", "feature level 2")
+
+    def wait_until_ready(self):
+        for node in self.alive():
+            wait_until(lambda: http_get(node, "/readyz")[0] == 200, "node %d to be ready" % node.id)
+
+    def ask(self, *words):
+        """Follows redirects, and retries while the command was certainly not executed."""
+        target, replies = [self.alive()[0]], []
+
+        def answered():
+            reply = target[0].ask(*words)
+            replies.append(reply)
+            if isinstance(reply, Error) and reply.startswith("MOVED"):
+                target[0] = next((node for node in self.alive() if reply.endswith(":%d" % node.client)), target[0])
+            return not (isinstance(reply, Error) and reply.startswith(("MOVED", "CLUSTERDOWN", "LOADING")))
+        wait_until(answered, "a reply to %r" % (words,))
+        return replies[-1]
+
+    def put(self, key, value):
+        wait_until(lambda: self.ask("SET", key, value) == "OK", "SET " + key)
+
+    def leaders(self):
+        """Returns each group's leader if all running nodes agree and the leaders are running, or else None."""
+        views = [{number: int(group["leader"]) for number, group in groups_of(node).items()} for node in self.alive()]
+        agreed = all(view == views[0] for view in views)
+        return views[0] if agreed and set(views[0].values()) <= {node.id for node in self.alive()} else None
+
+    def wait_until_balanced(self):
+        even = {node.id: GROUPS // len(self.alive()) for node in self.alive()}
+        return wait_until(lambda: (now := self.leaders()) and collections.Counter(now.values()) == even and now,
+                          "evenly spread leaders")
+
+    def observe(self, look):
+        """Returns (leaders, look()) from a period in which the leaders were spread and no group changed its term."""
+        def terms():
+            return [[group["term"] for group in groups_of(node).values()] for node in self.alive()]
+
+        def stable():
+            before, leaders = terms(), self.wait_until_balanced()
+            seen = look()
+            return terms() == before and (leaders, seen)
+        return wait_until(stable, "a period without elections")
+
+
+class Sharded(Sharding, Cluster):
+    def __init__(self, count=3, options=(), start=True):
+        super().__init__(count, ["--groups", GROUPS, *options], SHORT, start)
+
+
+class SecuredSharded(Sharding, Guarded):
+    pass
+
+
+def need_tools():
+    if not shutil.which("redis-cli") or not shutil.which("redis-benchmark"):
+        raise NotRun("redis-cli was not found (apt install redis-tools)")
+
+
+def tool(name, node, *words):
+    return subprocess.run([name, "-p", str(node.client), *map(str, words)], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=DEADLINE)
+
+
+def failed_start(node, **override):
+    """Returns the exit code and the last log line of a node that must not start."""
+    node.start(wait=False, override=override)
+    return node.process.wait(DEADLINE), node.log_text().splitlines()[-1]
+
+
+def scan(node, *options):
+    keys, cursor = [], 0
+    with node.connect() as one:
+        while cursor != b"0":
+            reply = one.ask("SCAN", cursor, *options)
+            if isinstance(reply, Error):
+                return reply
+            cursor, keys = reply[0], keys + [key.decode() for key in reply[1]]
+    return sorted(keys)
+
+
+def test_keys_of_one_group():
+    """a command, a transaction and its watches may use any keys of one group, and get CROSSSLOT otherwise"""
+    with Sharded(1) as cluster, cluster.nodes[0].connect() as one, cluster.nodes[0].connect() as other:
+        first, second = keys_in(2, 2)
+        tagged = "{%s}.tagged" % first
+        assert one.ask("MSET", first, KEY[3], second, "b", tagged, "c") == "OK"
+        assert one.ask("MGET", first, second, tagged) == [KEY[3].encode(), b"b", b"c"]
+        for words in (["MSET", first, "x", KEY[3], "x"], ["DEL", first, second, KEY[3]], ["MGET", first, KEY[3]]):
+            assert one.ask(*words).startswith("CROSSSLOT")
+
+        def transaction(*commands):
+            return [one.ask(*words) for words in (["MULTI"], *commands, ["EXEC"])][1:]
+
+        for foreign, error in ((["SET", KEY[3], "x"], "CROSSSLOT"), (["FLUSHALL"], "ERR with --groups")):
+            _, rejected, result = transaction(["SET", second, "x"], foreign)
+            assert rejected.startswith(error) and result.startswith("EXECABORT"), (rejected, result)
+        assert transaction(["PING"], ["APPEND", second, "!"], ["GET", second])[-1] == ["PONG", 2, b"b!"]
+        assert transaction(["SET", KEY[5], "5"])[-1] == ["OK"] and one.ask("GET", KEY[5]) == b"5"
+        assert transaction(["PING"])[-1] == ["PONG"]
+
+        # Commands for other groups may come between WATCH and EXEC.
+        assert one.ask("WATCH", first) == "OK" and one.ask("GET", KEY[5]) == b"5"
+        assert transaction(["SET", second, "unchanged"])[-1] == ["OK"]
+        assert one.ask("WATCH", first) == "OK" and other.ask("SET", first, "changed") == "OK"
+        assert transaction(["SET", second, "lost"])[-1] is None
+        assert one.ask("WATCH", first) == "OK" and one.ask("WATCH", KEY[3]).startswith("CROSSSLOT")
+        assert transaction(["SET", second, "lost"])[-1] is None
+        assert one.ask("WATCH", first) == "OK" and transaction(["SET", KEY[3], "x"])[0].startswith("CROSSSLOT")
+        assert one.ask("WATCH", first) == "OK" and one.ask("GET", KEY[3]) is None and one.ask("UNWATCH") == "OK"
+        wait_until(lambda: info(cluster.nodes[0])["total_watched_keys"] == "0", "the watches to be released")
+        assert one.ask("GET", second) == b"unchanged"
+
+        for key in KEY.values():
+            assert one.ask("SET", key, "v", "PX", 50) == "OK"
+        wait_until(lambda: info(cluster.nodes[0])["expired_keys"] == str(GROUPS), "one expiry in each group")
+
+
+def test_pipeline_across_groups():
+    """a pipeline that spans groups is answered in order, and each read sees the writes before it"""
+    with Sharded(1) as cluster, cluster.nodes[0].connect() as one:
+        steps = []
+        for count in range(1, 41):
+            for key in KEY.values():
+                steps += [(["INCR", key], count), (["GET", key], b"%d" % count)]
+            steps += [(["MGET", KEY[1], KEY[1]], [b"%d" % count] * 2), (["ECHO", count], b"%d" % count),
+                      (["DBSIZE"], GROUPS)]
+        steps += [(["FLUSHALL"], "OK"), (["SET", KEY[4], "after"], "OK"), (["DBSIZE"], 1), (["GET", KEY[1]], None)]
+        one.send(b"".join(encode(*words) for words, _ in steps))
+        assert [one.read() for _ in steps] == [reply for _, reply in steps]
+
+
+def test_memory_limit():
+    """--max-memory limits the keys of all groups together"""
+    with Sharded(1, ["--max-memory", 3500]) as cluster:
+        replies = [cluster.ask("SET", key, "x" * 1000) for key in KEY.values()]
+        assert [reply[:3] for reply in replies] == ["OK"] * 3 + ["OOM"] * 3, replies
+
+
+def test_slot_table():
+    """every node redirects a key to its group's leader, and describes the same slot table"""
+    with Sharded() as cluster:
+        def look():
+            return [([node.ask("GET", key) for key in KEY.values()], node.ask("RAFT", 4, "LEVEL", 2),
+                     *(node.ask("CLUSTER", what) for what in ("SLOTS", "SHARDS", "NODES", "INFO", "MYID")),
+                     json.loads(http_get(node, "/overview.json")[1])) for node in cluster.nodes]
+        leaders, views = cluster.observe(look)
+        ports = {number: cluster.nodes[leader - 1].client for number, leader in leaders.items()}
+        ranges = {number: [-(-(number - 1) * 16384 // GROUPS), -(-number * 16384 // GROUPS) - 1] for number in KEY}
+        for node, (reads, level, slots, shards, nodes, summary, myid, page) in zip(cluster.nodes, views):
+            assert reads == [None if ports[number] == node.client else
+                             "MOVED %d 127.0.0.1:%d" % (slot_of(key), ports[number]) for number, key in KEY.items()]
+            assert level == "OK"
+            assert [(row[:2], [each[1] for each in row[2:]]) for row in slots] == [(ranges[n], [ports[n]]) for n in KEY]
+            for other, shard, line in zip(cluster.nodes, shards, nodes.decode().splitlines()):
+                owned = [ranges[number] for number in KEY if leaders[number] == other.id]
+                assert shard[1] == sum(owned, []) and shard[3][0][3] == other.client, shard
+                assert line.split()[8:] == ["%d-%d" % tuple(each) for each in owned], line
+                assert line.startswith(myid.decode()) == ("myself,master" in line) == (other is node), line
+            assert b"cluster_state:ok" in summary and b"cluster_size:3" in summary
+            assert {group["number"]: group["leader"] for group in page["groups"]} == leaders
+            assert [member["groups_led"] for member in page["members"]] == [2, 2, 2]
+
+        node = cluster.nodes[0]
+        assert info(node)["role"] == "master" and node.ask("ROLE")[0] == b"master"
+        assert 'raftkit_host_open_groups{group="0",node="1"} %d' % GROUPS in http_get(node, "/metrics")[1]
+        for words in (["SENTINEL", "MASTERS"], ["SUBSCRIBE", "+switch-master"]):
+            assert "not available with --groups" in node.ask(*words)
+        assert "needs a group number from 1 to 6" in node.ask("RAFT", "LEADER")
+        assert "must be from 1 to 6" in node.ask("RAFT", 7, "LEADER")
+        assert "omit the group number" in node.ask("RAFT", 1, "METRICS")
+        assert b"group:2\r\nslots:2731-5461\r\n" in node.ask("RAFT", 2, "STATUS")
+
+        for key in KEY.values():
+            cluster.put(key, key)
+        with node.connect() as one:
+            assert one.ask("READONLY") == "OK"
+            wait_until(lambda: all(one.ask("GET", key) == key.encode() for key in KEY.values()), "reads on followers")
+
+
+def test_commands_without_keys():
+    """SCAN, DBSIZE and FLUSHALL cover the groups that a node leads, and fail while a group has no leader"""
+    with Sharded() as cluster:
+        keys = sorted(key for group in KEY for key in keys_in(group, 3 * group))
+        for key in keys:
+            cluster.put(key, "v")
+        leaders, views = cluster.observe(lambda: [
+            (scan(node, "COUNT", 2), scan(node, "MATCH", "*1"), node.ask("DBSIZE")) for node in cluster.nodes])
+        for node, view in zip(cluster.nodes, views):
+            led = [key for key in keys if leaders[group_of(key)] == node.id]
+            assert view == (led, [key for key in led if key.endswith("1")], len(led))
+
+        def flush():
+            for key in KEY.values():
+                cluster.put(key, "v")
+            return cluster.nodes[0].ask("FLUSHALL"), [cluster.ask("EXISTS", key) for key in KEY.values()]
+        leaders, (reply, exist) = cluster.observe(flush)
+        assert reply == "OK" and exist == [int(leaders[number] != 1) for number in KEY]
+
+        survivor = cluster.nodes[0]
+        for node in cluster.nodes[1:]:
+            node.kill()
+        wait_until(lambda: all(group["leader"] == "0" for group in groups_of(survivor).values()), "no leaders")
+        for words in (["DBSIZE"], ["SCAN", 0], ["FLUSHALL"], ["CLUSTER", "SLOTS"], ["SET", KEY[1], "v"]):
+            assert survivor.ask(*words).startswith("CLUSTERDOWN no leader elected in group 1"), words
+        assert b"cluster_state:fail" in survivor.ask("CLUSTER", "INFO")
+        wait_until(lambda: http_get(survivor, "/readyz")[1].startswith("not ready (no_leader): in group 1,"), "/readyz")
+        assert "no leader of groups 1, 2, 3, 4, 5 and 6" in http_get(survivor, "/overview")[1]
+
+
+def test_exactly_once():
+    """a ONCE session belongs to one group, and any node answers a retry after that group's leader was killed"""
+    with Sharded() as cluster:
+        def until_known(node, *words):
+            return wait_until(lambda: not isinstance(reply := node.ask("ONCE", *words), Error) and reply, str(words))
+        first = cluster.nodes[0]
+        assert "send ONCE BEGIN <key>" in first.ask("ONCE", "BEGIN")
+        session = until_known(first, "BEGIN", KEY[4])
+        assert session.endswith(b"@4")
+        assert [until_known(node, session, 1, "INCR", KEY[4]) for node in cluster.nodes] == [1, 1, 1]
+        assert first.ask("ONCE", session, 2, "INCR", KEY[5]).startswith("CROSSSLOT")
+        assert first.ask("ONCE", session, 2, "FLUSHALL").startswith("ERR with --groups")
+        assert "not a valid session" in first.ask("ONCE", session[:-2], 2, "INCR", KEY[1])
+        with first.connect() as one:
+            replies = [one.ask(*words) for words in (["MULTI"], ["INCR", KEY[5]], ["ONCE", session, 2, "EXEC"])]
+            assert replies[-1].startswith("CROSSSLOT"), replies
+        cluster.nodes[wait_until(cluster.leaders)[4] - 1].kill()
+        survivor = cluster.alive()[0]
+        assert until_known(survivor, session, 1, "INCR", KEY[4]) == until_known(survivor, session, 1, "SETTLE") == 1
+        assert cluster.ask("GET", KEY[4]) == b"1" and cluster.ask("GET", KEY[5]) is None
+
+
+def test_failover():
+    """redis-cli -c and redis-benchmark --cluster work after a kill, no acknowledged write is lost, the leaders spread
+    again, and a restart of all nodes keeps the data"""
+    need_tools()
+    with Sharded(options=["--snapshot-entries", 100, "--trailing", 10]) as cluster:
+        entry, victim = cluster.nodes[0], cluster.nodes[2]
+        written = []
+
+        def write_with_redis_cli(count):
+            goal = len(written) + count
+            for attempt in range(100 * count):
+                key = "cli-%d-%d" % (goal, attempt)
+                if tool("redis-cli", entry, "-c", "SET", key, key).stdout == "OK\n":
+                    written.append(key)
+                if len(written) == goal:
+                    return
+                time.sleep(0.01)
+            raise AssertionError("redis-cli could not write")
+
+        def benchmark():
+            done = tool("redis-benchmark", entry, "--cluster", "-t", "set,get,mset", "-n", 300, "-c", 6, "-q")
+            return done.returncode == 0 and done.stdout.count("requests per second") == 3
+
+        cluster.wait_until_balanced()
+        wait_until(benchmark, "redis-benchmark on three nodes")
+        with Load(cluster, clients=2) as load:
+            write_with_redis_cli(20)
+            victim.kill()
+            write_with_redis_cli(40)
+            cluster.wait_until_balanced()
+            wait_until(benchmark, "redis-benchmark on two nodes")
+            victim.start()
+            cluster.wait_until_ready()
+        assert load.acknowledged() > 0
+        cluster.wait_until_balanced()
+        for node in cluster.nodes:
+            node.kill()
+        cluster.start()
+        cluster.verify()
+        assert [cluster.ask("GET", key).decode() for key in written] == written
+        assert [node.stop() for node in cluster.nodes] == [0, 0, 0]
+
+
+def test_libraries():
+    """ioredis and node-redis write to all slots again while the killed node stays down, and lose no write"""
+    need_libraries()
+    modes = ["ioredis-cluster", "redis-cluster"]
+    with Sharded() as cluster:
+        cluster.wait_until_balanced()
+        with Writers(cluster, [node.client for node in cluster.nodes], 0, modes, KVD_REFRESH_SLOTS="1") as writers:
+            def written(mode):
+                writers.written(mode)
+                with open(writers.books[mode]) as book:
+                    return [line.split() for line in book if line.endswith("\n")]
+
+            writers.go_on(modes)
+            cluster.nodes[1].kill()
+            writers.go_on(modes)
+            for mode in modes:
+                before = len(written(mode))
+                wait_until(lambda: {group_of(key) for key, _ in written(mode)[before:]} == set(KEY), mode)
+            pairs = written(modes[0]) + written(modes[1])
+            errors = writers.stop()
+        assert not any("stale read" in kinds for kinds in errors.values()), errors
+        for group in KEY:
+            keys, values = zip(*(pair for pair in pairs if group_of(pair[0]) == group))
+            assert cluster.ask("MGET", *keys) == [value.encode() for value in values]
+
+
+def test_number_of_groups():
+    """the number of groups cannot change, and nodes with different numbers reject each other"""
+    with Sharded(2, start=False) as cluster, Cluster(1) as single:
+        first, second = cluster.nodes
+        first.start()
+        second.start(override={"--groups": "4"})
+        for node, groups in ((first, 6), (second, 4)):
+            node.wait_for_log("was started with a different --groups or --cluster-name. This node runs with "
+                              "--groups %d" % groups)
+        assert http_get(first, "/readyz")[0] == 503
+        assert second.stop() == 0
+        code, line = failed_start(second)
+        assert code == 3 and line.endswith("cannot change. Start this node with --groups 4"), line
+        assert first.stop() == 0 and single.nodes[0].stop() == 0
+        code, line = failed_start(single.nodes[0], **{"--data": first.data})
+        assert code == 3 and line.endswith("Start this node with --groups 6"), line
+        code, line = failed_start(first, **{"--data": single.nodes[0].data})
+        assert code == 3 and line.endswith("Start this node without --groups"), line
+
+
+def test_adding_and_removing():
+    """a cluster is bootstrapped on request, a new node joins every group, and the old node leaves them"""
+    with Sharded(1, ["--found", "on-request"], start=False) as cluster:
+        first = cluster.nodes[0].start()
+        assert http_get(first, "/readyz")[0] == 503
+        wait_until(lambda: first.ask("RAFT", "FOUND") == "OK", "RAFT FOUND")
+        for key in KEY.values():
+            cluster.put(key, key)
+        second = Node(cluster, 2)
+        cluster.nodes.append(second)
+        second.start("--join", info(first)["cluster_id"])
+        second.wait_for_log("RAFT <group> ADD 2 127.0.0.1:%d VOTER, for every group" % second.peer)
+        for group in KEY:
+            assert cluster.ask("RAFT", group, "ADD", 2, "127.0.0.1:%d" % second.peer, "VOTER") == "OK"
+        cluster.wait_until_ready()
+        for group in KEY:
+            wait_until(lambda: cluster.ask("RAFT", group, "REMOVE", 1) == "OK" or
+                       groups_of(second)[group]["members"] == "2", "the removal")
+        first.kill()
+        assert [cluster.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
+
+
+def test_wiped_node():
+    """with --heal yes, a node whose directory was wiped returns to every group"""
+    with Sharded(options=["--heal", "yes"]) as cluster:
+        for key in KEY.values():
+            cluster.put(key, key)
+        wiped = cluster.nodes[1]
+        wiped.kill()
+        shutil.rmtree(wiped.data)
+        wiped.start()
+        cluster.wait_until_ready()
+        assert [group["keys"] for group in groups_of(wiped).values()] == ["1"] * GROUPS
+
+
+def test_tls_and_users():
+    """the nodes connect with TLS, and a group number does not bypass the permissions of RAFT"""
+    need_tls()
+    (admin, first), (password, second) = new_user("root", "admin"), new_user("app", "write")
+    cluster = SecuredSharded(options=["--groups", GROUPS], election=SHORT).admit(first + second, ("root", admin))
+    with cluster.certify(Authority(), "--tls-cluster", "yes"):
+        cluster.start()
+        cluster.put(KEY[1], "v")
+        node = cluster.nodes[0]
+        wait_until(lambda: node.ask("RAFT", "TLS").count(b"secured=1") == 2, "both peers to use TLS")
+        assert http_get(node, "/overview")[0] == 401
+        with node.connect() as one:
+            assert one.ask("AUTH", "app", password) == "OK"
+            assert isinstance(one.ask("RAFT", 2, "LEADER"), int)
+            assert one.ask("RAFT", 2, "TRANSFER").startswith("NOPERM")
+            assert one.ask("RAFT", 2, 2, "TRANSFER").startswith("ERR unknown subcommand")
+            assert one.ask("RESET") == "RESET" and one.ask("RAFT", 2, "LEADER").startswith("NOAUTH")
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()), together=4)
