@@ -146,14 +146,11 @@ wait_caught_up() { # id: it applied what the leader had committed
     die "node $1 did not catch up to entry $goal within 30 seconds"
 }
 
-leader_count() { cli "$1" RAFT STATUS | grep -c "leader=$2,"; } # the node to ask, the leader's id
+show_groups() { echo_and_run redis-cli -p "${client[1]}" RAFT STATUS | grep -E '^\$|slots='; }
 
-wait_until_spread() { # groups per node, ids...
-    local id even
+wait_until_spread() { # Waits until each of the three nodes leads two groups.
     for ((tries = 0; tries < 1200; ++tries)); do
-        even=yes
-        for id in "${@:2}"; do (($(leader_count "$2" "$id") == $1)) || even=''; done
-        [[ -n $even ]] && return 0
+        [[ $(for id in 1 2 3; do field "$id" groups_led; done | xargs) == '2 2 2' ]] && return 0
         sleep 0.1
     done
     die "the leaders did not spread evenly within two minutes"
@@ -279,20 +276,15 @@ keys=$(wc -l <"$work/acknowledged")
 heading "Start a new cluster with six Raft groups (--groups 6), and kill a node under load"
 for id in 1 2 3; do kill_node "$id" KILL; done
 rm -rf "$work"/data-? "$work/acknowledged"
-sharded=(--groups 6 --election-ms 500-1000)
-for id in 1 2 3; do start "$id" "${sharded[@]}"; done
-wait_until_spread 2 1 2 3
-echo_and_run redis-cli -p "${client[1]}" RAFT STATUS | grep -E '^\$|slots='
+for id in 1 2 3; do start "$id" --groups 6 --election-ms 500-1000; done
+wait_until_spread
+show_groups
 start_load sharded 4
-sleep 1
+sleep 2
 say_on_own_line "killing node 3, which leads two groups"
 kill_node 3 KILL
 wait_for_load
-wait_until_spread 3 1 2
-say "nodes 1 and 2 now lead three groups each"
-start 3 "${sharded[@]}"
-wait_until_spread 2 1 2 3
-say "node 3 has restarted, and every node leads two groups again"
+show_groups
 read_back
 ((keys += $(wc -l <"$work/acknowledged")))
 

@@ -4,6 +4,7 @@ what it saw there."""
 import os
 
 from browser import Browser, or_leave
+from sharding import Sharded
 from support import SLOW, TIMED, Cluster, run, tests_of, wait_until
 from wires import FaultyCluster, PROXY
 
@@ -106,6 +107,22 @@ def test_install():
         title(browser, "OK")
         assert "None." in text(browser)
         only_here(browser, away)
+
+
+def test_groups():
+    """with --groups, the page shows how many groups each node leads, also after a node has died"""
+    leads = "return [...document.querySelectorAll('#members + div td:nth-child(3)')].map(one => +one.textContent)"
+    with Sharded() as cluster, Browser() as browser:
+        browser.open(place(cluster.nodes[0]))
+        title(browser, "OK: kvd node 1")
+        wait_until(lambda: browser.run(leads) == [2, 2, 2], "evenly spread leaders")
+        assert "13654-16383" in text(browser)
+        pictures(browser, "groups")
+        cluster.nodes[2].kill()
+        title(browser, "WARNING: kvd node 1")
+        wait_until(lambda: (now := browser.run(leads))[2] == 0 and sum(now) == 6, "new leaders")
+        pictures(browser, "groups-with-a-dead-node")
+        only_here(browser, cluster.nodes[0])
 
 
 if __name__ == "__main__":

@@ -87,8 +87,9 @@ class Sharding:
 
     def wait_until_balanced(self):
         even = {node.id: GROUPS // len(self.alive()) for node in self.alive()}
+        # A node waits a minute between two transfers of a group, and longer if load has caused extra elections.
         return wait_until(lambda: (now := self.leaders()) and collections.Counter(now.values()) == even and now,
-                          "evenly spread leaders")
+                          "evenly spread leaders", 4 * DEADLINE)
 
     def observe(self, look):
         """Returns (leaders, look()) from a period in which the leaders were spread and no group changed its term."""
