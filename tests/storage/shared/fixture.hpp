@@ -70,8 +70,10 @@ struct test_host {
     explicit test_host(sim_disk& disk, const shared_log_options& options = small_limits(),
                        wal_options files = small_segments())
         : log(std::move(files), disk.files(), stepped_runner(thread), options) {}
-    template <storage Storage>
-    test_host(Storage inner, const shared_log_options& options) : log(std::move(inner), options) {}
+    // `inner` is a Storage, or the options of a wal on real files.
+    template <class Inner>
+        requires storage<Inner> || std::same_as<Inner, wal_options>
+    test_host(Inner inner, const shared_log_options& options) : log(std::move(inner), options) {}
 
     result<void> open() { return log.open(host_identity, {&box}); }
 
@@ -233,11 +235,18 @@ inline void write_garbage(test_host& host, test_group& group, u64 rounds) {
     }
 }
 
+inline std::vector<std::string> segments_on(const sim_disk& disk) {
+    std::vector<std::string> segments;
+    for (const std::string& path : disk.paths()) {
+        if (path.starts_with("host/log/wal-")) segments.push_back("/" + path);
+    }
+    return segments;
+}
+
 // Returns the file and the offset of the first stored entry whose body is filled with `mark`.
 inline std::pair<std::string, u64> place_of(const sim_disk& disk, u8 mark) {
     const std::vector<std::byte> pattern(12, std::byte{mark});
-    for (const std::string& path : disk.paths()) {
-        if (!path.starts_with("/host/log/wal-")) continue;
+    for (const std::string& path : segments_on(disk)) {
         const std::vector<std::byte> bytes = disk.content(path);
         const auto at = std::search(bytes.begin(), bytes.end(), pattern.begin(), pattern.end());
         if (at != bytes.end()) return {path, static_cast<u64>(at - bytes.begin())};

@@ -16,7 +16,7 @@ u64 seeds() {
     return chosen != nullptr ? std::strtoull(chosen, nullptr, 10) : 8;
 }
 
-TEST_CASE("a shared log matches the model across restarts, crashes and power cuts") {
+TEST_CASE("a shared log matches the model across restarts, crashes, power cuts and full disks") {
     u64 copied = 0, compactions = 0;
     for (u64 seed = 1; seed <= seeds(); ++seed) {
         CAPTURE(seed);
@@ -31,6 +31,8 @@ TEST_CASE("a shared log matches the model across restarts, crashes and power cut
             {
                 test_host host(disk, options);
                 REQUIRE(check_host(host, made) == "");
+                if (end != 0 && seed % 3 == 0)
+                    disk.set_capacity(disk.used_bytes() + random.below(40'000));
                 workload work(host, made, random.next(), 1 + seed % 5, seed % 2 == 0);
                 REQUIRE(work.run_steps(random.between(50, 350)) == "");
                 REQUIRE(!host.log.failure());
@@ -39,6 +41,7 @@ TEST_CASE("a shared log matches the model across restarts, crashes and power cut
                 compactions += host.log.counters().compactions;
                 if (end != 0) disk.crash_at(1);
             }
+            disk.set_capacity(sim_disk::unlimited);
             if (end == 1) disk.process_crash();
             if (end == 2) disk.power_cut();
             // An orderly close() commits everything.

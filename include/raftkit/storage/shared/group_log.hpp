@@ -16,13 +16,13 @@ struct persist_batch;
 struct persisted;
 struct recovered_log;
 
-namespace hosting {
-
-namespace shared_disk {
+namespace detail::shared_disk {
 class engine;
 struct open_group;
 struct repair_request;
-}  // namespace shared_disk
+}  // namespace detail::shared_disk
+
+namespace hosting {
 
 /// A Storage that keeps the log of one group in a shared_log, which must outlive it.
 ///
@@ -80,13 +80,13 @@ public:
 
 private:
     friend class shared_log;
-    group_log(shared_disk::engine& log, u64 group) noexcept : log_(&log), group_(group) {}
+    group_log(detail::shared_disk::engine& log, u64 group) noexcept : log_(&log), group_(group) {}
     result<recovered_log> open(const identity& who, completion_port port,
-                               const shared_disk::repair_request* repairs) noexcept;
+                               const detail::shared_disk::repair_request* repairs) noexcept;
 
-    shared_disk::engine* log_;
+    detail::shared_disk::engine* log_;
     u64 group_;
-    shared_disk::open_group* open_ = nullptr;  // The engine owns it. Null while closed.
+    detail::shared_disk::open_group* open_ = nullptr;  // The engine owns it. Null while closed.
 };
 
 }  // namespace hosting

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/storage/shared/detail/inner_storage.hpp>
+#include <raftkit/storage/shared/detail/wal_directory.hpp>
 #include <raftkit/storage/shared/group_log.hpp>
-#include <raftkit/storage/shared/inner_storage.hpp>
 #include <raftkit/storage/shared/options.hpp>
-#include <raftkit/storage/shared/wal_directory.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace hosting {
@@ -35,15 +35,16 @@ public:
     /// on a simulated disk. This log can salvage and scrub.
     template <class Files, class Runner>
     shared_log(wal_options disk, Files files, Runner runner, shared_log_options options)
-        : shared_log(shared_disk::inner_storage(shared_disk::wal_directory<Files, Runner>(
-                         std::move(disk), std::move(files), std::move(runner))),
-                     options) {}
+        : shared_log(
+              detail::shared_disk::inner_storage(detail::shared_disk::wal_directory<Files, Runner>(
+                  std::move(disk), std::move(files), std::move(runner))),
+              options) {}
     /// Uses any Storage that is not open yet. This log can neither salvage nor scrub.
     template <storage Storage>
     explicit shared_log(Storage inner, shared_log_options options = {})
-        : shared_log(
-              shared_disk::inner_storage(shared_disk::custom_storage<Storage>(std::move(inner))),
-              options) {}
+        : shared_log(detail::shared_disk::inner_storage(
+                         detail::shared_disk::custom_storage<Storage>(std::move(inner))),
+                     options) {}
     /// Moving the log keeps its group_log handles valid.
     shared_log(shared_log&&) noexcept;
     ~shared_log();
@@ -111,9 +112,9 @@ public:
     void close() noexcept;
 
 private:
-    shared_log(shared_disk::inner_storage inner, const shared_log_options& options);
+    shared_log(detail::shared_disk::inner_storage inner, const shared_log_options& options);
 
-    detail::owned<shared_disk::engine> engine_;
+    detail::owned<detail::shared_disk::engine> engine_;
 };
 
 }  // namespace hosting

@@ -16,7 +16,7 @@ struct shared_log_options {
     /// The log copies live data forward only while it is larger than this value, and larger than
     /// three times its live bytes.
     u64 reclaim_bytes_min = u64{256} << 20;
-    /// The size of one read from the log, and the unit in which the log reclaims space.
+    /// The size of one read from the log, and the unit in which the log reclaims space. A read is up to four times as large while hundreds of groups are waiting for entries.
     u32 read_bytes = 1U << 20;
     /// How long an echo (the second copy of a term and a vote) waits for a commit that it can join.
     duration echo_delay = seconds(1);
@@ -49,6 +49,7 @@ struct shared_log_counters {
     u64 compactions = 0;          ///< Compactions of the inner storage.
     u64 snapshots_requested = 0;  ///< Requests to a group to compact its log, due to the budget.
     u64 budget_rejections = 0;    ///< Calls of ready_for() that returned false due to the budget.
+    u64 disk_rejections = 0;      ///< Calls of ready_for() that returned false due to a full disk.
     u64 salvaged_records = 0;     ///< Corrupt records that open() replaced by their echoes.
     u64 lost_entries = 0;         ///< Live entries that corruption destroyed.
 };

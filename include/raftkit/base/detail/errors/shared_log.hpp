@@ -50,7 +50,7 @@ inline constexpr struct shared_log_error_group : error_group {
     message inconsistent{"shared_log: inconsistent records",
         "the records of group # in the host's log contradict each other", end_in_doubt.remedy};
     cause entries_lost{"shared_log: entries are lost",
-        "corruption of the host's log has destroyed entries of this group"};
+        "the host's log has lost entries of this group"};
     message group_busy{"shared_log: the group is in use",
         "group # is open on this host, or is still being closed or removed",
         "Stop the group and wait until it has closed, then try again"};

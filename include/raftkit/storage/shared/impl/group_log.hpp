@@ -1,7 +1,7 @@
 #pragma once
 // The member functions of group_log.
 
-#include <raftkit/storage/shared/engine.hpp>
+#include <raftkit/storage/shared/detail/engine.hpp>
 #include <raftkit/storage/shared/group_log.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -19,13 +19,13 @@ RAFTKIT_INLINE result<recovered_log> group_log::open(const identity& who,
 RAFTKIT_INLINE result<recovered_log> group_log::repair(const identity& who, completion_port port,
                                                        const log_base* snapshot,
                                                        index_t reaches) noexcept {
-    const shared_disk::repair_request request{snapshot, reaches};
+    const detail::shared_disk::repair_request request{snapshot, reaches};
     return open(who, port, &request);
 }
 
 RAFTKIT_INLINE result<recovered_log> group_log::open(
     const identity& who, completion_port port,
-    const shared_disk::repair_request* repairs) noexcept {
+    const detail::shared_disk::repair_request* repairs) noexcept {
     RAFTKIT_ASSERT(open_ == nullptr);
     const std::lock_guard hold(log_->mutex);
     if (!log_->is_open) return error{errc::stopped, 0, detail::shared_log_errors.not_open};
@@ -38,7 +38,7 @@ RAFTKIT_INLINE result<recovered_log> group_log::open(
 
 RAFTKIT_INLINE result<identity> group_log::stored_identity() const noexcept {
     const std::lock_guard hold(log_->mutex);
-    const shared_disk::group_state* const state = log_->log.contents.find(group_);
+    const detail::shared_disk::group_state* const state = log_->log.contents.find(group_);
     if (state != nullptr && state->stored) return state->meta.self;
     return error{errc::not_found, 0, detail::shared_log_errors.group_unknown, group_};
 }
@@ -81,14 +81,13 @@ RAFTKIT_INLINE instant group_log::tick(instant) noexcept {
 
 RAFTKIT_INLINE bool group_log::ready_for(u64 bytes) const noexcept {
     if (open_ == nullptr || open_->held) return open_ != nullptr;
-    if (!log_->budget.admits(*open_->state)) {
-        const std::lock_guard hold(log_->mutex);
-        ++log_->log.counters.budget_rejections;
-        return false;
-    }
-    bytes += shared_disk::record_overhead_bytes + log_->log.writer.queued_bytes();
-    if (log_->inner.ready_for(bytes)) return true;
-    log_->reclaim.on_disk_full(bytes);
+    bytes += detail::shared_disk::record_overhead_bytes + log_->log.writer.queued_bytes();
+    const bool within_budget = log_->budget.admits(*open_->state);
+    if (within_budget && log_->inner.ready_for(bytes)) return true;
+    const std::lock_guard hold(log_->mutex);
+    shared_log_counters& counters = log_->log.counters;
+    ++(within_budget ? counters.disk_rejections : counters.budget_rejections);
+    if (within_budget) log_->reclaim.on_disk_full(bytes);
     return false;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // The member functions of shared_log.
 
-#include <raftkit/storage/shared/engine.hpp>
+#include <raftkit/storage/shared/detail/engine.hpp>
 #include <raftkit/storage/shared/log.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -9,9 +9,9 @@ namespace hosting {
 
 RAFTKIT_INLINE shared_log::shared_log(wal_options disk, shared_log_options options)
     : shared_log(std::move(disk), posix_files{}, adaptive_runner{}, options) {}
-RAFTKIT_INLINE shared_log::shared_log(shared_disk::inner_storage inner,
+RAFTKIT_INLINE shared_log::shared_log(detail::shared_disk::inner_storage inner,
                                       const shared_log_options& options)
-    : engine_(new shared_disk::engine(std::move(inner), options)) {}
+    : engine_(new detail::shared_disk::engine(std::move(inner), options)) {}
 RAFTKIT_INLINE shared_log::shared_log(shared_log&&) noexcept = default;
 RAFTKIT_INLINE shared_log::~shared_log() = default;
 
@@ -41,7 +41,7 @@ RAFTKIT_INLINE result<log_scrubbed> shared_log::scrub_step() noexcept {
 
 RAFTKIT_INLINE bool shared_log::is_durable(u64 group) const noexcept {
     const std::lock_guard hold(engine_->mutex);
-    const shared_disk::group_state* const state = engine_->log.contents.find(group);
+    const detail::shared_disk::group_state* const state = engine_->log.contents.find(group);
     return state == nullptr || state->last_write <= engine_->log.durable;
 }
 
@@ -57,14 +57,14 @@ RAFTKIT_INLINE std::vector<stored_group> shared_log::groups() const {
 
 RAFTKIT_INLINE std::optional<stored_group> shared_log::find(u64 group) const {
     const std::lock_guard hold(engine_->mutex);
-    const shared_disk::group_state* const state = engine_->log.contents.find(group);
+    const detail::shared_disk::group_state* const state = engine_->log.contents.find(group);
     if (state == nullptr || !state->stored) return std::nullopt;
     return state->summary(engine_->groups.open.contains(group));
 }
 
 RAFTKIT_INLINE bool shared_log::was_removed(u64 group) const noexcept {
     const std::lock_guard hold(engine_->mutex);
-    const shared_disk::group_state* const state = engine_->log.contents.find(group);
+    const detail::shared_disk::group_state* const state = engine_->log.contents.find(group);
     return state != nullptr && state->meta.was_removed;
 }
 
@@ -75,7 +75,7 @@ RAFTKIT_INLINE error shared_log::failure() const noexcept {
 
 RAFTKIT_INLINE shared_log_counters shared_log::counters() const noexcept {
     const std::lock_guard hold(engine_->mutex);
-    const shared_disk::log_contents& contents = engine_->log.contents;
+    const detail::shared_disk::log_contents& contents = engine_->log.contents;
     shared_log_counters counters = engine_->log.counters;
     counters.groups = contents.stored_groups;
     counters.live_bytes = contents.extents.live_bytes();

@@ -7,11 +7,11 @@
 
 #include <map>
 
-#include <raftkit/storage/shared/open_group.hpp>
-#include <raftkit/storage/shared/writer.hpp>
+#include <raftkit/storage/shared/detail/open_group.hpp>
+#include <raftkit/storage/shared/detail/writer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 class read_sweep {
 public:
@@ -23,6 +23,12 @@ public:
     }
     // Returns the sequence number at which the next read should start, or 0 if none is due.
     u64 next_read(instant now);
+    // Returns the size of the next read. Each answer costs a poll of its group, so the window grows
+    // when hundreds of groups wait, as they do after a restart.
+    u32 read_bytes() const noexcept {
+        return log_->options.read_bytes *
+               static_cast<u32>(std::clamp<u64>(pending_.size() / 128, 1, 4));
+    }
     // Returns when next_read() must be called again if nothing else happens.
     instant deadline() const noexcept { return pending_.empty() ? never : polls_due_; }
     // Makes `records` the window, and answers the loads that start in it.
@@ -53,7 +59,6 @@ private:
     bool in_window(u64 sequence) const noexcept { return sequence - first_ < records_.size(); }
     void serve(const pending_load& load);
     error collect(const group_state& group, const load_request& request, std::vector<run>& into);
-    static error copy_to_runs(std::span<const byte_span> pieces, u64 bytes, std::vector<run>& into);
 
     log_state* log_;
     // The key is the record that contained the load's first entry when the load was queued.
@@ -130,7 +135,7 @@ inline void read_sweep::on_read(std::vector<run> records) {
         serve(load);
     }
     // The window also serves later loads, but it must not pin the memory of a huge entry.
-    if (bytes > log_->options.read_bytes + (u64{8} << 20)) {
+    if (bytes > 4 * u64{log_->options.read_bytes} + (u64{8} << 20)) {
         records_.clear();
         window_.clear();
     }
@@ -176,27 +181,5 @@ inline error read_sweep::collect(const group_state& group, const load_request& r
     return copy_to_runs(pieces_, bytes, into);
 }
 
-// Copies the entries into one new block, so that a group does not keep the whole window in memory.
-inline error read_sweep::copy_to_runs(std::span<const byte_span> pieces, u64 bytes,
-                                      std::vector<run>& into) {
-    block* const owner = allocate_block(static_cast<u32>(bytes));
-    if (owner == nullptr) return {errc::busy, 0, detail::shared_log_errors.out_of_memory};
-    byte_writer out({owner->bytes(), bytes});
-    for (const byte_span piece : pieces) out.put_bytes(piece);
-    for (u32 offset = 0; offset < bytes;) {
-        const record_header header = load_record_header(owner->bytes() + offset);
-        const run_view entry{owner,           offset,         record_bytes(header.payload_bytes),
-                             header.at.index, header.at.term, 1};
-        if (!into.empty() && into.back().continues(entry)) {
-            into.back().extend(entry);
-        } else {
-            into.emplace_back(entry);
-        }
-        offset += entry.bytes;
-    }
-    release_block(owner);
-    return {};
-}
-
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -23,7 +23,7 @@
 #include <raftkit/core/persist.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 inline constexpr u8 record_version = 1;
 inline constexpr u32 header_bytes = 64;
@@ -246,5 +246,27 @@ inline byte_span entries_of(const group_record& record, index_t first, u32 count
     return {begin, end};
 }
 
-}  // namespace hosting::shared_disk
+// Appends the entries in `pieces`, `bytes` in total, to `into`. They are copied into one new block, so
+// that they do not keep the records of other groups in memory.
+inline error copy_to_runs(std::span<const byte_span> pieces, u64 bytes, std::vector<run>& into) {
+    block* const owner = allocate_block(static_cast<u32>(bytes));
+    if (owner == nullptr) return {errc::busy, 0, detail::shared_log_errors.out_of_memory};
+    byte_writer out({owner->bytes(), bytes});
+    for (const byte_span piece : pieces) out.put_bytes(piece);
+    for (u32 offset = 0; offset < bytes;) {
+        const record_header header = load_record_header(owner->bytes() + offset);
+        const run_view entry{owner,           offset,         record_bytes(header.payload_bytes),
+                             header.at.index, header.at.term, 1};
+        if (!into.empty() && into.back().continues(entry)) {
+            into.back().extend(entry);
+        } else {
+            into.emplace_back(entry);
+        }
+        offset += entry.bytes;
+    }
+    release_block(owner);
+    return {};
+}
+
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -4,11 +4,11 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/storage/identity.hpp>
-#include <raftkit/storage/shared/open_group.hpp>
-#include <raftkit/storage/shared/writer.hpp>
+#include <raftkit/storage/shared/detail/open_group.hpp>
+#include <raftkit/storage/shared/detail/writer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 // The arguments of group_log::repair().
 struct repair_request {
@@ -109,19 +109,9 @@ inline result<recovered_log> group_table::open_one(u64 group, const identity& wh
     } else {
         if (const error why = check_owner(state->meta.self, who)) return why;
         found = recover_group(*state);
-        if (state->lost_entries() && repair != nullptr)
+        if (found.found && repair != nullptr)
             opening = repair_group(*state, found, repair->snapshot, repair->reaches);
-        if (state->lost_entries() && !opening) {
-            const index_t first = found.last.index.next();
-            const location* const next = state->index.find_from(first);
-            found.found = {damaged_part::log,
-                           first,
-                           next != nullptr ? next->first.previous() : state->last.index,
-                           0,
-                           detail::shared_log_errors.entries_lost,
-                           {}};
-            return found;
-        }
+        if (found.found) return found;
     }
     open_group& opened = open[group];
     opened.port = port;
@@ -287,5 +277,5 @@ inline void group_table::acknowledge(const persisted& inner) {
     notified_.clear();
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

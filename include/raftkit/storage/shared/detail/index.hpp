@@ -6,11 +6,11 @@
 
 #include <map>
 
-#include <raftkit/storage/shared/extents.hpp>
-#include <raftkit/storage/shared/record.hpp>
+#include <raftkit/storage/shared/detail/extents.hpp>
+#include <raftkit/storage/shared/detail/record.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 // The live entries of one record.
 struct location {
@@ -166,5 +166,5 @@ private:
     u64 entries_ = 0, live_bytes_ = 0;
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -3,12 +3,12 @@
 // end of the log, which makes that extent dead, and then compacts the inner storage. It needs no
 // help from a group, so it also works for closed groups and for groups that never compact.
 
-#include <raftkit/storage/shared/inner_storage.hpp>
-#include <raftkit/storage/shared/open_group.hpp>
-#include <raftkit/storage/shared/writer.hpp>
+#include <raftkit/storage/shared/detail/inner_storage.hpp>
+#include <raftkit/storage/shared/detail/open_group.hpp>
+#include <raftkit/storage/shared/detail/writer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 // The log may be this many times larger than its live bytes. Reclaim then copies at most a third of
 // the bytes that it frees, which limits the write amplification to 1.5.
@@ -181,5 +181,5 @@ inline void reclaimer::give_up(extent corrupt) {
     }
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

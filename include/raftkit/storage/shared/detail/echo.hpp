@@ -3,10 +3,10 @@
 // is always in a later frame of the wal. One corrupt frame can therefore not hide a term or a vote.
 
 #include <raftkit/base/ring.hpp>
-#include <raftkit/storage/shared/record.hpp>
+#include <raftkit/storage/shared/detail/record.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 class echo_queue {
 public:
@@ -66,5 +66,5 @@ private:
     u64 required_through_ = 0;
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

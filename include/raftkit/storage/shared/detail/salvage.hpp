@@ -8,12 +8,12 @@
 
 #include <map>
 
-#include <raftkit/storage/shared/segments.hpp>
-#include <raftkit/storage/shared/writer.hpp>
+#include <raftkit/storage/shared/detail/segments.hpp>
+#include <raftkit/storage/shared/detail/writer.hpp>
 #include <raftkit/storage/wal/engine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 template <files Files>
 class log_survey {
@@ -203,5 +203,5 @@ error write_salvaged(log_survey<Files>& survey, const identity& owner, Files fil
     return why;
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -9,16 +9,16 @@
 
 #include <mutex>
 
-#include <raftkit/storage/shared/budget.hpp>
-#include <raftkit/storage/shared/group_table.hpp>
-#include <raftkit/storage/shared/read.hpp>
+#include <raftkit/storage/shared/detail/budget.hpp>
+#include <raftkit/storage/shared/detail/group_table.hpp>
+#include <raftkit/storage/shared/detail/read.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 class engine {
 public:
-    engine(inner_storage backend, const shared_log_options& options)
+    engine(inner_storage backend, const hosting::shared_log_options& options)
         : log(options), inner(std::move(backend)) {}
     engine(engine&&) = delete;
     ~engine() { close(); }
@@ -76,7 +76,7 @@ inline result<void> engine::open(identity host, completion_port port) noexcept {
     const std::lock_guard hold(mutex);
     RAFTKIT_ASSERT(port_.box == nullptr);
     port_ = port;
-    const shared_log_options& options = log.options;
+    const hosting::shared_log_options& options = log.options;
     if (options.live_bytes_max == 0 || options.reclaim_bytes_min == 0 || options.read_bytes == 0 ||
         options.read_bytes > record_payload_max || options.echo_delay < duration{})
         return error{errc::invalid_option, 0, detail::shared_log_errors.options};
@@ -212,7 +212,7 @@ inline void engine::start_read(instant now) {
         reading_ = reader::reclaim;
         ++log.counters.reclaim_reads;
     } else if (wanted != 0) {
-        next = {{}, {wanted}, {log.durable}, log.options.read_bytes};
+        next = {{}, {wanted}, {log.durable}, sweep.read_bytes()};
         reading_ = reader::sweep;
         ++log.counters.sweep_reads;
     } else {
@@ -296,5 +296,5 @@ inline void engine::close() noexcept {
     }
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -9,12 +9,12 @@
 #include <map>
 
 #include <raftkit/port/events.hpp>
-#include <raftkit/storage/shared/echo.hpp>
-#include <raftkit/storage/shared/index.hpp>
+#include <raftkit/storage/shared/detail/echo.hpp>
+#include <raftkit/storage/shared/detail/index.hpp>
 #include <raftkit/storage/shared/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 struct open_group;
 
@@ -40,7 +40,7 @@ struct group_state {
         record.last = last;
         return record;
     }
-    stored_group summary(bool is_open) const noexcept {
+    hosting::stored_group summary(bool is_open) const noexcept {
         return {meta.self, hard, meta.base.at, last, index.live_bytes(), is_open, lost_entries()};
     }
 
@@ -235,5 +235,5 @@ inline bool log_contents::is_consistent(group_state& group) {
            (group.last == base || group.term_at(base.index.next()) >= base.term);
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

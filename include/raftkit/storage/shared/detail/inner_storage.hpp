@@ -7,10 +7,10 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/storage/shared/contents.hpp>
+#include <raftkit/storage/shared/detail/contents.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 // The facts that a backend reports when it opens the log, even if it fails.
 struct opening_report {
@@ -204,5 +204,5 @@ private:
     }
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

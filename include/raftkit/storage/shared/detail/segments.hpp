@@ -2,11 +2,11 @@
 // Reads the segment files of a wal directly, in the caller's thread. Replay uses this because it is
 // synchronous with every runner, and salvage because it can continue after a corrupt frame.
 
-#include <raftkit/storage/shared/record.hpp>
+#include <raftkit/storage/shared/detail/record.hpp>
 #include <raftkit/storage/wal/scan.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 // Files whose unreadable sectors read as zeros, so that they look like any other corruption.
 template <files Files>
@@ -146,5 +146,5 @@ private:
     bool skips_corruption_;
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -2,10 +2,10 @@
 // Encodes records as entries of the inner storage, and keeps their bytes until they are durable.
 // The ticket of a batch is the sequence number of its last record.
 
-#include <raftkit/storage/shared/contents.hpp>
+#include <raftkit/storage/shared/detail/contents.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 class record_writer {
 public:
@@ -87,7 +87,7 @@ private:
 
 // The data that the engine, the read sweep and reclaim have in common.
 struct log_state {
-    explicit log_state(const shared_log_options& chosen) noexcept
+    explicit log_state(const hosting::shared_log_options& chosen) noexcept
         : options(chosen), contents(chosen.read_bytes) {}
 
     u64 last() const noexcept { return contents.extents.last(); }
@@ -102,13 +102,13 @@ struct log_state {
                       : error{errc::busy, 0, detail::shared_log_errors.out_of_memory};
     }
 
-    shared_log_options options;
+    hosting::shared_log_options options;
     log_contents contents;
     record_writer writer;
-    shared_log_counters counters;
+    hosting::shared_log_counters counters;
     u64 durable = 0;  // The sequence number of the newest durable record.
     error failure;
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

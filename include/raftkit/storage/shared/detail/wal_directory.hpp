@@ -8,12 +8,12 @@
 //   log.salvaged/    a complete copy, which the next open() renames to log/
 //   log.damaged-N/   a corrupt log that was replaced, and that nothing opens again
 
-#include <raftkit/storage/shared/inner_storage.hpp>
-#include <raftkit/storage/shared/salvage.hpp>
+#include <raftkit/storage/shared/detail/inner_storage.hpp>
+#include <raftkit/storage/shared/detail/salvage.hpp>
 #include <raftkit/storage/wal/impl/wal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 inline std::string log_directory_of(const std::string& host_directory) {
     return host_directory + "/log";
@@ -92,9 +92,14 @@ error wal_directory<Files, Runner>::open(const identity& host, completion_port p
     const result<recovered_log> found = open_or_salvage(host, port, report);
     if (!found) return found.why();
     report.self = found->self;
-    if (const error why = *marked ? error{} : marker().write({found->self, {}}).why()) return why;
+    if (!*marked) {
+        if (const result<void> written = marker().write({found->self, {}}); !written)
+            return written.why();
+    }
     (void)log.flush();  // From now on, the wal starts its work only in flush().
-    return replay(*found, contents);
+    const error why = replay(*found, contents);
+    const bool lacks_path = why.code == errc::corrupt && !detail::is_subject(why.detail);
+    return lacks_path ? detail::about_numbered(why, directory()) : why;
 }
 
 // Locks the host's directory, checks its owner, and completes an interrupted salvage. Returns
@@ -169,7 +174,8 @@ result<bool> wal_directory<Files, Runner>::salvage(opening_report& report) {
     if (!why) why = write_salvaged(survey, *owner, files_, options, log.runner().clock());
     if (why.code == errc::no_space) {
         (void)remove_directory(options.directory);
-        why = detail::about({why.code, 0, detail::shared_log_errors.salvage_space}, directory());
+        why = detail::about({errc::no_space, 0, detail::shared_log_errors.salvage_space},
+                            directory());
     }
     if (!why) why = rename_durably(options.directory, directory() + ".salvaged");
     if (!why) why = replace_log(report);
@@ -226,5 +232,5 @@ error wal_directory<Files, Runner>::replay(const recovered_log& found, log_conte
             contents.extents.last() + 1};
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -5,7 +5,7 @@
 #include <raftkit/base/ring.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 struct extent {
     u64 first = 0, last = 0;  // Sequence numbers.
@@ -91,5 +91,5 @@ private:
     u64 base_ = 0, last_ = 0, bytes_ = 0, live_bytes_ = 0;
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

@@ -5,10 +5,10 @@
 //   live bytes above twice the budget  groups with more than an equal share reject entries
 //   reclaim is one budget behind       all groups reject entries
 
-#include <raftkit/storage/shared/reclaim.hpp>
+#include <raftkit/storage/shared/detail/reclaim.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 class live_budget {
 public:
@@ -76,5 +76,5 @@ private:
     instant next_scan_;
 };
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END

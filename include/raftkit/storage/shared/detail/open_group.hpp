@@ -4,10 +4,10 @@
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/port/mailbox.hpp>
-#include <raftkit/storage/shared/contents.hpp>
+#include <raftkit/storage/shared/detail/contents.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-namespace hosting::shared_disk {
+namespace detail::shared_disk {
 
 // A deep copy of a batch that was submitted before the group was adopted.
 struct held_batch {
@@ -64,7 +64,7 @@ struct open_group {
     index_t lost_first, lost_last;  // Lost entries that take_damage() has not reported, or 0.
 };
 
-// Returns the group's log as far as it is intact.
+// Returns the group's log as far as it is intact. Sets `found` if entries are lost.
 inline recovered_log recover_group(const group_state& group) {
     recovered_log found;
     found.self = group.meta.self;
@@ -86,6 +86,16 @@ inline recovered_log recover_group(const group_state& group) {
         if (each.index > end) break;
         found.members.push_back(each);
         found.highest_level = std::max(found.highest_level, each.level);
+    }
+    if (group.lost_entries()) {
+        const location* const next = group.index.find_from(end.next());
+        const index_t last_lost = next != nullptr ? next->first.previous() : group.last.index;
+        found.found = {damaged_part::log,
+                       end.next(),
+                       last_lost,
+                       0,
+                       detail::shared_log_errors.entries_lost,
+                       {}};
     }
     return found;
 }
@@ -115,6 +125,7 @@ inline std::optional<opening_record> repair_group(const group_state& group, reco
     log.base = record.meta.base;
     log.fence = record.meta.fence;
     log.last = end;
+    log.found.reset();
     log.hard.commit_hint = std::min(log.hard.commit_hint, end.index);
     if (!keeps_front) {
         log.term_runs.clear();
@@ -123,5 +134,5 @@ inline std::optional<opening_record> repair_group(const group_state& group, reco
     return record;
 }
 
-}  // namespace hosting::shared_disk
+}  // namespace detail::shared_disk
 RAFTKIT_NAMESPACE_END
