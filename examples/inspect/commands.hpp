@@ -42,6 +42,10 @@ error take_in(const request& asked);   // backup.cpp: import
 error recover(const request& asked);   // recover.cpp
 
 void print_manifest(posix_files& files, const std::string& path);  // snapshots.cpp
+// Reads every byte of the snapshot in the directory `place`, and prints the result.
+void verify_snapshot(posix_files& files, const std::string& place);  // verify.cpp
+// Returns whether `place`, which contains the files `names`, is the directory of one snapshot.
+bool is_snapshot(const std::string& place, const std::vector<std::string>& names);  // verify.cpp
 // Whether a file of a data directory is node.identity or a part of the log.
 bool is_of_log(const std::string& name);  // log.cpp
 // The newest one that the log of a data directory has; 0: none.

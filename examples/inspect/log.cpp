@@ -1,6 +1,7 @@
 // show: who a data directory belongs to, its log frame by frame, its snapshots.
 
 #include <raftkit/storage/identity.hpp>
+#include <raftkit/storage/shared/offline.hpp>
 #include <raftkit/storage/wal/scan.hpp>
 
 #include <algorithm>
@@ -125,6 +126,11 @@ void print_identity(posix_files& files, const std::string& path) {
     if (!bytes) return complain(path, bytes.why());
     const auto found = decode_identity(*bytes);
     if (!found) return complain(path, found.why());
+    if (hosting::is_host(found->self)) {
+        std::printf("  %s: host=%llu cluster=%016llx\n", path.c_str(), n(found->self.self.value),
+                    n(found->self.cluster));
+        return;
+    }
     std::printf("  %s: node=%llu cluster=%016llx group=%llu incarnation=%012llx.%llu %s\n",
                 path.c_str(), n(found->self.self.value), n(found->self.cluster),
                 n(found->self.group), n(found->self.incarnation >> 16),
@@ -185,7 +191,8 @@ index_t last_entry(posix_files& files, const std::string& directory) {
 
 error show(const request& asked) {
     posix_files files;
-    const std::string& place = asked.words[0];
+    std::string place = asked.words[0];
+    while (place.size() > 1 && place.ends_with('/')) place.pop_back();
     const auto names = files.list(place);
     if (!names && names.why().os != ENOTDIR) return names.why();
     const bool of_node = names && std::any_of(names->begin(), names->end(), is_of_log);
@@ -194,10 +201,16 @@ error show(const request& asked) {
         print_file(files, place, asked);
         return {};
     }
+    if (is_snapshot(place, *names)) {
+        print_manifest(files, place + "/" + snapshot_disk::manifest_name);
+        return {};
+    }
     for (const std::string& name : *names) {
         if (is_of_log(name)) print_file(files, place + "/" + name, asked);
     }
-    print_shelf(files, store_of(place));
+    // A data directory without a snapshot store has no other files to describe.
+    if (const std::string store = store_of(place); !of_node || store != place)
+        print_shelf(files, store);
     return {};
 }
 

@@ -22,6 +22,27 @@ path_list list_snapshots(posix_files& files, const std::string& path) {
     return found ? std::move(*found) : path_list{};
 }
 
+std::optional<snapshot_meta> find_newest_snapshot(posix_files& files,
+                                                  const std::string& directory) {
+    std::vector<snapshot_manifest> stored;
+    for (const std::string& path : list_snapshots(files, directory)) {
+        if (const auto one = open_published(files, path)) stored.push_back(one->manifest());
+    }
+    const std::vector<snapshot_manifest> intact = resolve_all(stored);
+    return intact.empty() ? std::nullopt : std::optional(intact.front().meta);
+}
+
+configuration newest_configuration(const core::recovered& log) {
+    if (!log.members.empty()) return log.members.back();
+    return log.snapshot && log.snapshot->id.at.index >= log.base.at.index ? log.snapshot->members
+                                                                          : log.base.members;
+}
+
+bool is_importing(const core::recovered& log) {
+    return never_used(log) && log.snapshot && log.snapshot->installing &&
+           log.snapshot->origin == snapshot_origin::imported;
+}
+
 namespace {
 
 // Returns the identity of the node that wrote the log, from the first valid segment header. This is
@@ -33,17 +54,6 @@ identity read_log_owner(posix_files& files, const std::string& directory, const 
             return head->owner;
     }
     return {};
-}
-
-// Returns the snapshot from which the node would start. Like the node, it skips corrupt manifests.
-std::optional<snapshot_meta> find_newest_snapshot(posix_files& files,
-                                                  const std::string& directory) {
-    std::vector<snapshot_manifest> stored;
-    for (const std::string& path : list_snapshots(files, directory)) {
-        if (const auto one = open_published(files, path)) stored.push_back(one->manifest());
-    }
-    const std::vector<snapshot_manifest> intact = resolve_all(stored);
-    return intact.empty() ? std::nullopt : std::optional(intact.front().meta);
 }
 
 // Returns the file offset of the frame (one batch of records in a log segment) that contains
@@ -97,12 +107,7 @@ result<log_state> scan_log(posix_files& files, const std::string& directory,
     recovered.members = log->log.members();
     log_state state{std::move(log->found), owner, known->has_value() && (*known)->peers.joined,
                     std::move(recovered), std::move(log->stale)};
-    // A cluster that is bootstrapped from an imported snapshot stores that snapshot before it
-    // writes its log. An unused log is not corruption in that case.
-    const bool bootstrapping = never_used(state.log) && state.log.snapshot &&
-                               state.log.snapshot->installing &&
-                               state.log.snapshot->origin == snapshot_origin::imported;
-    if (state.corruption || bootstrapping) return state;
+    if (state.corruption || is_importing(state.log)) return state;
     const core::start_plan plan = core::reconcile(state.log);
     if (plan.action != core::start_action::damaged) return state;
     state.corruption = damage_of(plan);

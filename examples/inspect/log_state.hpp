@@ -39,5 +39,13 @@ std::optional<wal_disk::segment_header> read_segment_header(posix_files& files,
                                                             const std::string& segment);
 /// Returns the snapshots' paths, newest first. The list is empty if the directory does not exist.
 path_list list_snapshots(posix_files& files, const std::string& path);
+/// Returns the snapshot from which the node would start. Like the node, it skips corrupt manifests.
+std::optional<snapshot_meta> find_newest_snapshot(posix_files& files, const std::string& directory);
+/// Returns the newest configuration in the log. If the log has none, returns the configuration of
+/// the snapshot or the one saved at the last compaction (the log's base), whichever is newer.
+configuration newest_configuration(const core::recovered& log);
+/// Returns whether the node was bootstrapping from an imported snapshot. It stores that snapshot
+/// before it writes its log, so an unused log is not corruption in that case.
+bool is_importing(const core::recovered& log);
 
 }  // namespace inspect

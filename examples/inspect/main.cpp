@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "commands.hpp"
+#include "host.hpp"
 
 namespace {
 
@@ -19,14 +20,22 @@ struct command_row {
     std::size_t words;
     error (*run)(const request&);
     const char* usage;
+    error (*run_on_host)(const request&) = nullptr;  // if the first argument is a host's directory
 };
+
+error reject_unpack(const request& asked) {
+    return refuse(asked.words[0] + " is not the directory of a host with many groups");
+}
 
 constexpr command_row commands[] = {
     {"show", 1, show,
-     "show DIR|FILE           print the identity, log frames and snapshots in detail"},
-    {"list", 1, list, "list DIR                list the snapshots, newest first"},
+     "show DIR|FILE           print the identity, log frames and snapshots in detail", show_host},
+    {"list", 1, list,
+     "list DIR                list the snapshots, newest first, or the groups of a host",
+     list_groups},
     {"verify", 1, verify,
-     "verify DIR|SNAPSHOT     check the log and every byte of the snapshots for corruption"},
+     "verify DIR|SNAPSHOT     check the log and every byte of the snapshots for corruption",
+     verify_host},
     {"diff", 2, diff,
      "diff SNAPSHOT SNAPSHOT  list the keys (or count the chunks) that differ between two "
      "snapshots"},
@@ -39,6 +48,10 @@ constexpr command_row commands[] = {
      "input)"},
     {"recover", 2, recover,
      "recover DIR NEW         create a new cluster in NEW from one member's data directory"},
+    {"unpack", 3, reject_unpack,
+     "unpack DIR GROUP NEW    write one group of a stopped host to NEW, as a single node's "
+     "directory",
+     unpack_group},
 };
 
 constexpr const char* usage_before_commands = R"(usage: inspect [COMMAND] ARGUMENT... [OPTION]...
@@ -52,6 +65,7 @@ Commands:
 
 constexpr const char* usage_after_commands = R"(
 DIR is a node's data directory. show, list and verify also accept a directory of snapshots.
+The summary, show, list and verify also accept the directory of a host with many groups.
 SNAPSHOT is a snapshot's directory, a directory of snapshots (the newest is used), or a data
 directory. For a data directory, a running kvd or sqlited takes a new snapshot.
 
@@ -118,10 +132,26 @@ bool take_word(request& into, int count, char** words, int& at) {
     return true;
 }
 
-int exit_code_of(error (*command)(const request&), const request& asked) {
+// Runs the variant of `command` that suits the kind of directory in the arguments.
+error dispatch(const command_row& command, const request& asked) {
+    const std::size_t places = command.run == diff ? 2 : command.run == take_in ? 0 : 1;
+    for (std::size_t at = 0; at < places; ++at) {
+        const std::string& place = asked.words[at];
+        const directory_kind kind = kind_of_directory(place);
+        if (kind == directory_kind::log_of_host && command.run != show)
+            return refuse(place + " contains only the log of a host: name the host's directory");
+        if (kind != directory_kind::host) continue;
+        if (command.run_on_host != nullptr) return command.run_on_host(asked);
+        return refuse(place + " belongs to a host with many groups: run inspect unpack " + place +
+                      " GROUP NEW first, and then use NEW");
+    }
+    return command.run(asked);
+}
+
+int exit_code_of(const command_row& command, const request& asked) {
     if (const error bad = asked.key_file.empty() ? error{} : load_key_file(asked.key_file))
         return remark(words_of(bad)), 3;
-    const error why = command(asked);
+    const error why = dispatch(command, asked);
     std::fflush(stdout);
     if (!why) return has_complained() ? 1 : has_left_out() ? 3 : 0;
     const std::string of = why.code == errc::corrupt ? asked.words[0] + ": " : "";
@@ -132,7 +162,7 @@ int exit_code_of(error (*command)(const request&), const request& asked) {
 int run_command(const command_row& command, const request& asked) {
     if (asked.level_1 && command.run != take_out)
         return bad_arguments("--level applies only to export");
-    if (asked.words.size() == command.words) return exit_code_of(command.run, asked);
+    if (asked.words.size() == command.words) return exit_code_of(command, asked);
     remark(std::string(command.name) + " takes " + std::to_string(command.words) +
            (command.words == 1 ? " argument" : " arguments") + ", not " +
            std::to_string(asked.words.size()) + ":\n  " + command.usage);
@@ -158,7 +188,7 @@ int run_summary(const request& asked) {
     if (asked.level_1) return bad_arguments("--level applies only to export");
     if (asked.yes || !asked.learners.empty())
         return bad_arguments("--yes and --learner apply only to recover");
-    return exit_code_of(summary, asked);
+    return exit_code_of({"", 1, summary, "", summarize_host}, asked);
 }
 
 }  // namespace

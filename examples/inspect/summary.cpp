@@ -20,14 +20,6 @@ std::string count_with_noun(u64 count, const char* noun) {
     return number(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
-// Returns the newest configuration in the log. If the log has none, returns the configuration of
-// the snapshot or the one saved at the last compaction (the log's base), whichever is newer.
-configuration newest_configuration(const core::recovered& log) {
-    if (!log.members.empty()) return log.members.back();
-    return log.snapshot && log.snapshot->id.at.index >= log.base.at.index ? log.snapshot->members
-                                                                          : log.base.members;
-}
-
 void print_members(const configuration& all) {
     const std::string text = text_of(all);  // starts with a label, which is not printed
     const std::size_t first = text.find(' ');

@@ -14,11 +14,6 @@ namespace inspect {
 namespace {
 
 bool has_log(const path_list& names) { return std::any_of(names.begin(), names.end(), is_of_log); }
-bool is_snapshot(const std::string& place, const path_list& names) {
-    const bool named = snapshot_disk::published_id(place.substr(place.rfind('/') + 1)).has_value();
-    return named ||
-           std::find(names.begin(), names.end(), snapshot_disk::manifest_name) != names.end();
-}
 
 void verify_log(posix_files& files, const std::string& directory, const path_list& names,
                 const request& asked) {
@@ -72,6 +67,24 @@ error read_all(const std::string& place, snapshot_reader_t stored, read_place& a
     return {};
 }
 
+error verify_archive(posix_files& files, result<std::vector<archived_snapshot>>& all) {
+    if (!all) return all.why();
+    for (auto& [path, stored] : *all) {
+        read_place at;
+        const error why = stored ? read_all(path, std::move(*stored), at) : stored.why();
+        if (why && files.open(path, {})) complain(path, why);  // else a running node has merged it
+    }
+    return {};
+}
+
+}  // namespace
+
+bool is_snapshot(const std::string& place, const path_list& names) {
+    const bool named = snapshot_disk::published_id(place.substr(place.rfind('/') + 1)).has_value();
+    return named ||
+           std::find(names.begin(), names.end(), snapshot_disk::manifest_name) != names.end();
+}
+
 void verify_snapshot(posix_files& files, const std::string& place) {
     auto one = open_directory(place);
     if (!one) {
@@ -85,18 +98,6 @@ void verify_snapshot(posix_files& files, const std::string& place) {
     if (why && files.list(place))
         complain(sealed ? place : place + "/" + snapshot_disk::section_file_name(at.section), why);
 }
-
-error verify_archive(posix_files& files, result<std::vector<archived_snapshot>>& all) {
-    if (!all) return all.why();
-    for (auto& [path, stored] : *all) {
-        read_place at;
-        const error why = stored ? read_all(path, std::move(*stored), at) : stored.why();
-        if (why && files.open(path, {})) complain(path, why);  // else a running node has merged it
-    }
-    return {};
-}
-
-}  // namespace
 
 error verify(const request& asked) {
     posix_files files;

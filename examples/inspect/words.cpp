@@ -26,6 +26,10 @@ void complain(const std::string& path, u64 offset, const char* what) {
                 server_tools::corruption_text(what).c_str());
     damaged = true;
 }
+void complain_in_words(const std::string& path, const std::string& text) {
+    std::printf("  DAMAGED %s: %s\n", path.c_str(), text.c_str());
+    damaged = true;
+}
 void complain_of_no_state(const std::string& directory, index_t upto) {
     std::printf(
         "  DAMAGED %s: no snapshot contains the state up to index %llu. If the state machine "
@@ -38,11 +42,7 @@ bool has_complained() { return damaged; }
 void complain(const std::string& path, const error& why) {
     const bool in_words = why.os == 0 || std::strstr(why.where, ": ") != nullptr;
     if (is_damage(why) && in_words) return complain(path, server_tools::number_in(why), why.where);
-    if (is_damage(why)) {
-        std::printf("  DAMAGED %s: %s\n", path.c_str(), to_string(why).c_str());
-        damaged = true;
-        return;
-    }
+    if (is_damage(why)) return complain_in_words(path, to_string(why));
     const std::string text = words_of(why);
     remark((text.find(path) != text.npos ? "" : path + ": ") + text);
     left_out = true;

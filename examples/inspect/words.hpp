@@ -16,6 +16,8 @@ inline unsigned long long n(u64 value) { return value; }
 
 // Something is damaged; the program ends with 1.
 void complain(const std::string& path, u64 offset, const char* what);
+// Reports corruption that the library has no message for; the program ends with 1.
+void complain_in_words(const std::string& path, const std::string& text);
 // Damage, unless a durable machine has the state: the directory does not tell.
 void complain_of_no_state(const std::string& directory, index_t upto);
 bool has_complained();

@@ -18,6 +18,8 @@
 
 #include <unistd.h>
 
+#include <storage/shared/fixture.hpp>
+
 namespace {
 
 namespace fs = std::filesystem;
@@ -82,6 +84,44 @@ void make_data(const std::string& directory, u64 term) {
     }
 }
 
+// Host 2 with three groups. Group 7 has the entries 3 to 8, whose first ones reclaim has moved, and
+// a snapshot at 4. Group 8 has compacted everything without a snapshot. Group 9 is removed.
+void make_host(const std::string& directory) {
+    using namespace shared_log_fixture;
+    sim_disk disk(1);
+    identity replica;
+    {
+        test_host host(disk);
+        REQUIRE(host.open());
+        test_group kept(host, 7), compacted(host, 8), removed(host, 9);
+        for (test_group* each : {&kept, &compacted, &removed}) REQUIRE(each->open());
+        replica = host.log.find(7)->self;
+        removed.log.close();
+        removal done;
+        REQUIRE(host.log.remove(9, done));
+        kept.bootstrap();
+        kept.append(1, 1, 6, 'a');
+        kept.log.compact(base_at(2, 1));
+        write_garbage(host, compacted, 5);
+        kept.vote(2, 3);
+        kept.append(7, 2, 2, 'z');
+        write_garbage(host, compacted, 6);
+        REQUIRE(host.log.counters().copied_records > 0);
+    }
+    fs::create_directories(directory + "/log");
+    for (const std::string& path : disk.paths()) {
+        std::ofstream(directory + path.substr(std::strlen("host")), std::ios::binary)
+            << as_text(disk.content(path));
+    }
+    fs::create_directory(directory + "/snap");
+    file_snapshots store(directory + "/snap/" + hosting::snapshot_directory_name(replica));
+    REQUIRE(store.recover({}));
+    auto manifest = conform::captured_manifest(4, 1, 4, 64);
+    manifest.meta.members = base_at(0, 0).members;
+    REQUIRE(
+        conform::save(store, manifest, conform::some_contents(std::array<u64, 2>{10, 300}, 5), 64));
+}
+
 // As a shell in that directory: the output of both kinds, and the status unless it is 0.
 std::string output_of(const std::string& command, const std::string& directory) {
     const std::string line = "cd '" + directory +
@@ -105,6 +145,7 @@ TEST_CASE("every command of inspect prints what it always printed") {
     fs::create_directory(place);
     make_data((place / "data").string(), 1);
     make_data((place / "conflict").string(), 2);
+    make_host((place / "host").string());
     const std::string golden = read(golden_path);
     std::string now;
     u64 commands = 0;

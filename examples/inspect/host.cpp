@@ -1,0 +1,249 @@
+// Implements the summary, show, list, verify and unpack for a host's directory.
+
+#include "host.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+
+#include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/storage/identity.hpp>
+#include <raftkit/storage/shared/offline.hpp>
+#include <raftkit/storage/wal/runner.hpp>
+#include <raftkit/storage/wal/wal.hpp>
+#include <serving/size_text.hpp>
+
+#include "log_state.hpp"
+
+namespace inspect {
+
+namespace {
+
+using host_log = hosting::offline_log<posix_files>;
+
+std::optional<identity> owner_of(const std::string& directory) {
+    const auto stored = identity_store<posix_files>({}, directory, 0).read();
+    return stored && *stored ? std::optional((*stored)->self) : std::nullopt;
+}
+
+// Reads the host's log and reports its corruption. Returns null if the host would not open.
+std::unique_ptr<host_log> read_host_log(const std::string& directory) {
+    // A running host changes its files during the scan, which can look like corruption. A problem
+    // is therefore reported only if three scans in a row fail.
+    for (int scans = 1;; ++scans) {
+        auto log = std::make_unique<host_log>(posix_files(), directory);
+        const error why = log->read().why();
+        if (!why && !log->found()) return log;
+        if (scans < 3) continue;
+        if (const auto& found = log->found()) complain(found->file, found->offset, found->where);
+        if (!why) {
+            std::printf(
+                "    every term and vote is intact, and the host salvages the log when it "
+                "starts\n");
+            return log;
+        }
+        if (log->found()) {
+            std::printf("    %s\n", to_string(why).c_str());
+        } else if (why.code == errc::corrupt) {
+            complain_in_words(log->directory(), to_string(why));
+        } else {
+            complain(log->directory(), why);
+        }
+        return nullptr;
+    }
+}
+
+std::string snapshots_of(const std::string& directory, const identity& replica) {
+    return directory + "/snap/" + hosting::snapshot_directory_name(replica);
+}
+
+// Returns whether the group has lost entries.
+bool report_lost_entries(const recovered_log& log) {
+    if (!log.found) return false;
+    const std::string lost =
+        "group " + std::to_string(log.self.group) + " has lost entries from index " +
+        std::to_string(log.found->first.value) + " to " + std::to_string(log.found->last.value);
+    complain_in_words(log.found->file, lost);
+    return true;
+}
+
+void verify_group(posix_files& files, const recovered_log& log, const request& req) {
+    const std::string store = snapshots_of(req.words[0], log.self);
+    log_state state{{}, log.self, log.peers.joined, gather(log, {}, {}), {}};
+    state.log.snapshot = find_newest_snapshot(files, store);
+    const core::start_plan plan = core::reconcile(state.log);
+    if (plan.action == core::start_action::damaged && !is_importing(state.log)) {
+        state.corruption = damage_of(plan);
+        state.corruption->file = store;
+    }
+    if (!report_lost_entries(log) && report_startup_problems(state, req)) {
+        std::printf("  group %llu: the log is intact, entries %llu to %llu\n", n(log.self.group),
+                    n(log.base.at.index.next().value), n(log.last.index.value));
+    }
+    for (const std::string& each : list_snapshots(files, store)) verify_snapshot(files, each);
+}
+
+// Writes `log` and its `entries` as the log of a single node.
+error write_node_log(const std::string& directory, const recovered_log& log,
+                     const std::vector<run>& entries) {
+    wal_options options;
+    options.directory = directory;
+    mailbox unread;
+    basic_wal<posix_files, inline_runner> node_log(options);
+    identity owner = log.self;
+    owner.group = identity{}.group;
+    if (const auto opened = node_log.open(owner, {&unread}); !opened) return opened.why();
+    std::vector<run_view> views;
+    views.reserve(entries.size());
+    for (const run& each : entries) views.push_back(each.view());
+    const fence_mark* const fence = log.fence ? &*log.fence : nullptr;
+    error why = node_log.persist({{1}, nullptr, nullptr, &log.peers, nullptr, {}}).status;
+    const persisted done = node_log.persist({{2}, &log.hard, fence, nullptr, &log.base, views});
+    if (!why) why = done.status;
+    if (!why && done.upto != ticket{2}) why = refuse(directory + ": the disk is full");
+    return why;
+}
+
+error write_node_directory(host_log& host, const recovered_log& log, const path_list& snapshots,
+                           const std::string& directory) {
+    namespace fs = std::filesystem;
+    const result<std::vector<run>> entries = host.entries_of(log);
+    if (!entries) return entries.why();
+    if (const error why = write_node_log(directory, log, *entries)) return why;
+    std::error_code failed;
+    fs::create_directory(directory + "/snap", failed);
+    for (const fs::path each : snapshots) {
+        if (!failed) fs::copy(each, fs::path(directory) / "snap" / each.filename(), failed);
+    }
+    return failed ? refuse("cannot copy the snapshots to " + directory + ": " + failed.message())
+                  : error{};
+}
+
+}  // namespace
+
+directory_kind kind_of_directory(const std::string& path) {
+    const std::optional<identity> owner = owner_of(path), of_log = owner_of(path + "/log");
+    if (!owner)
+        return of_log && hosting::is_host(*of_log) ? directory_kind::host : directory_kind::other;
+    if (!hosting::is_host(*owner)) return directory_kind::other;
+    const auto names = posix_files().list(path);
+    const bool has_segments = names && std::count_if(names->begin(), names->end(), is_of_log) > 1;
+    return has_segments ? directory_kind::log_of_host : directory_kind::host;
+}
+
+error summarize_host(const request& req) {
+    const std::unique_ptr<host_log> log = read_host_log(req.words[0]);
+    if (!log) return {};
+    const std::vector<hosting::stored_group> groups = log->groups();
+    u64 bytes = 0;
+    for (const hosting::stored_group& each : groups) {
+        bytes += each.live_bytes;
+        if (each.lost_entries) (void)report_lost_entries(*log->log_of(each.self.group));
+    }
+    std::printf("host       %llu\n", n(log->host().self.value));
+    std::printf("cluster    %016llx\n", n(log->host().cluster));
+    std::printf("groups     %zu stored, %zu removed. Run inspect list for one line per group\n",
+                groups.size(), log->removed_groups().size());
+    std::printf("log        %s of live entries\n", serving::size_text(bytes).c_str());
+    if (!has_complained())
+        std::printf(
+            "damage     none in the log. Run inspect verify to check the snapshots as well\n");
+    return {};
+}
+
+error show_host(const request& req) {
+    const std::string& directory = req.words[0];
+    path_list parts{directory + "/log"};
+    if (const auto stores = posix_files().list(directory + "/snap")) {
+        for (const std::string& name : *stores) parts.push_back(directory + "/snap/" + name);
+    }
+    request part = req;
+    for (const std::string& each : parts) {
+        part.words[0] = each;
+        if (const error why = show(part)) complain(each, why);
+    }
+    return {};
+}
+
+error list_groups(const request& req) {
+    const std::unique_ptr<host_log> log = read_host_log(req.words[0]);
+    if (!log) return {};
+    posix_files files;
+    std::printf("%8s %-16s %6s %5s %10s %10s %10s %12s  %s\n", "group", "cluster", "term", "vote",
+                "first", "last", "snapshot", "log bytes", "members");
+    for (const hosting::stored_group& each : log->groups()) {
+        const recovered_log group = *log->log_of(each.self.group);
+        core::recovered state = gather(group, {}, {});
+        state.snapshot = find_newest_snapshot(files, snapshots_of(req.words[0], each.self));
+        std::string members;
+        for (const member& one : newest_configuration(state).members)
+            members += (members.empty() ? "" : ",") + std::to_string(one.id.value);
+        std::printf("%8llu %016llx %6llu %5llu %10llu %10llu %10llu %12llu  %s\n",
+                    n(each.self.group), n(each.self.cluster), n(each.hard.term.value),
+                    n(each.hard.voted_for.value), n(each.base.index.next().value),
+                    n(each.last.index.value),
+                    n(state.snapshot ? state.snapshot->id.at.index.value : 0), n(each.live_bytes),
+                    members.empty() ? "-" : members.c_str());
+        (void)report_lost_entries(group);
+    }
+    for (const u64 id : log->removed_groups()) std::printf("%8llu removed\n", n(id));
+    return {};
+}
+
+error verify_host(const request& req) {
+    const std::unique_ptr<host_log> log = read_host_log(req.words[0]);
+    if (!log) return {};
+    if (!log->found()) {
+        std::printf("  %s: the shared log of host %llu is intact\n", log->directory().c_str(),
+                    n(log->host().self.value));
+    }
+    posix_files files;
+    for (const hosting::stored_group& each : log->groups())
+        verify_group(files, *log->log_of(each.self.group), req);
+    return {};
+}
+
+error unpack_group(const request& req) {
+    const std::string &directory = req.words[0], &word = req.words[1], &out = req.words[2];
+    u64 group = 0;
+    const auto parsed = std::from_chars(word.data(), word.data() + word.size(), group);
+    if (parsed.ec != std::errc{} || parsed.ptr != word.data() + word.size()) group = 0;
+    std::error_code ignored;
+    if (std::filesystem::exists(out, ignored))
+        return refuse(out + " already exists: name a new directory");
+    // The log and the snapshots must be from the same moment.
+    posix_files files;
+    const auto lock = identity_store<posix_files>(files, directory, 0).lock();
+    if (lock.why().code == errc::busy)
+        return refuse(directory + " is in use: stop the host before you unpack a group");
+
+    const std::unique_ptr<host_log> host = read_host_log(directory);
+    if (!host) return {};
+    std::optional<recovered_log> log = host->log_of(group);
+    if (!log) {
+        return refuse(directory + " does not store a group '" + printable(word) +
+                      "': inspect list " + directory + " prints its groups");
+    }
+    const std::string store = snapshots_of(directory, log->self);
+    if (report_lost_entries(*log)) {
+        const std::optional<snapshot_meta> newest = find_newest_snapshot(files, store);
+        const log_base snapshot = newest ? log_base{newest->id.at, newest->members} : log_base{};
+        log = host->repaired_log_of(group, newest ? &snapshot : nullptr);
+        if (log->found) return refuse("no usable part of the group's log remains");
+    }
+    if (const auto made = files.make_directory(out); !made) return made.why();
+    const path_list snapshots = list_snapshots(files, store);
+    if (const error why = write_node_directory(*host, *log, snapshots, out)) {
+        std::filesystem::remove_all(out, ignored);
+        return why;
+    }
+    std::printf("%s: group %llu of host %llu, entries %llu to %llu, %zu snapshot%s\n", out.c_str(),
+                n(group), n(log->self.self.value), n(log->base.at.index.next().value),
+                n(log->last.index.value), snapshots.size(), snapshots.size() == 1 ? "" : "s");
+    return {};
+}
+
+}  // namespace inspect

@@ -1,0 +1,22 @@
+#pragma once
+// The commands for the directory of a host, which keeps many Raft groups in one shared log.
+
+#include "commands.hpp"
+
+namespace inspect {
+
+enum class directory_kind {
+    other,
+    host,
+    log_of_host  ///< The subdirectory of a host that contains the segments of the shared log.
+};
+directory_kind kind_of_directory(const std::string& path);
+
+// These functions require that the first argument of the request is a host's directory.
+error summarize_host(const request& req);
+error show_host(const request& req);
+error list_groups(const request& req);
+error verify_host(const request& req);
+error unpack_group(const request& req);
+
+}  // namespace inspect
