@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # The long run of the simulator: many seeds of whole clusters, on all cores, with progress. Each of
-# its cases (cluster_test.cpp and wiped_members_test.cpp) runs as many, from N on.
+# its cases (cluster_test.cpp, wiped_members_test.cpp and hosts_test.cpp) runs as many, from N on.
 #
-#   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR] [--cores] [PROGRAM]
+#   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR]
+#                    [--cores | --hosts] [PROGRAM]
 #
+# --hosts runs only the simulation of hosts with many groups.
 # PROGRAM is a build of the tests (default: build/release/bin/raftkit_testing_tests, with --cores, for
 # bare cores, raftkit_core_tests). Seeds are run in blocks; the blocks that are done are remembered in
 # DIR (default: build/sim), so that a run that was stopped goes on where it was: give it the same
@@ -14,10 +16,11 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 2
 
 first=1 seeds=100000 jobs=$(nproc) block=250 state=build/sim program=
-name=raftkit_testing_tests
+name=raftkit_testing_tests hosts_case='hosts keep every group*'
 declare -A cases=([nodes]='*real nodes*every seed*' [chains]='*whose snapshots are chains*'
     [rot]='*whose disks rot*' [replaced]='*whose state is replaced*' [keys]='*whose clients ask again*'
-    [heals]='*whose disks are emptied*' [wipes]='*whose members are wiped in turn*')
+    [heals]='*whose disks are emptied*' [wipes]='*whose members are wiped in turn*'
+    [hosts]=$hosts_case)
 while (($#)); do
     case $1 in
         --first) first=$2; shift ;;
@@ -26,6 +29,7 @@ while (($#)); do
         --block) block=$2; shift ;;
         --state) state=$2; shift ;;
         --cores) name=raftkit_core_tests cases=([cores]='*bare cores*every seed*') ;;
+        --hosts) cases=([hosts]=$hosts_case) ;;
         -*) sed -n '2,/^set/{/^#/s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 2 ;;
         *) program=$1 ;;
     esac

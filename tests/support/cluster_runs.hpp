@@ -3,8 +3,8 @@
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <optional>
+#include <support/seeds.hpp>
 
 #include <raftkit/testing/sim/cluster.hpp>
 #include <raftkit/testing/sim/cluster/shrink.hpp>
@@ -13,11 +13,7 @@ namespace cluster_runs {
 
 using namespace raftkit;
 using namespace raftkit::testing;
-
-inline u64 number_from(const char* name, u64 otherwise) {
-    const char* text = std::getenv(name);
-    return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
-}
+using namespace seed_choice;
 
 inline void run_one_in_words(const swarm& drawn) {
     const fault_plan plan = draw_faults(drawn);
@@ -115,17 +111,6 @@ inline run_outcome run_or_tell(const swarm& drawn, const fault_plan& plan) {
 }
 inline run_outcome run_or_tell(const swarm& drawn) {
     return run_or_tell(drawn, draw_faults(drawn));
-}
-
-struct seed_range {
-    u64 first, count;
-};
-// A test begins at a number of its own; RAFTKIT_SEEDS says how many the main one runs, of which the
-// others run a part. With RAFTKIT_FIRST_SEED all of them run as many, from that one on.
-inline seed_range seeds_from(u64 first, u64 count, u64 part = 1) {
-    const u64 asked = number_from("RAFTKIT_SEEDS", count);
-    if (const u64 from = number_from("RAFTKIT_FIRST_SEED", 0)) return {from, asked};
-    return {first, part == 1 ? asked : asked / part + 10};
 }
 
 // With RAFTKIT_SEED that one alone, and nothing to add up.

@@ -1,0 +1,134 @@
+#pragma once
+// Part of testing/sim/hosts/host.hpp, which includes it: the faults of a host's disk, and the
+// checks on the sizes of its log, its files and its memory (I-12 in testing/README.md).
+
+#include <raftkit/testing/sim/hosts/host.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+template <class Replica>
+void basic_sim_host<Replica>::disturb(const disk_action& what, duration down_for) {
+    say("disk: " + perform(disk_, what));
+    disturbed_ = true;
+    down_for_ = down_for;
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::mark_damaged() {
+    damaged_ = true;
+    for (const auto& [group, replica] : replicas_) replica->on_disk_damaged();
+}
+
+// Corruption of the last write before a power cut cannot be told from a torn write. The host
+// therefore starts once more before the corruption, which seals its log.
+template <class Replica>
+void basic_sim_host<Replica>::damage(const disk_action& what) {
+    if (broken_ || files_of(disk_, what.where).empty()) return;
+    if (up()) kill(death::process, for_good);
+    disk_.clear_faults();
+    disk_.set_capacity(sim_disk::unlimited);
+    start();
+    if (!up() || !in_->ok()) return;
+    kill(death::power, for_good);
+    const std::string done = perform(disk_, what);
+    say("disk: " + done);
+    if (!done.empty()) mark_damaged();
+    start();
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::decay(u64 choice) {
+    std::vector<std::string> segments = files_of(disk_, stored_file::segment);
+    std::erase_if(segments, [](const std::string& path) { return !path.starts_with("data/log/"); });
+    // The last file may be an empty one that waits to become the newest segment.
+    if (segments.size() <= 2) return;
+    segments.resize(segments.size() - 2);
+    prng dice(choice);
+    const std::optional<disk_place> place = draw_place(disk_, segments, dice);
+    const disk_fault what =
+        one_of(dice, {disk_fault::flipped_bit, disk_fault::garbage, disk_fault::zeros});
+    if (!place || !damage_sector(disk_, what, *place, *place, dice.next())) return;
+    say(std::string("disk: ") + name_of(what) + " " + place->path + " at " +
+        std::to_string(place->at));
+    mark_damaged();
+    after(drawn(dice, {}, seconds(1)), [this] { scrub(); });
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::scrub() {
+    const result<log_scrubbed> step = running_->log.scrub_step();
+    if (step && !step->ended) after(milliseconds(1), [this] { scrub(); });
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::wipe() {
+    RAFTKIT_MARK(hosts_wiped);
+    if (up()) kill(death::power, for_good);
+    say("is wiped");
+    (void)disk_.wipe("");
+    disk_.clear_faults();
+    disk_.set_capacity(sim_disk::unlimited);
+    damaged_ = disturbed_ = broken_ = false;
+    for (const auto& [group, replica] : replicas_) replica->on_disk_wiped();
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::end_faults() {
+    disk_.crash_at(0);
+    disk_.clear_faults();
+    disk_.set_capacity(sim_disk::unlimited);
+    if (up() && disk_.crashed()) kill(death::process, for_good);
+    if (!up() && !broken_) start();
+    if (!up()) return;
+    workshop_->commit_max = workshop_->job_max = microseconds(500);
+    slow_disk({}, {});
+    hang_disk({});
+    set_clock(0);
+    pause({});
+}
+
+// The limits reject further entries, but each group may still add the batch that crosses a limit,
+// as well as its votes, barriers and configurations.
+template <class Replica>
+void basic_sim_host<Replica>::check_bounds() {
+    const hosts_plan& plan = in_->plan;
+    const hosting::shared_log_counters log = running_->log.counters();
+    const u64 groups = replicas_.size(), budget = plan.log.live_bytes_max;
+    const u64 slack =
+        groups * (plan.common.numbers.command_bytes_max + plan.common.numbers.message_bytes_max);
+    u64& peak = running_->peak_live_bytes;
+    peak = std::max({peak, log.live_bytes, budget});
+    if (log.live_bytes > 3 * budget + slack)
+        fail("I-12 its log has " + std::to_string(log.live_bytes) + " live bytes");
+    if (log.log_bytes > std::max(plan.log.reclaim_bytes_min, 3 * peak) + budget + slack)
+        fail("I-12 its log has grown to " + std::to_string(log.log_bytes) + " bytes");
+    if (running_->resources == nullptr) return;
+    const core::shared_blocks& blocks = running_->resources->blocks;
+    if (blocks.is_full()) RAFTKIT_MARK(hosts_memory_full);
+    if (blocks.bytes() > plan.scheduler.memory.bytes_max + groups * 2 * block_bytes + slack)
+        fail("I-12 its groups hold " + std::to_string(blocks.bytes()) + " bytes of entries");
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::check_idle_disk() {
+    // Corruption and errors may leave files behind until the next start.
+    if (!up() || damaged_ || disturbed_) return;
+    const hosts_plan& plan = in_->plan;
+    const hosting::shared_log_counters log = running_->log.counters();
+    const u64 allowed =
+        std::max(plan.log.reclaim_bytes_min, 3 * log.live_bytes) + plan.log.read_bytes;
+    if (log.log_bytes > allowed)
+        fail("I-12 its idle log has " + std::to_string(log.log_bytes) + " bytes, of which " +
+             std::to_string(log.live_bytes) + " are live");
+    for (const std::string& path : disk_.paths()) {
+        if (!path.starts_with(snapshot_root)) continue;
+        const auto owns = [&](const auto& each) { return each.second->owns_file(path); };
+        if (!raftkit::detail::some_of(replicas_, owns)) fail("I-12 has not deleted " + path);
+    }
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,313 @@
+#pragma once
+// One group's place on a simulated host, together with the application code that opens, closes and
+// removes the replica there. Closing and removing take time, and continue after a crash.
+//
+//   absent ──open()──▶ open ◀──▶ closed ──lose()──▶ removing ──▶ lost ──renew()──▶ absent
+
+#include <memory>
+#include <optional>
+
+#include <raftkit/testing/sim/hosts/host.hpp>
+#include <raftkit/testing/sim/hosts/node.hpp>
+#include <raftkit/testing/sim/observed/member.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+class sim_replica;
+using sim_host = basic_sim_host<sim_replica>;
+
+class sim_replica : public observed_member<hosted_sim_node> {
+public:
+    /// `cluster` is the group's cluster id, which the first replica that opens sets.
+    sim_replica(world& in, const group_plan& plan, sim_host& host, u64& cluster)
+        : observed_member(in, host.id()), plan_(&plan), host_(&host), cluster_(&cluster) {
+        directory_.founder = directory_.has_list = in.founds(id_);
+        directory_.rule = in.plan.heals ? start_rule::returns : start_rule::all;
+        wanted_ = directory_.founder || plan.opens_spares;
+        host.add_replica(plan.id, *this);
+    }
+    sim_replica(sim_replica&&) = delete;
+
+    sim_disk& disk() noexcept { return host_->disk(); }
+    instant clock() const noexcept { return host_->clock(); }
+    bool is_idle_leader() noexcept { return up() && node_->transport().is_idle_leader(); }
+    bool owns_file(const std::string& path) const {
+        return witness_ && path.starts_with(witness_->snapshot_directory + "/");
+    }
+    /// Call it after submitting a request to the node.
+    void nudge() noexcept { handle_->reject_if_stopped(); }
+
+    /// Opens the replica as soon as possible, and again after each start of the host.
+    void open() {
+        wanted_ = true;
+        start();
+    }
+    /// Closes the replica, and opens it again `closed_for` later.
+    void close(duration timeout, duration closed_for) {
+        if (!up()) return;
+        say("closes");
+        closed_for_ = closed_for;
+        host_->running().groups.close(*handle_, timeout);
+    }
+    /// Closes the replica and removes it from the host. It stays down until renew().
+    void lose();
+    /// Allows a new replica after lose(). With `from_list`, the application repeats its call of
+    /// members(). Otherwise it joins the group when a leader addresses the host.
+    void renew(bool from_list, start_rule rule);
+
+    // --- called by the host and the node
+    void on_host_started() { start(); }
+    void on_host_killed() {
+        if (up()) destroy_node();
+        removal_running_ = false;
+    }
+    void on_wanted(u64 cluster) {
+        if (up() || lost_ || wanted_) return;
+        RAFTKIT_MARK(hosts_group_wanted);
+        *cluster_ = cluster;
+        open();
+    }
+    void on_disk_damaged() {
+        if (life_ == 0) return;
+        damaged_ = true;
+        in_->check.damaged(id_);
+    }
+    void on_disk_wiped();
+    instant poll(instant now) noexcept;
+
+private:
+    struct renewal {
+        bool from_list = false;
+        start_rule rule{};
+    };
+    struct removal : operation {
+        sim_replica* home = nullptr;
+        identity removed;
+    };
+
+    void say(const std::string& text) {
+        if (in_->log.in_words()) in_->say(id_, text);
+    }
+    void start();
+    result<node_options> prepare(const seat_plan& drawn);
+    void make_node(const life_numbers& numbers);
+    void destroy_node();
+    void on_closed();
+    void on_failure(error why, bool at_open);
+    void start_removal();
+    void finish_removal();
+
+    const group_plan* plan_;
+    sim_host* host_;
+    u64* cluster_;
+    bool wanted_ = false;   // The application keeps the replica open.
+    bool retried_ = false;  // The replica was opened again after corruption had stopped it.
+    bool must_remove_ = false, removal_running_ = false, has_tombstone_ = false;
+    duration closed_for_;
+    std::optional<renewal> renewal_;
+    removal removal_;
+    std::unique_ptr<hosting::hosted_node> handle_;  // Outlives the node and a crashed scheduler.
+};
+
+inline instant hosted_sim_node::poll(instant now) noexcept { return replica->poll(now); }
+
+inline result<node_options> sim_replica::prepare(const seat_plan& drawn) {
+    group_options group(plan_->id);
+    node_options& options = group.node.emplace(drawn.options);
+    options.who.self = id_;
+    options.seed = prng(in_->plan.seed ^ id_.value << 56 ^ life_ << 32).next() | 1;
+    options.first_start = directory_.rule;
+    apply_numbers(drawn.numbers, options);
+    const hosting::scheduler& groups = host_->running().groups;
+    if (directory_.has_list) {
+        result<node_options> founding =
+            groups.prepare(group_options(group).members(plan_->founders));
+        if (!has_tombstone_) return founding;
+        if (founding && founding->bootstrap) in_->fail(id_, "I-21 founds a removed group again");
+        RAFTKIT_MARK(hosts_tombstone_enforced);
+        directory_.has_list = false;
+    }
+    return groups.prepare(group.join(*cluster_));
+}
+
+inline void sim_replica::make_node(const life_numbers& numbers) {
+    witness_ = std::make_shared<sim_witness>();
+    witness_->in = in_;
+    witness_->id = id_;
+    witness_->disk = &disk();
+    witness_->seat = this;
+    witness_->look = [](void* self) { static_cast<sim_replica*>(self)->look(); };
+    const timed_registers::timer_settings timer{
+        plan_->timer_delay, this, [](void* who, const register_state& now) {
+            auto* self = static_cast<sim_replica*>(who);
+            self->in_->check.digest(self->id_, now.at.index, digest_of(now));
+        }};
+    sim_host::process& host = host_->running();
+    host.resources = options_.resources;
+    node_ = std::make_unique<hosted_sim_node>(
+        options_, observed_group_log(witness_, host.log.log_of(plan_->id)),
+        observed_group_transport(witness_, host.router.transport_of(plan_->id)),
+        hosted_machine({watch(), in_->plan.image_weight, timer}, frame_watch(), timer.delay.ns != 0,
+                       id_ == plan_->witness),
+        observed_snapshots(witness_, basic_file_snapshots<sim_files>::for_group(
+                                         sim_host::snapshot_root, disk().files())),
+        hosted_sim_policies{make_policies(in_->plan, numbers, host.executors[plan_->id % 2]),
+                            host.quota});
+    node_->replica = this;
+    handle_ = std::make_unique<hosting::hosted_node>(*node_);
+    handle_->on_closed([](void* self) noexcept { static_cast<sim_replica*>(self)->on_closed(); },
+                       this);
+}
+
+inline void sim_replica::start() {
+    if (up() || !host_->up() || disk().crashed() || !host_->run().ok()) return;
+    if (must_remove_) return start_removal();
+    if (!wanted_ || lost_) return;
+    if (*cluster_ == 0 && (!directory_.has_list || has_tombstone_)) {
+        wanted_ = false;  // The cluster id is unknown until a leader addresses this host.
+        return;
+    }
+    const seat_plan drawn = draw_member_options(in_->plan, id_.value, !in_->founds(id_));
+    const result<node_options> prepared = prepare(drawn);
+    if (!prepared) return on_failure(prepared.why(), true);
+    say("opens");
+    ++life_;
+    options_ = *prepared;
+    role_ = {};
+    settled_ = false;
+    closed_for_ = {};
+    make_node(drawn.numbers);
+    in_->check.started(id_);
+    if (in_->plan.from_backup && options_.bootstrap) {
+        foreign_state backup(in_->plan.seed, in_->plan.image_weight);
+        (void)node_->bootstrap_from(backup);  // open() returns its error again.
+    }
+    if (const result<void> added = host_->running().groups.add(*handle_); !added) {
+        destroy_node();
+        return on_failure(added.why(), true);
+    }
+    opened_ = true;
+    *cluster_ = node_->status().cluster;
+    // One snapshot is being removed, and each other host may be receiving an older one.
+    const u64 found = in_->check.of(id_).snapshots.size();
+    snapshots_max_ =
+        std::max<u64>(drawn.numbers.retained, found) + in_->plan.voters + in_->plan.spares;
+    check_state();
+    host_->run().collect(*in_);
+}
+
+inline instant sim_replica::poll(instant now) noexcept {
+    host_->count_poll();
+    witness_->now = now;
+    const instant next = node_->poll_unchecked(now);
+    settled_ = next > now;
+    check_state();
+    for (const parcel& mail : witness_->leaving) check_sent(mail);
+    for (const kept_note& note : witness_->notes_leaving) trace_sent(note.mail);
+    witness_->leaving.clear();
+    witness_->notes_leaving.clear();
+    if (witness_->failed) in_->check.failed(id_);
+    if (leads() && id_ == plan_->witness) RAFTKIT_MARK(hosts_witness_led);
+    host_->run().collect(*in_);
+    return next;
+}
+
+inline void sim_replica::destroy_node() {
+    in_->check.crashed(id_);
+    opened_ = false;
+    node_.reset();
+}
+
+// Runs inside the scheduler's poll().
+inline void sim_replica::on_closed() {
+    if (disk().crashed()) return;
+    RAFTKIT_MARK(hosts_group_closed);
+    say("has closed");
+    const error why = node_->status().stop_cause;
+    in_->closed(in_->watcher, id_);
+    destroy_node();
+    if (why && why.code != errc::stopped) return on_failure(why, false);
+    host_->after(must_remove_ ? duration{} : closed_for_, [this] { start(); });
+}
+
+// The replica has failed to open, or has stopped by itself.
+inline void sim_replica::on_failure(error why, bool at_open) {
+    say("fails: " + to_string(why));
+    const bool host_stops = why.code == errc::stopped || host_->running().log.failure();
+    if (disk().crashed() || host_stops) return;
+    const bool corrupt = damaged_ && (why.code == errc::corrupt || why.code == errc::io);
+    const bool superseded = why.code == errc::foreign && directory_.renewed;
+    if (must_remove_ || host_->excuses(why) ||
+        (corrupt && !at_open && !std::exchange(retried_, true)))
+        return host_->after(milliseconds(100), [this] { start(); });
+    if (!corrupt && !superseded) in_->fail(id_, "fails: " + to_string(why));
+    lost_ = true;
+    host_->run().collect(*in_);
+}
+
+inline void sim_replica::lose() {
+    if (must_remove_) return;
+    must_remove_ = lost_ = true;
+    directory_.founder = false;
+    renewal_.reset();
+    ++wipes_;
+    close({}, {});
+    start();
+}
+
+inline void sim_replica::start_removal() {
+    if (removal_running_) return;
+    say("is being removed");
+    removal_.home = this;
+    removal_.finish = [](operation& done, error why, byte_span) noexcept {
+        sim_replica& self = *static_cast<removal&>(done).home;
+        // After an error the host restarts, and the removal is repeated.
+        if (why || self.disk().crashed()) return;
+        self.has_tombstone_ = true;
+        self.host_->after(milliseconds(1), [&self] {
+            (void)hosting::delete_snapshots(self.disk().files(), sim_host::snapshot_root,
+                                            self.removal_.removed);
+            RAFTKIT_MARK(hosts_group_removed);
+            self.finish_removal();
+        });
+    };
+    const result<identity> removed = host_->running().groups.remove(plan_->id, removal_);
+    removal_running_ = static_cast<bool>(removed);
+    if (removed) removal_.removed = *removed;
+    if (removed) return;
+    if (removed.why().code == errc::not_found) return finish_removal();
+    on_failure(removed.why(), true);
+}
+
+inline void sim_replica::finish_removal() {
+    must_remove_ = removal_running_ = false;
+    if (witness_) witness_->snapshot_directory.clear();
+    if (const std::optional<renewal> next = std::exchange(renewal_, {}))
+        renew(next->from_list, next->rule);
+}
+
+inline void sim_replica::on_disk_wiped() {
+    if (!std::exchange(lost_, true)) ++wipes_;
+    directory_.founder = has_tombstone_ = false;
+    finish_removal();
+}
+
+inline void sim_replica::renew(bool from_list, start_rule rule) {
+    if (must_remove_) {
+        renewal_ = {from_list, rule};
+        return;
+    }
+    say("starts over without data");
+    lost_ = damaged_ = retried_ = false;
+    wanted_ = from_list;
+    directory_ = {.renewed = true, .has_list = from_list && in_->founds(id_), .rule = rule};
+    if (witness_) witness_->incarnation = 0;
+    in_->check.emptied(id_);
+    start();
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,76 @@
+// Hosts with many Raft groups under seeded faults. include/raftkit/testing/README.md lists what is
+// checked, and explains how to run one seed or very many.
+
+#include <doctest/doctest.h>
+
+#include <support/golden_runs.hpp>
+#include <support/host_runs.hpp>
+#include <support/sanitizer.hpp>
+#include <support/seeds.hpp>
+
+namespace hosts_test {
+
+using namespace raftkit;
+using namespace raftkit::testing;
+
+#if RAFTKIT_TEST_SANITIZED
+constexpr u64 default_seeds = 30;
+#elif defined(NDEBUG)
+constexpr u64 default_seeds = 1000;
+#elif defined(__OPTIMIZE__)
+constexpr u64 default_seeds = 300;
+#else
+constexpr u64 default_seeds = 30;
+#endif
+constexpr u64 seeds_for_coverage = 300;
+
+TEST_CASE("hosts keep every group safe and available under every seed") {
+    if (const u64 only = seed_choice::number_from("RAFTKIT_SEED", 0))
+        return host_runs::run_with_trace(draw_hosts_plan(only));
+    const seed_choice::seed_range seeds = seed_choice::seeds_from(1, default_seeds);
+    u64 groups = 0, unchecked_groups = 0, writes = 0, reads = 0, installs = 0;
+    for (u64 seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
+        const hosts_plan plan = draw_hosts_plan(seed);
+        const run_outcome ended = host_runs::run_or_explain(plan);
+        groups += plan.groups.size();
+        unchecked_groups += ended.groups_outside_fault_model;
+        writes += ended.writes;
+        reads += ended.reads;
+        installs += ended.installs;
+    }
+    if (seeds.count < seeds_for_coverage) return;
+    CHECK(unchecked_groups < groups / 10);
+    CHECK(writes > seeds.count * 30);
+    CHECK(reads > seeds.count * 5);
+    CHECK(installs > seeds.count);
+    CHECK(never_reached(host_marks) == "");
+}
+
+TEST_CASE("a seed gives the same run of hosts with and without a trace") {  // I-15
+    for (const u64 seed : {4U, 21U}) {
+        const run_outcome silent = host_cluster(draw_hosts_plan(seed)).run();
+        const run_outcome traced = host_cluster(draw_hosts_plan(seed), true).run();
+        CHECK(silent.fingerprint == traced.fingerprint);
+        CHECK(silent.ended_at == traced.ended_at);
+        CHECK(silent.tail.empty());
+        CHECK_FALSE(traced.tail.empty());
+    }
+}
+
+TEST_CASE("every compiler and optimization level gives the same runs of hosts") {  // I-15
+    golden_runs::check_beside("hosts",
+                              [](u64 seed) { return host_cluster(draw_hosts_plan(seed)).run(); });
+}
+
+TEST_CASE("the checkers of a hosted group notice a defect, and the report names the group") {
+    hosts_plan plan = calm_hosts(3, 3);
+    plan.common.run_for = seconds(8);
+    plan.groups[1].features.defect = sabotage::forgotten_vote;
+    const host_action restart{instant{} + seconds(3), 1, fault_kind(fault::restart{{0, true}, {}})};
+    const run_outcome ended = host_cluster(plan, {restart}, true).run();
+    CHECK_MESSAGE(ended.why.starts_with("g2 I-5"), ended.why);
+    CHECK(ended.tail.find("ms g2 ") != std::string::npos);
+    CHECK(ended.tail.find("ms g1 ") == std::string::npos);
+}
+
+}  // namespace hosts_test
