@@ -207,6 +207,7 @@ TEST_CASE("a stopped host rejects further calls") {
 
 TEST_CASE("opening groups does not wait for the event loop, and removing one can time out") {
     hosts site(1);
+    site.common.node.close_timeout = {};
     group_host& host = site.start(1);
     site.create(2, {1}).add("word");
     replicas<> blocker = site.create(1, {1});

@@ -279,16 +279,26 @@ TEST_CASE("a group counts as closed only when its last vote is durable") {
     batch.id = {1};
     batch.hard = &vote;
     (void)node.log.persist(batch);
-    host->stop({});
+    hosting::scheduler::close(node.hosted, {});
     for (int round = 0; round < 5; ++round) host.poll();
     REQUIRE(node.phase == node_phase::stopped);
     CHECK_FALSE(node.hosted.closed());
-    CHECK_FALSE(host->stopped());
+    CHECK(host->prepare(group_options(1)).why().code == errc::busy);
 
     host.settle();
     CHECK(node.hosted.closed());
-    CHECK(host->stopped());
     CHECK(host->counts().open == 0);
+}
+
+TEST_CASE("a host stops even if its disk completes no write") {
+    test_disk disk;
+    test_host host(disk);
+    REQUIRE(host->open());
+    fake_node& node = host.add(1);
+    host->stop({});
+    for (int round = 0; round < 5; ++round) host.poll();
+    CHECK(node.hosted.closed());
+    CHECK(host->stopped());
 }
 
 TEST_CASE("a removal between prepare() and add() still prevents a second founding") {

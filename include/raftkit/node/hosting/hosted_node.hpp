@@ -43,7 +43,8 @@ public:
     hosted_node(hosted_node&&) = delete;
 
     /// Returns whether the node has closed, its last record is durable, and the scheduler no longer
-    /// uses it. The group can then be opened again or removed. Thread-safe.
+    /// uses it. The group can then be opened again or removed. While the whole host stops, the
+    /// last record may still wait for scheduler::shut_down(). Thread-safe.
     bool closed() const noexcept { return closed_.load(); }
     /// Fails the requests in the node's mailbox with `stopped` if the scheduler no longer polls the
     /// node. Call it after submitting a request to a node that may have closed. Thread-safe.

@@ -182,9 +182,12 @@ RAFTKIT_INLINE void scheduler::stop_polling(hosted_node& node) noexcept {
 // before then could act on a vote that a power failure still erases.
 RAFTKIT_INLINE void scheduler::release_durable_groups() noexcept {
     if (draining_.empty()) return;
-    const bool log_failed = bool(failure());
+    // A host that is stopping opens no group again, and must not wait for space on a full disk.
+    std::unique_lock stopping(mutex_);
+    const bool is_stopping = is_stopping_;
+    stopping.unlock();
     std::erase_if(draining_, [&](hosted_node* node) {
-        if (!log_failed && !log_.is_durable(node->info_.group)) return false;
+        if (!is_stopping && !log_.is_durable(node->info_.group)) return false;
         {
             const std::lock_guard hold(mutex_);
             open_.erase(node->info_.group);
