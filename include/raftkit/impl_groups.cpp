@@ -24,3 +24,8 @@
 
 template class raftkit::detail::basic_erased_node<raftkit::hosting::group_log,
                                                   raftkit::hosting::group_transport>;
+
+const raftkit::detail::policy_calls& raftkit::hosting::precompiled_calls_of(
+    const policies*) noexcept {
+    return detail::policy_calls_of<policies>;
+}

@@ -149,6 +149,8 @@ TEST_CASE("a wiped host learns which groups want it, and their leaders take it b
         groups[id].add("kept");
     }
     site.wipe(3);
+    const testing_support::stderr_capture log;
+    site.common.log = true;
     group_host& wiped = site.put(3, open_host(site.options(3).observe(events)));
     REQUIRE(eventually([&] { return events.copy(events.wanted).size() == 2; }));
 
@@ -162,6 +164,8 @@ TEST_CASE("a wiped host learns which groups want it, and their leaders take it b
             return members && members->votes({3}) && !members->joint && group[3].status().joined;
         }));
     }
+    const std::string text = log.text();
+    CHECK_MESSAGE(text.find("asks to be taken back") != std::string::npos, text);
 }
 
 TEST_CASE("corruption in the log affects only the group whose entry it hit") {

@@ -258,9 +258,10 @@ TEST_CASE("a new replica sends nothing until its identity is durable") {
         envelope mail;
         mail.peer = {2};
         mail.body = introduce{};
+        const u64 before = host.network.counters().frames_sent;
         node.transport.send(mail);
         host.poll();
-        return host.network.counters().frames_sent;
+        return host.network.counters().frames_sent - before;
     };
     host.poll();
     CHECK(frames_after_sending() == 0);

@@ -350,6 +350,12 @@ constexpr void policy_table<Policies>::add_archive(policy_calls& calls) noexcept
 template <class Policies>
 inline constexpr policy_calls policy_calls_of = policy_table<Policies>::make();
 
+// Returns the table of `Policies`. An overload for one type can spare its users from compiling it.
+template <class Policies>
+const policy_calls& precompiled_calls_of(const Policies*) noexcept {
+    return policy_calls_of<Policies>;
+}
+
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END

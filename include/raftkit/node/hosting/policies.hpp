@@ -7,6 +7,10 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace detail {
+struct policy_calls;
+}
+
 namespace hosting {
 
 class monitor;
@@ -78,6 +82,11 @@ struct policies {
     snapshot_quota quota;
     group_observer observer;
 };
+
+#if defined(RAFTKIT_COMPILED)
+// impl_groups.cpp compiles the function table of these policies, so that applications need not.
+const detail::policy_calls& precompiled_calls_of(const policies*) noexcept;
+#endif
 
 }  // namespace hosting
 

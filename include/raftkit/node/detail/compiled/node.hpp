@@ -126,7 +126,7 @@ public:
               std::move(options), std::move(log), std::move(transport),
               machine_proxy(&this->held_machine, machine_calls_of<StateMachine>),
               underlying_files(std::move(snapshots)),
-              policies_proxy(&policies_, policy_calls_of<Policies>)),
+              policies_proxy(&policies_, precompiled_calls_of(&policies_))),
           policies_(std::move(policies)) {}
 
     StateMachine& machine() noexcept { return this->held_machine; }

@@ -98,6 +98,8 @@ RAFTKIT_INLINE void monitor::log_leaderless_groups(const scheduler& host) {
     const std::optional<node_status> example = host.first_leaderless();
     if (!example) return;
     std::string reason = detail::first_start_text(*example);
+    if (example->care.waits_for == member_care::wait::taken_back)
+        reason = "this replica was wiped and asks to be taken back, which its leader does itself";
     if (reason.empty()) reason = "check that a quorum of its members is running and has opened it";
     const group_counts counts = host.counts();
     lines_.line("%llu of %llu open groups have no leader, for example group %llu: %s",
