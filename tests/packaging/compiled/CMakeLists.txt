@@ -8,6 +8,10 @@ else()
     add_subdirectory("${RAFTKIT_SOURCE}" raftkit EXCLUDE_FROM_ALL)
 endif()
 
+if(NOT TARGET raftkit::compiled_groups)
+    message(FATAL_ERROR "the target raftkit::compiled_groups is missing")
+endif()
+
 add_executable(app main.cpp other.cpp)
 target_link_libraries(app PRIVATE raftkit::compiled)
 target_compile_options(app PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)

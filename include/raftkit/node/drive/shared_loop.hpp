@@ -126,7 +126,8 @@ public:
     const std::string& listening_at() const noexcept;
     /// Returns the host's id, its name, and the default options of its groups. Thread-safe.
     const node_options& node_defaults() const noexcept;
-    /// Returns the logger of the host and its groups. Use it on the event loop, or before it starts.
+    /// Returns the logger of the host and its groups. Use it on the event loop or before it starts,
+    /// and not while another thread is opening a group.
     presets::log_lines& log_lines() noexcept;
     /// Returns the router, which also carries the hosts' metadata. Use it on the event loop, or
     /// before it starts.

@@ -40,7 +40,7 @@ private:
 
     void on_step_completed(instant now) noexcept {
         if (!outcome_) {
-            monitor_.lines().line("cannot verify the log: %s", to_string(outcome_.why()).c_str());
+            monitor_.log("cannot verify the log: " + to_string(outcome_.why()));
             return schedule_next_pass(now);
         }
         if (outcome_->found) monitor_.on(damage_found{*outcome_->found, damage_verdict::repair});

@@ -7,6 +7,7 @@
 // A failure often hits all groups at once. The logger merges lines that recur, whichever group they
 // name, and the monitor limits the rate of the remaining lines about groups.
 
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -19,7 +20,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace hosting {
 
-/// Only the event loop may use a monitor, except for write_metrics().
+/// A monitor is thread-safe, because a node reports events on the thread that opens it. Only the
+/// event loop may call advance().
 class monitor {
 public:
     /// The groups may write this many lines at once, and afterwards one line per second.
@@ -32,28 +34,37 @@ public:
     template <class Event>
     void on(const Event& event) noexcept {
         if constexpr (std::is_same_v<Event, log_persisted>) record_sync(event);
+        std::unique_lock hold(mutex_);
         raftkit::tell(counters_, event);
         if constexpr (std::is_same_v<Event, damage_found>) {
             log_corruption(event.what);
         } else {
             raftkit::tell(lines_, event);
         }
+        hold.unlock();
         application_.on(event);
     }
     /// Handles an event of the node of `group`.
     template <class Event>
     void on_group_event(u64 group, const Event& event) noexcept {
+        const std::lock_guard hold(mutex_);
         raftkit::tell(counters_, event);
         begin_group_lines(group);
         raftkit::tell(lines_, event);
         end_group_lines();
     }
+    /// Logs a problem of the host.
+    void log(const std::string& text) noexcept {
+        const std::lock_guard hold(mutex_);
+        lines_.line("%s", text.c_str());
+    }
     /// Writes the log lines that are due, and returns when to call it again.
     instant advance(instant now, const scheduler& host);
 
-    /// Replaces the content of `text` with the metrics. Thread-safe.
+    /// Replaces the content of `text` with the metrics.
     void write_metrics(std::string& text, const host_readings& readings) const;
 
+    /// Returns the logger, which is not locked for the caller.
     presets::log_lines& lines() noexcept { return lines_; }
     host_throttle::state& throttle() noexcept { return throttle_; }
 
@@ -74,10 +85,11 @@ private:
     const clock_fn clock_;
     const host_observer application_;
     const duration leaderless_pause_min_;
-    counters counters_;
-    presets::log_lines lines_;
     host_throttle::state throttle_;
 
+    std::mutex mutex_;  // Protects the remaining members. Reading `counters_` needs no lock.
+    counters counters_;
+    presets::log_lines lines_;
     logger_settings application_settings_{};  // Valid while a group's event is being logged.
     u32 lines_allowed_ = burst_lines;
     u64 lines_omitted_ = 0;

@@ -2,6 +2,8 @@
 // The default policies of a hosted group. They differ from default_policies in that the throttle,
 // the snapshot threads, the quota and the observer belong to the host.
 
+#include <atomic>
+
 #include <raftkit/policy/defaults.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
 
@@ -15,20 +17,19 @@ namespace hosting {
 
 class monitor;
 
-/// Paces the snapshot work of all groups by the latency of the host's log. Only the event loop may
-/// use it.
+/// Paces the snapshot work of all groups by the latency of the host's log. Thread-safe.
 class host_throttle {
 public:
     struct state {
-        throttle::adaptive pace;
-        instant synced_at{-1'000'000'000};
+        throttle::shared<throttle::adaptive> pace;
+        std::atomic<instant> synced_at{instant{-1'000'000'000}};
     };
 
     explicit host_throttle(state& shared) noexcept : shared_(&shared) {}
 
     instant admit(bulk_request request, instant now) noexcept {
         // A group that writes nothing itself must still yield the disk to the groups that do.
-        request.log_busy |= now - shared_->synced_at < milliseconds(50);
+        request.log_busy |= now - shared_->synced_at.load() < milliseconds(50);
         return shared_->pace.admit(request, now);
     }
     /// Does nothing, because the host reports each sync once for all groups. The presence of this

@@ -53,9 +53,8 @@ public:
                 hosting::open_with_snapshots(scheduler_, posix_files{}, snapshot_root_).why())
             return why;
         if (!log_->set_aside_in().empty()) {
-            monitor_.lines().line(
-                "the log was corrupt and has been salvaged. The original is kept in %s",
-                log_->set_aside_in().c_str());
+            monitor_.log("the log was corrupt and has been salvaged. The original is kept in " +
+                         log_->set_aside_in());
         }
         listening_at_ = network_->listening_at();
         is_open_ = true;

@@ -26,8 +26,9 @@ RAFTKIT_INLINE monitor::monitor(const host_options& options, clock_fn clock)
 
 RAFTKIT_INLINE void monitor::record_sync(const log_persisted& done) noexcept {
     if (done.sync.ns == 0) return;
-    throttle_.synced_at = clock_();
-    throttle_.pace.log_synced(done.write + done.sync, throttle_.synced_at);
+    const instant now = clock_();
+    throttle_.synced_at.store(now);
+    throttle_.pace.log_synced(done.write + done.sync, now);
 }
 
 RAFTKIT_INLINE void monitor::log_corruption(const damage& found) noexcept {
@@ -63,6 +64,7 @@ RAFTKIT_INLINE void monitor::end_group_lines() noexcept {
 }
 
 RAFTKIT_INLINE instant monitor::advance(instant now, const scheduler& host) {
+    const std::lock_guard hold(mutex_);
     if (lines_allowed_ == burst_lines) {
         refill_at_ = now + seconds(1);
     } else if (now >= refill_at_) {
@@ -99,7 +101,8 @@ RAFTKIT_INLINE void monitor::log_leaderless_groups(const scheduler& host) {
     if (!example) return;
     std::string reason = detail::first_start_text(*example);
     if (example->care.waits_for == member_care::wait::taken_back)
-        reason = "this replica was wiped and asks to be taken back, which its leader does itself";
+        reason =
+            "this replica was wiped and asks to be taken back, and its leader will add it again";
     if (reason.empty()) reason = "check that a quorum of its members is running and has opened it";
     const group_counts counts = host.counts();
     lines_.line("%llu of %llu open groups have no leader, for example group %llu: %s",
