@@ -10,6 +10,7 @@ if(RAFTKIT_BENCHES_SMOKE)
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
+list(FILTER sources EXCLUDE REGEX "/groups_bench\\.cpp$")
 find_package(benchmark CONFIG QUIET)
 if(NOT benchmark_FOUND)
     list(FILTER sources EXCLUDE REGEX "_bench\\.cpp$")
@@ -32,6 +33,12 @@ foreach(source IN LISTS sources)
         target_link_libraries(${program} PRIVATE benchmark::benchmark)
     endif()
 endforeach()
+
+# groups_bench does not use google-benchmark. It always uses precompiled mode, on both sides of each ratio.
+add_executable(groups_bench groups_bench.cpp)
+target_link_libraries(groups_bench PRIVATE raftkit::compiled_groups)
+target_include_directories(groups_bench PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+add_dependencies(raftkit_benches groups_bench)
 
 # network.py starts these programs. They do not use the library.
 foreach(program IN ITEMS link_emulator write_load)

@@ -117,6 +117,8 @@ for level in -O0 -O2; do
     row "hello.cpp $level" @/examples/hello.cpp 'not there' "${kit[@]}" $level @/examples/hello.cpp
     row "hello.cpp $level, with the compiled part" $part "$none" \
         "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/hello.cpp
+    row "hello.cpp $level, as a hosted group" @/include/raftkit/groups.hpp 'no groups.hpp' \
+        "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/bench/build_cost/hosted_hello.cpp"
     row "locks/main.cpp $level, precompiled mode" @/examples/locks/main.cpp 'not there' \
         "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/locks/main.cpp
     row "a node of one's own $level" "$own" '' "${kit[@]}" $level "$own"
@@ -124,6 +126,8 @@ for level in -O0 -O2; do
         "${kit[@]}" $level -DRAFTKIT_COMPILED "$own"
     row "the compiled part itself $level, once" $part "$none" \
         "${kit[@]}" $level -DRAFTKIT_COMPILED $part
+    row "impl_groups.cpp $level, once" @/include/raftkit/groups.hpp 'no groups.hpp' \
+        "${kit[@]}" $level @/include/raftkit/impl_groups.cpp
 done
 row 'node_test.cpp -O0, whole nodes' @/tests/node/node_test.cpp 'not there' \
     "${kit[@]}" -O0 -I@/tests -I@/examples @/tests/node/node_test.cpp

@@ -51,6 +51,11 @@ BENCHES = (
           ("--seconds 0.15 --sync 1" + EACH, "--seconds 0.15 --sync 0" + EACH), ("--seconds 0.02" + ONCE,)),
     Bench("service_cost", "Typed commands beside hand-encoded ones, and how late a lease expires.",
           ("--seconds 0.3" + EACH,), ("--nodes 1 --seconds 0.02" + ONCE,)),
+    Bench("groups_bench", "Hosts that run many Raft groups, compared with single nodes: throughput, the cost of idle "
+          "groups, and the time of a restart.",
+          (EACH.strip(),),
+          ("--seconds 0.05 --warm-up 0.05 --in-flight 16 --busy-groups 3 --idle-groups 20 --restart-groups 5 "
+           "--restart-entries 50 --segment-mib 1 --no-balancing" + ONCE,)),
     Bench("wal_bench", "A group commit of the log, beside one write and one fdatasync into a zero-filled file.",
           ("--benchmark_repetitions={rounds} --benchmark_min_time=0.15" + HERE,),
           (BRIEFLY + " --segment-mib 2" + HERE,), packages=GOOGLE),
