@@ -32,6 +32,10 @@ target_link_libraries(locks PRIVATE raftkit::compiled)
 add_executable(locks_simulation locks/simulation.cpp)
 target_link_libraries(locks_simulation PRIVATE raftkit::raftkit)
 
+# A key-value store that is sharded over many Raft groups.
+add_executable(shards shards/main.cpp)
+target_link_libraries(shards PRIVATE raftkit::compiled_groups)
+
 # What servers have in common.
 include(serving/options.cmake)
 add_library(serving OBJECT serving/exit_messages.cpp serving/data_socket.cpp serving/snapshot_port.cpp
@@ -132,5 +136,8 @@ if(RAFTKIT_BUILD_TESTS)
     add_test(NAME example_locks
         COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/locks_test.py" $<TARGET_FILE:locks>)
     add_test(NAME example_locks_simulation COMMAND locks_simulation)
-    set_tests_properties(example_ask_again example_locks example_locks_simulation PROPERTIES LABELS examples)
+    add_test(NAME example_shards
+        COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/shards_test.py" $<TARGET_FILE:shards>)
+    set_tests_properties(example_ask_again example_locks example_locks_simulation example_shards
+        PROPERTIES LABELS examples)
 endif()
