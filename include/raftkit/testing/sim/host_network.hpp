@@ -195,8 +195,7 @@ inline host_network::endpoint host_network::link() noexcept { return endpoint(*t
 inline auto host_network::start(node_id id, completion_port port, const std::string& metadata)
     -> shared_host {
     crash(id);
-    const auto self =
-        std::make_shared<host>(host{this, id, ++processes_, true, port, metadata, {}, {}});
+    auto self = std::make_shared<host>(host{this, id, ++processes_, true, port, metadata, {}, {}});
     for (const auto& [other_id, other] : hosts_) connect_later(self, other);
     hosts_[id] = self;
     mail_slot slot;

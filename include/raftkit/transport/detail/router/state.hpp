@@ -11,6 +11,7 @@
 #include <string>
 
 #include <raftkit/base/detail/errors/router.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/base/flat_map.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/port/mailbox.hpp>
