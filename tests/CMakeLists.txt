@@ -23,7 +23,6 @@ list(JOIN threaded_tests "|" threaded_tests)
 set(long_running_tests
     "core/sim.*"
     "models/.*"
-    "storage/shared/.*"
     "storage/wal/(crash|space|fault)"
     "testing/(cluster|hosts|host_scenarios|once_failed|same_runs|suspended_hosts|trace|wiped_members|check/liveness)")
 list(JOIN long_running_tests "|" long_running_tests)

@@ -279,7 +279,7 @@ inline void engine::close() noexcept {
     if (!std::exchange(is_open, false)) return;
     send_batch();
     if (!log.failure && log.contents.echoes.is_due(log.last())) {
-        // The wal ends its frame before a load, so the last echo gets a frame of its own although
+        // The wal ends its frame before a load, so the last echo is in a separate frame although
         // nothing waits for the records to become durable. This load reads nothing.
         const u64 last = log.last();
         if (last > log.durable) inner.load({});
