@@ -59,7 +59,8 @@ GROUPS = [
     Group("servers", r"examples/(kvd|serving|sqlited)/", PRECOMPILED),
     Group("examples and benchmarks", r"examples/|bench/", PRECOMPILED),
     Group("tests in precompiled mode",
-          r"tests/(compiled/|examples/|packaging/|node/compiled_parts/|adapters/(tls_open|asio|.*precompiled))",
+          r"tests/(compiled/|examples/|groups/|packaging/|node/compiled_parts/"
+          r"|adapters/(tls_open|tls_host|asio|.*precompiled))",
           PRECOMPILED),
     Group("tests of the node", r"tests/node/"),
     Group("tests of the examples", r"tests/(backup|fuzz|inspect|kvd|serving|sqlited)/"),
