@@ -100,7 +100,12 @@ public:
     }
     std::string found_cluster() override;
 
-    // Receives the host's reports about rejected connections.
+    // These functions receive the host's events.
+    void on(const hosting::group_role& event) noexcept {
+        if (event.role != raftkit::role_kind::leader) return;
+        calls().info("group=" + std::to_string(event.group) +
+                     " role=leader term=" + std::to_string(event.term.value));
+    }
     void on(const raftkit::rejected& event) noexcept;
 
 private:

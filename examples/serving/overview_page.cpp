@@ -210,13 +210,12 @@ std::string members_section(const overview& view) {
 std::string nodes_section(const overview& view) {
     std::string text =
         table_start("members", "Nodes",
-                    {"Node", "State", "#Leads", "#Groups", "Peer address", "Client address"});
+                    {"Node", "State", "#Groups", "#Leads", "Peer address", "Client address"});
     for (const overview::member& each : view.members) {
         text += "<tr><td>" + link_to(view, each) + "</td><td>" +
                 (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td class=\"number\">" +
-                number(view.groups_led_by(each.id)) + "</td><td class=\"number\">" +
-                number(view.groups_with_member(each.id)) + "</td>" + address_cells(each) +
-                "</tr>\n";
+                number(view.groups_with_member(each.id)) + "</td><td class=\"number\">" +
+                number(view.groups_led_by(each.id)) + "</td>" + address_cells(each) + "</tr>\n";
     }
     return text + "</tbody></table></div>\n";
 }

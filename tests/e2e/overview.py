@@ -111,7 +111,7 @@ def test_install():
 
 def test_groups():
     """with --groups, the page shows how many groups each node leads, also after a node has died"""
-    leads = "return [...document.querySelectorAll('#members + div td:nth-child(3)')].map(one => +one.textContent)"
+    leads = "return [...document.querySelectorAll('#members + div td:nth-child(4)')].map(one => +one.textContent)"
     with Sharded() as cluster, Browser() as browser:
         browser.open(place(cluster.nodes[0]))
         title(browser, "OK: kvd node 1")

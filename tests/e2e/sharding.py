@@ -9,6 +9,7 @@ import subprocess
 import time
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 from clients import Writers, need_libraries
 from protection import Authority, Guarded, need_tls, new_user
@@ -399,6 +400,22 @@ def test_adding_and_removing():
                        groups_of(second)[group]["members"] == "2", "the removal")
         first.kill()
         assert [cluster.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
+
+
+def test_wrong_backup():
+    """--begin-with rejects a backup whose snapshots do not match the groups"""
+    with Sharded(1) as cluster:
+        node, backup = cluster.nodes[0], Path(cluster.folder, "backup")
+        for key in KEY.values():
+            cluster.put(key, key)
+        assert len(node.ask("SNAPSHOT")) == GROUPS and node.stop() == 0
+        for group, source in {1: 1, 2: 2, 3: 4, 4: 3, 5: 5, 6: 6}.items():
+            shutil.copytree(max(Path(node.data).glob("snap/%d-*/snap-*" % source)), backup / str(group))
+        node.options = ["--begin-with", str(backup)]
+        for groups, reason in ((6, "backup/3: the snapshot has keys outside the slots 5462-8191"),
+                               (5, "the backup has more groups")):
+            code, line = failed_start(node, **{"--data": "%s-%d" % (node.data, groups), "--groups": str(groups)})
+            assert code == 3 and reason in line, line
 
 
 def test_wiped_node():
