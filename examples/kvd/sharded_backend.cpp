@@ -8,6 +8,7 @@
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/node/hosting/components.hpp>
+#include <raftkit/node/typed.hpp>
 #include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>

@@ -1,6 +1,7 @@
 // kvd without --groups: one node with its own log and transport.
 
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/node/typed.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
 #include <serving/host.hpp>
