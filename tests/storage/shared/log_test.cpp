@@ -1,5 +1,5 @@
-// The shared log as a host uses it: group commit, opening and closing groups, removal, failures, the
-// read sweep, and the ownership of the directory.
+// The shared log as a host uses it: group commit, opening and closing groups, removal, failures,
+// the read sweep, and the ownership of the directory.
 
 #include <doctest/doctest.h>
 

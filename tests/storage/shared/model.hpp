@@ -68,7 +68,8 @@ struct model_group {
     }
 };
 
-// For each group: the newest acknowledged state, followed by the states that a crash may also leave.
+// For each group: the newest acknowledged state, followed by the states that a crash may also
+// leave.
 using promises = std::map<u64, std::vector<model_group>>;
 
 // Checks that `group` is in one of the `allowed` states, and keeps only that state.

@@ -50,7 +50,8 @@ public:
         while (!extents_.empty()) {
             const extent& oldest = extents_.front();
             if (!oldest.full || oldest.live_bytes != 0) break;
-            // On a full disk, a compaction of the wal overtakes the writes that were queued earlier.
+            // On a full disk, a compaction of the wal overtakes the writes that were queued
+            // earlier.
             if (oldest.changed_by > durable) break;
             base_ = oldest.last;
             bytes_ -= oldest.bytes;

@@ -246,8 +246,8 @@ inline byte_span entries_of(const group_record& record, index_t first, u32 count
     return {begin, end};
 }
 
-// Appends the entries in `pieces`, `bytes` in total, to `into`. They are copied into one new block, so
-// that they do not keep the records of other groups in memory.
+// Appends the entries in `pieces`, `bytes` in total, to `into`. They are copied into one new block,
+// so that they do not keep the records of other groups in memory.
 inline error copy_to_runs(std::span<const byte_span> pieces, u64 bytes, std::vector<run>& into) {
     block* const owner = allocate_block(static_cast<u32>(bytes));
     if (owner == nullptr) return {errc::busy, 0, detail::shared_log_errors.out_of_memory};
