@@ -13,6 +13,7 @@
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
 #include <serving/client_advice.hpp>
+#include <serving/data_directory.hpp>
 #include <serving/frontend.hpp>
 #include <serving/library_options.hpp>
 #include <serving/snapshot_trigger.hpp>
