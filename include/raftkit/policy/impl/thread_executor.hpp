@@ -15,7 +15,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// The part that does not move: the thread has its address.
+// A queue of jobs and the thread that runs them. It cannot move, because the thread points to it.
 class worker {
 public:
     worker() noexcept = default;
@@ -50,7 +50,7 @@ RAFTKIT_INLINE worker::~worker() {
     }
     some_.notify_one();
     thread_.join();
-    // What a job submitted while the thread ended, or before it ever began.
+    // Fail the jobs that were still queued when the thread exited.
     while (first_ != nullptr) {
         operation* waiting = take();
         waiting->finish(*waiting, error{errc::stopped, 0, "policy/thread_executor"}, {});

@@ -42,8 +42,8 @@ public:
     /// that recover() receives (hosting::snapshot_directory_name), and is created in `parent` with
     /// the first snapshot. `parent` must exist. The store has no lock file and keeps no descriptor
     /// open, so the host must ensure that a group has only one store at a time.
-    static basic_file_snapshots for_group(std::string parent) noexcept;
-    static basic_file_snapshots for_group(std::string parent, Files files) noexcept;
+    static basic_file_snapshots for_group(const std::string& parent) noexcept;
+    static basic_file_snapshots for_group(const std::string& parent, Files files) noexcept;
     // Copies are the same store.
     basic_file_snapshots(const basic_file_snapshots&) noexcept;
     basic_file_snapshots(basic_file_snapshots&&) noexcept;

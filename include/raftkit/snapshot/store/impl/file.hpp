@@ -42,15 +42,16 @@ basic_file_snapshots<Files>::basic_file_snapshots(std::string directory, Files f
     : shared_(new shared{std::make_shared<snapshot_disk::file_catalog<Files>>(
           std::move(files), std::move(directory))}) {}
 template <class Files>
-basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(std::string parent) noexcept {
-    return for_group(std::move(parent), Files{});
+basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(
+    const std::string& parent) noexcept {
+    return for_group(parent, Files{});
 }
 template <class Files>
-basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(std::string parent,
+basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(const std::string& parent,
                                                                    Files files) noexcept {
     RAFTKIT_ASSERT(!parent.empty());
     basic_file_snapshots store({}, std::move(files));
-    store.catalog().shared_parent = std::move(parent);
+    store.catalog().shared_parent = parent;
     return store;
 }
 template <class Files>
