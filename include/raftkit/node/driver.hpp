@@ -36,6 +36,7 @@ public:
 
     /// Handles everything that is due at `now`, and returns when to call again at the latest.
     instant poll(instant now) noexcept {
+        prefetch_if_cold(now);
         (void)parts_.inbox.take_wake();
         status_.set_polling_thread(detail::this_thread());
         parts_.now = std::max(parts_.now, now);
@@ -79,7 +80,8 @@ public:
         }
         report_to_host();
         status_.report_commit();
-        if (status_.publish_is_due()) publish();
+        poll_has_published_ = status_.publish_is_due();
+        if (poll_has_published_) publish();
         return deadline();
     }
 
@@ -123,6 +125,12 @@ public:
         const u64 failures = log_.take_prepare_failures();
         if (failures != 0 && snapshots_) snapshots_->installer.disk_is_full();
         if (failures != 0) notify_(prepare_failed{failures});
+    }
+    /// Publishes the status before the event loop sleeps. A host calls this directly after poll(),
+    /// so a status that this poll() has published is still current.
+    void publish_before_sleep() noexcept {
+        constexpr bool is_hosted = need::transport_shared<typename types::transport>;
+        if (!is_hosted || !std::exchange(poll_has_published_, false)) publish();
     }
     void release_thread() noexcept { status_.set_polling_thread(nullptr); }
     /// Sets the function that runs before poll() blocks on the disk.
@@ -178,6 +186,22 @@ private:
         using requests = detail::request_router<types>;
         using status = detail::status_reporter<notify>;
     };
+
+    // A host polls an idle group about once a second, when the group has left the CPU's caches.
+    // Prefetching lets the cache misses overlap, which poll() would otherwise take one by one.
+    void prefetch_if_cold([[maybe_unused]] instant now) const noexcept {
+        if constexpr (need::transport_shared<typename types::transport>) {
+            if (now - parts_.now < milliseconds(500)) return;
+            const auto prefetch = [](const auto& object) {
+                const auto* const bytes = reinterpret_cast<const char*>(&object);
+                for (std::size_t at = 0; at < sizeof object; at += 64)
+                    __builtin_prefetch(bytes + at, 0, 2);
+            };
+            prefetch(*this);
+            prefetch(parts_);
+            if (snapshots_) prefetch(*snapshots_);
+        }
+    }
 
     // ---- one round ----
 
@@ -470,6 +494,7 @@ private:
     detail::lean_vector<event> events_;
     std::size_t next_event_ = 0;
     u32 event_budget_ = 0;
+    bool poll_has_published_ = false;
     bool more_work_ = false;  // True if poll() must run another round.
 };
 

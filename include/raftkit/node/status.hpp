@@ -104,17 +104,16 @@ public:
     void publish(const node_status& now) noexcept {
         const u64 sequence = sequence_.load(std::memory_order_relaxed);
         sequence_.store(sequence + 1, std::memory_order_relaxed);
+        // The unused part of `peers` is about half of the status, and is not worth its cache misses.
         const auto* const bytes = reinterpret_cast<const std::byte*>(&now);
-        for (std::size_t at = 0; at < word_count; at += words_at_once) {
-            // What did not change is not written: a quiet node's peers cost a comparison.
-            const std::size_t count = std::min(words_at_once, word_count - at);
-            const std::byte* const next = bytes + at * sizeof(u64);
-            if (std::memcmp(told_ + at, next, count * sizeof(u64)) == 0) continue;
-            std::memcpy(told_ + at, next, count * sizeof(u64));
-            for (std::size_t word = at; word < at + count; ++word) {
-                words_[word].store(told_[word], std::memory_order_release);
-            }
-        }
+        const auto word_at = [&](std::size_t peer) {
+            const auto* const start = reinterpret_cast<const std::byte*>(now.peers + peer);
+            return static_cast<std::size_t>(start - bytes) / sizeof(u64);
+        };
+        const u32 used = std::max(peer_count_, now.peer_count);
+        peer_count_ = now.peer_count;
+        store(bytes, 0, word_at(std::min<std::size_t>(used, peers_max)));
+        store(bytes, word_at(peers_max), word_count);
         sequence_.store(sequence + 2, std::memory_order_release);
     }
 
@@ -136,11 +135,18 @@ private:
     static_assert(std::is_trivially_copyable_v<node_status>);
     static_assert(sizeof(node_status) % sizeof(u64) == 0);
     static constexpr std::size_t word_count = sizeof(node_status) / sizeof(u64);
-    static constexpr std::size_t words_at_once = 16;
+
+    void store(const std::byte* status, std::size_t begin, std::size_t end) noexcept {
+        for (std::size_t word = begin; word < end; ++word) {
+            u64 value = 0;
+            std::memcpy(&value, status + word * sizeof(u64), sizeof(u64));
+            words_[word].store(value, std::memory_order_release);
+        }
+    }
 
     std::atomic<u64> sequence_{0};
     std::atomic<u64> words_[word_count]{};
-    u64 told_[word_count]{};  // the same, for the writer
+    u32 peer_count_ = 0;  // Of the previous status. Only the writer uses it.
 };
 
 RAFTKIT_NAMESPACE_END

@@ -116,7 +116,7 @@ private:
 
     // Only the event loop uses these.
     bool log_has_adopted_ = false, router_has_adopted_ = false;
-    u32 timer_position_ = no_timer;
+    u32 timer_slot_ = no_timer;
     u32 configured_priority_ = 100, current_priority_ = 100;
 };
 

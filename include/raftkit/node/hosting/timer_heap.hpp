@@ -1,6 +1,6 @@
 #pragma once
-// The deadlines of a host's groups, in a binary min-heap. Each node knows its position, so changing
-// a deadline leaves no stale entry behind. Only the event loop may use the heap.
+// The deadlines of a host's groups, in a binary min-heap. A table holds each node's position, so
+// changing a deadline leaves no stale entry behind. Only the event loop may use the heap.
 
 #include <vector>
 
@@ -14,15 +14,19 @@ class timer_heap {
 public:
     instant earliest() const noexcept { return timers_.empty() ? never : timers_.front().at; }
 
+    std::size_t size() const noexcept { return timers_.size(); }
+
     /// Sets the deadline of `node`. The value `never` removes the node from the heap.
     void set(hosted_node& node, instant at) {
-        if (node.timer_position_ == hosted_node::no_timer) {
+        if (node.timer_slot_ == hosted_node::no_timer) {
             if (at == never) return;
+            node.timer_slot_ = allocate_slot();
             timers_.emplace_back();
-            return sift({at, &node}, timers_.size() - 1);
+            return sift({at, &node, node.timer_slot_}, timers_.size() - 1);
         }
-        if (at != never) return sift({at, &node}, node.timer_position_);
-        const u32 position = std::exchange(node.timer_position_, hosted_node::no_timer);
+        const u32 position = positions_[node.timer_slot_];
+        if (at != never) return sift({at, &node, node.timer_slot_}, position);
+        free_slots_.push_back(std::exchange(node.timer_slot_, hosted_node::no_timer));
         const timer last = timers_.back();
         timers_.pop_back();
         if (last.node != &node) sift(last, position);
@@ -40,7 +44,18 @@ private:
     struct timer {
         instant at;
         hosted_node* node = nullptr;
+        u32 slot = 0;
     };
+
+    u32 allocate_slot() {
+        if (free_slots_.empty()) {
+            positions_.push_back(0);
+            return static_cast<u32>(positions_.size() - 1);
+        }
+        const u32 slot = free_slots_.back();
+        free_slots_.pop_back();
+        return slot;
+    }
 
     // Stores `moved` in the heap, starting from the unused slot `hole`.
     void sift(timer moved, std::size_t hole) noexcept {
@@ -58,10 +73,12 @@ private:
     }
     void store(timer value, std::size_t position) noexcept {
         timers_[position] = value;
-        value.node->timer_position_ = static_cast<u32>(position);
+        positions_[value.slot] = static_cast<u32>(position);
     }
 
     std::vector<timer> timers_;
+    // The positions are not stored in the nodes, where each step of sift() would miss the cache.
+    std::vector<u32> positions_, free_slots_;
 };
 
 }  // namespace hosting

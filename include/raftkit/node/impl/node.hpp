@@ -60,7 +60,7 @@ public:
         return driver_.reconfigure(next);
     }
     node_status status() const noexcept { return driver_.status(); }
-    void publish_status() noexcept { driver_.publish(); }
+    void publish_status() noexcept { driver_.publish_before_sleep(); }
     void wake_on_calls() noexcept { wakes_on_calls_ = true; }
     void release_thread() noexcept { driver_.release_thread(); }
     detail::brief_status brief_status() const noexcept {

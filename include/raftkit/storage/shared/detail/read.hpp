@@ -26,8 +26,8 @@ public:
     // Returns the size of the next read. Each answer costs a poll of its group, so the window grows
     // when hundreds of groups wait, as they do after a restart.
     u32 read_bytes() const noexcept {
-        return log_->options.read_bytes *
-               static_cast<u32>(std::clamp<u64>(pending_.size() / 128, 1, 4));
+        const u64 scale = std::clamp<u64>((pending_.size() + unpolled_) / 64, 1, window_scale_max);
+        return log_->options.read_bytes * static_cast<u32>(scale);
     }
     // Returns when next_read() must be called again if nothing else happens.
     instant deadline() const noexcept { return pending_.empty() ? never : polls_due_; }
@@ -44,6 +44,7 @@ private:
     // A group requests its next entries when it is polled. If the sweep moved on before that, the
     // group would need another pass over the log.
     static constexpr duration poll_wait_max = milliseconds(20);
+    static constexpr u64 window_scale_max = 16;
 
     struct pending_load {
         group_state* group;
@@ -135,7 +136,7 @@ inline void read_sweep::on_read(std::vector<run> records) {
         serve(load);
     }
     // The window also serves later loads, but it must not pin the memory of a huge entry.
-    if (bytes > 4 * u64{log_->options.read_bytes} + (u64{8} << 20)) {
+    if (bytes > window_scale_max * log_->options.read_bytes + (u64{8} << 20)) {
         records_.clear();
         window_.clear();
     }
