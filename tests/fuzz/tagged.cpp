@@ -1,6 +1,7 @@
 // Frames of protocol version 3, decoded one by one and then passed to a router with an open group.
 #include "frames.hpp"
 
+#include <raftkit/testing/conform/transport/user.hpp>
 #include <raftkit/transport/shared/router.hpp>
 
 namespace tagged_fuzz {
@@ -156,14 +157,12 @@ std::vector<fuzz::seed> seeds() {
         items.add({~u64{0}, {300}, u64{1} << 40U, 1});
         return frame_of(detail::heartbeat_batch{is_reply, bytes_view::of(items.bytes())}, {});
     };
-    block_pool pool;
-    run_builder builder(pool);
-    const run_view entries = builder.append({{10}, {4}}, entry_kind::command, as_bytes("one"), 1);
+    const conform::own_message append = conform::mail_with_entries(10, 2, 8);
     constexpr snapshot_id snapshot{{{90}, {5}}, 77};
     std::vector<fuzz::seed> made{
         {"announcement",
          frame_of(detail::group_announcement{{2, 1, 2, 1, 1, 3, 0, 77, true}, 4, 3})},
-        {"append_request", frame_of(append_request{{5}, {{9}, {4}}, {8}, {20}, 3, entries})},
+        {"append_request", frame_of(*std::get_if<message>(&append.body))},
         {"snapshot_offer",
          frame_of(snapshot_offer{{5}, snapshot, view("meta"), view("list"), {3}})},
         {"snapshot_piece", frame_of(snapshot_piece{{5}, snapshot, 1, 2, view("chunk")})},

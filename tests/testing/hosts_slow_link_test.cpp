@@ -1,0 +1,90 @@
+// Hosted groups whose heartbeats wait behind the large entry of another group.
+
+#include <deque>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <raftkit/testing/sim/hosts.hpp>
+
+namespace hosts_slow_link_test {
+
+using namespace raftkit;
+using namespace raftkit::testing;
+
+struct request : proposal {
+    explicit request(sim_replica& at) {
+        deadline = at.clock() + seconds(30);
+        finish = [](operation& self, error why, byte_span /*reply*/) noexcept {
+            static_cast<request&>(self).is_done = true;
+            static_cast<request&>(self).has_succeeded = !why;
+        };
+    }
+
+    bool is_done = false, has_succeeded = false;
+};
+
+// Three hosts with six idle groups, on links of 10 Mbit/s. The first group has begun to replicate
+// an entry that takes more than three seconds to cross a link.
+struct busy_link {
+    explicit busy_link(bool lease_reads) : hosts(plan(lease_reads), std::vector<host_action>()) {
+        hosts.start();
+        REQUIRE(hosts.run_until_all(seconds(60), [](hosted_group& group) {
+            return group.is_idle() && group.reported_leader()->node().options().priority == 100;
+        }));
+        hosts.net().limit({{1}, {2}, {3}}, {1'250'000, milliseconds(10)});
+        writer = hosts.groups().front()->reported_leader();
+        request& write = requests.emplace_back(*writer);
+        write.command = byte_span(command);
+        writer->node().propose(write);
+        writer->nudge();
+    }
+    static hosts_plan plan(bool lease_reads) {
+        hosts_plan made = calm_hosts(3, 6);
+        made.common.lease_reads = lease_reads;
+        for (group_plan& each : made.groups) each.features.lease_reads = lease_reads;
+        return made;
+    }
+    // Returns how often the replicas have campaigned, including PreVote rounds.
+    u64 campaigns() {
+        u64 count = 0;
+        for (const auto& group : hosts.groups()) {
+            for (u64 id = 1; id <= 3; ++id) count += group->seat({id}).node().status().elections;
+        }
+        return count;
+    }
+
+    std::vector<std::byte> command = register_command(register_op::set, 1, 1, 4'000'000);
+    std::deque<request> requests;
+    host_cluster hosts;  // It is destroyed before the requests that it holds.
+    sim_replica* writer = nullptr;
+};
+
+TEST_CASE("one group's large write on a thin link causes no campaign in any group") {
+    busy_link link(false);
+    const u64 campaigns = link.campaigns();
+    link.hosts.run_for(seconds(3));
+    CHECK_FALSE(link.requests.front().is_done);
+    link.hosts.run_for(seconds(5));
+    CHECK(link.requests.front().has_succeeded);
+    CHECK(link.campaigns() == campaigns);
+    for (const auto& group : link.hosts.groups()) CHECK(group->is_idle());
+    CHECK(link.hosts.failure() == "");
+}
+
+TEST_CASE("the bytes of another group's large write do not extend a lease") {
+    busy_link link(true);
+    sim_replica& bystander = *link.hosts.groups()[3]->reported_leader();
+    REQUIRE(bystander.id() == link.writer->id());
+    link.hosts.run_for(milliseconds(1500));
+    request& read = link.requests.emplace_back(bystander);
+    bystander.node().read(read);
+    bystander.nudge();
+    link.hosts.run_for(seconds(1));
+    CHECK_FALSE(read.is_done);
+    link.hosts.run_for(seconds(3));
+    CHECK(read.has_succeeded);
+    CHECK(link.hosts.failure() == "");
+}
+
+}  // namespace hosts_slow_link_test
