@@ -41,8 +41,8 @@ constexpr unsigned in_flight_per_group = 16;
 // The logs of idle groups are small, and large segments would only prolong the set-up.
 constexpr u64 idle_segment_bytes = 8U << 20;
 
-// The fixed objects of one group: the node with its consensus core and its snapshot manager, and the
-// objects that connect the node to the application and to the host.
+// The fixed objects of one group: the node with its consensus core and its snapshot manager, and
+// the objects that connect the node to the application and to the host.
 constexpr std::size_t group_bytes() {
     using namespace raftkit::detail;
     using namespace raftkit::hosting;

@@ -13,7 +13,8 @@ namespace kvd {
 raftkit::node_status least_ready_status(server& host);
 /// Returns the answer for /readyz. A node is ready if all its groups are ready.
 serving::readiness_report groups_readiness(server& host);
-/// Adds the groups, the nodes and the totals of the snapshots to a status page for the client `asks`.
+/// Adds the groups, the nodes and the totals of the snapshots to a status page for the client
+/// `asks`.
 void describe_groups(server& host, const serving::channel& asks, serving::overview& page);
 
 }  // namespace kvd

@@ -201,7 +201,8 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
     raftkit::group_options wanted(number);
     auto parts = loop_.prepare(opts.join != 0 ? wanted.join(opts.join) : wanted.members(ids));
     if (!parts) return serving::say_not_opened(program_, opts, parts.why());
-    // Each snapshot would give its group another cluster id, but --join needs one id for all groups.
+    // Each snapshot would give its group another cluster id, but --join needs one id for all
+    // groups.
     raftkit::node_options& node_options = parts->options;
     if (backup && node_options.bootstrap) {
         node_options.who.cluster =

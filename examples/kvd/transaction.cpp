@@ -61,8 +61,8 @@ bool session::transaction_needs_agreement() const {
                        [](const queued_command& each) { return needs_agreement(*each.row); });
 }
 
-// Selects the transaction's group. Returns true if EXEC has to wait. It may be a write or a read, so
-// all earlier requests must complete first.
+// Selects the transaction's group. Returns true if EXEC has to wait. It may be a write or a read,
+// so all earlier requests must complete first.
 bool session::exec_waits() {
     if (!requests_.empty()) return true;
     if (server_->is_sharded()) {

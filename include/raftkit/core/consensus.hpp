@@ -483,7 +483,8 @@ private:
 
     detail::lean_vector<node_id> congested_;
     // A command, a read or a rejected batch keeps a leader from being idle for a while.
-    // update_idle() notes the time, because `now_` is out of date between the polls of an idle node.
+    // update_idle() notes the time, because `now_` is out of date between the polls of an idle
+    // node.
     bool had_request_ = false;
     instant last_request_at_ = long_ago;
 

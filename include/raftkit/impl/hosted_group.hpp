@@ -135,7 +135,8 @@ result<host_base*> open_group(const std::shared_ptr<drive::shared_loop>& loop,
         std::move(policies));
     owned<hosted_group> group(new hosted_group(loop, created));
 
-    // A replica that has joined after a removal has no bootstrap configuration, and imports nothing.
+    // A replica that has joined after a removal has no bootstrap configuration, and imports
+    // nothing.
     group->begin_with_ignored = !options.begin_with.empty();
     if (!options.begin_with.empty() && created->options().bootstrap) {
         if constexpr (keeping_store<store>) {

@@ -104,7 +104,8 @@ public:
     void publish(const node_status& now) noexcept {
         const u64 sequence = sequence_.load(std::memory_order_relaxed);
         sequence_.store(sequence + 1, std::memory_order_relaxed);
-        // The unused part of `peers` is about half of the status, and is not worth its cache misses.
+        // The unused part of `peers` is about half of the status, and is not worth its cache
+        // misses.
         const auto* const bytes = reinterpret_cast<const std::byte*>(&now);
         const auto word_at = [&](std::size_t peer) {
             const auto* const start = reinterpret_cast<const std::byte*>(now.peers + peer);

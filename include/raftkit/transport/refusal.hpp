@@ -26,10 +26,14 @@ enum class refusal_reason : u8 {
     /// supports only version 1, which would treat it as an invalid frame.
     other_version,
     /// The peer could not be authenticated. This reason is sent only over a secured stream.
-    certificate,
-    /// One side is a host of many Raft groups, and the other is a single node.
-    host_and_node
+    certificate
 };
+
+namespace hosting {
+/// The reason for a rejection between a host of many Raft groups and a single node. It is not an
+/// enumerator, so that an application's `switch` over all enumerators of 0.2 stays complete.
+inline constexpr refusal_reason host_and_node{8};
+}  // namespace hosting
 
 /// Returns a static description of `reason`, in which "it" means the rejected peer. Thread-safe.
 constexpr const char* text_of(refusal_reason reason) noexcept {
@@ -44,9 +48,9 @@ constexpr const char* text_of(refusal_reason reason) noexcept {
         case refusal_reason::other_version:
             return "it has no protocol version in common with this node";
         case refusal_reason::certificate: return "it could not be authenticated";
-        case refusal_reason::host_and_node:
-            return "a host of many groups cannot connect to a single node";
     }
+    if (reason == hosting::host_and_node)
+        return "a host of many groups cannot connect to a single node";
     return "a reason code that this version does not know";
 }
 

@@ -1,4 +1,5 @@
-// The rules by which a host opens a group and chooses its priority. tests/groups checks the messages.
+// The rules by which a host opens a group and chooses its priority. tests/groups checks the
+// messages.
 
 #include <raftkit/node/hosting/rules.hpp>
 

@@ -1,7 +1,7 @@
 #pragma once
 // The scheduler's view of one node, whatever the node's type is.
 //
-//   created ──scheduler::add()──▶ open ──the node closes──▶ draining ──last record durable──▶ closed
+//   created ──scheduler::add()──▶ open ──the node closes──▶ draining ──all durable──▶ closed
 
 #include <atomic>
 

@@ -1,6 +1,6 @@
 #pragma once
-// The metrics of a host: its own, and those of a node that can be summed over all groups. A host has
-// no series per group, so the label `group` is always 0.
+// The metrics of a host: its own, and those of a node that can be summed over all groups. A host
+// has no series per group, so the label `group` is always 0.
 
 #include <algorithm>
 #include <span>

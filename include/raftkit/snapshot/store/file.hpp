@@ -90,8 +90,8 @@ using file_snapshots = basic_file_snapshots<posix_files>;
 namespace hosting {
 
 /// Returns the name of the directory that holds the snapshots of the replica `who`, in the form
-/// `<group>-<incarnation in hex>`. The name omits the low 16 bits of the incarnation, which change when
-/// the replica is repaired or returns after a wipe.
+/// `<group>-<incarnation in hex>`. The name omits the low 16 bits of the incarnation, which change
+/// when the replica is repaired or returns after a wipe.
 inline std::string snapshot_directory_name(const identity& who) {
     std::string name = std::to_string(who.group) + "-";
     for (int shift = 60; shift >= 16; shift -= 4)

@@ -12,7 +12,7 @@ RAFTKIT_NAMESPACE_BEGIN
 inline std::optional<refusal_reason> judge_hello(const hello& greeting, const identity& self,
                                                  u64 expected) noexcept {
     if ((greeting.group == detail::host_group) != (self.group == detail::host_group))
-        return refusal_reason::host_and_node;
+        return hosting::host_and_node;
     if (greeting.cluster != self.cluster) return refusal_reason::other_cluster;
     if (greeting.group != self.group) return refusal_reason::other_group;
     if (greeting.to != self.self) return refusal_reason::wrong_target;

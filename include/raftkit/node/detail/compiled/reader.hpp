@@ -24,8 +24,8 @@ public:
         : reader_(reader), calls_(&table), owner_(std::move(owner)) {}
 
     const snapshot_manifest& manifest() const noexcept { return calls_->manifest(reader_); }
-    // This function is defined in impl/machine.hpp, so that only impl.cpp instantiates result<chunk>
-    // for it.
+    // This function is defined in impl/machine.hpp, so that only impl.cpp instantiates
+    // result<chunk> for it.
     result<chunk> read(u32 section, u64 offset, u32 bytes_max);
 
 private:

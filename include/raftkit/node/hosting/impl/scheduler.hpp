@@ -1,8 +1,8 @@
 #pragma once
 // The member functions of hosting::scheduler.
 //
-// The log posts to a group's mailbox while it holds its own mutex, and that mailbox's callback takes
-// the scheduler's mutex. The scheduler therefore never calls the log while it holds `mutex_`.
+// The log posts to a group's mailbox while it holds its own mutex, and that mailbox's callback
+// takes the scheduler's mutex. The scheduler therefore never calls the log while it holds `mutex_`.
 
 #include <algorithm>
 #include <utility>
@@ -314,7 +314,8 @@ RAFTKIT_INLINE void scheduler::poll_group(hosted_node& node, duration apply_slic
     node.inbox_->woke(false);
     override_options(node, apply_slice);
     instant deadline = calls.poll(node.node_, now_);
-    // close() comes after poll(), because the node of an idle group has an outdated time until then.
+    // close() comes after poll(), because the node of an idle group has an outdated time until
+    // then.
     if (node.close_timeout_ns_.load() >= 0) {
         calls.close(node.node_, now_ + duration{node.close_timeout_ns_.exchange(-1)});
         deadline = now_;

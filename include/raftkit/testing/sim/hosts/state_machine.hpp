@@ -5,9 +5,9 @@
 
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/together.hpp>
+#include <raftkit/node/detail/machines/timer_adapter.hpp>
 #include <raftkit/testing/sim/hosts/coverage.hpp>
 #include <raftkit/testing/sim/observed/keyed_machine.hpp>
-#include <raftkit/timers.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

@@ -37,8 +37,8 @@ constexpr const char* rejection_text(refusal_reason reason, bool by_peer) noexce
             return by_peer ? transport_errors.rejected_version : transport_errors.other_version;
         case refusal_reason::certificate:
             return by_peer ? transport_errors.rejected_unproven : transport_errors.unproven;
-        case refusal_reason::host_and_node: return transport_errors.host_and_node;
     }
+    if (reason == hosting::host_and_node) return transport_errors.host_and_node;
     return unknown_rejection_text;
 }
 

@@ -1,0 +1,166 @@
+#pragma once
+// The wrapper that gives a state machine the replicated clock, and calls its `on_due`. Applications
+// include it through <raftkit/timers.hpp>.
+
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/detail/errors/service.hpp>
+#include <raftkit/node/detail/machines/adapted.hpp>
+#include <raftkit/node/detail/machines/leading_section.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// The snapshot section that holds the replicated clock: the magic bytes and a little-endian i64.
+struct clock_section {
+    static constexpr std::string_view name = core::clock_section_name,
+                                      magic = "\x89raftkit clock\r\n\x1a";
+    static constexpr std::size_t bytes = magic.size() + sizeof(i64);
+
+    struct frozen {
+        std::vector<std::byte> encode() const {
+            std::vector<std::byte> section(bytes);
+            std::copy_n(as_bytes(magic).data(), magic.size(), section.data());
+            store_le(section.data() + magic.size(), now.ns);
+            return section;
+        }
+        instant now;
+    };
+    using decoded = instant;
+
+    static error check_size(std::size_t size) noexcept {
+        return size <= bytes ? error{} : error{errc::incompatible, 0, service_errors.clock_section};
+    }
+    static result<instant> decode(byte_span section) noexcept {
+        if (section.size() != bytes)
+            return error{errc::incompatible, 0, service_errors.clock_section};
+        return instant{load_le<i64>(section.data() + magic.size())};
+    }
+};
+
+// Keeps the replicated clock of `Machine`, passes it to every command, and calls on_due(). Use it
+// only on the apply thread.
+template <has_timers Machine>
+class timer_adapter<Machine> : public schema_of<Machine> {
+    using inner = untimed_machine<Machine>;
+    static_assert(
+        requires(const Machine& machine) {
+            { machine.next_due() } -> std::same_as<instant>;
+        },
+        "raftkit: a state machine with `on_due` also needs `instant next_due() const`; see "
+        "docs/guides/services.md");
+    static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
+                  "raftkit: a durable state machine, or one whose images define `at`, cannot have "
+                  "timers, because the replicated clock is stored only in snapshots");
+
+public:
+    using image = image_with_section<clock_section, image_of<inner>>;
+    static constexpr bool needs_time = timed_machine<inner>;
+    static constexpr bool restores_in_place = in_place_machine<inner>;
+    static constexpr u32 commands = commands_of<inner>;
+    static constexpr command_check check_command = command_check_of<inner>;
+
+    class restore_writer {
+    public:
+        restore_writer(timer_adapter& into, const snapshot_meta& snapshot,
+                       restore_writer_of<inner> own)
+            : into_(&into), own_(std::move(own)), splitter_(snapshot) {}
+
+        result<void> write(const chunk& part) {
+            return splitter_.write(part, [this](const chunk& own) { return own_.write(own); });
+        }
+        // The deadlines in a state refer to the clock of its snapshot, so the two are always
+        // restored together, even if the snapshot comes from another cluster.
+        void commit() noexcept {
+            own_.commit();
+            into_->state_.now = splitter_.found().value_or(instant{});
+        }
+
+    private:
+        timer_adapter* into_;
+        restore_writer_of<inner> own_;
+        section_splitter<clock_section> splitter_;
+    };
+
+    timer_adapter() = default;
+    explicit timer_adapter(Machine machine) : inner_(std::move(machine)) {}
+
+    const Machine& machine() const noexcept { return unwrap_machine<Machine>(inner_); }
+
+    auto apply(command entry, reply_sink& replies)
+        requires(!batch_machine<inner>)
+    {
+        entry.now = state_.now;
+        return inner_.apply(entry, replies);
+    }
+    auto apply(const command_range& batch, reply_sink& replies)
+        requires batch_machine<inner>
+    {
+        return inner_.apply(command_range(batch.entries(), state_.now), replies);
+    }
+    /// Applies a clock entry, and calls on_due() if the state machine's deadline has been reached.
+    error on_clock(const entry_view& entry) {
+        clock_entry step;
+        if (!step.decode(entry.body))
+            return {errc::incompatible, 0, service_errors.clock_entry, entry.at.index.value};
+        state_.now = state_.now + step.elapsed;
+        state_.clock_at = entry.at;
+        state_.reading = step.reading;
+        state_.fired = machine().next_due() <= state_.now;
+        // The adapters offer only const access, but the object belongs to `inner_`.
+        if (state_.fired)
+            const_cast<Machine&>(machine()).on_due(
+                command{entry.at, {}, entry.unix_ns, state_.now});
+        return {};
+    }
+    detail::timer_state timer_state() const {
+        detail::timer_state current = state_;
+        current.due = machine().next_due();
+        return current;
+    }
+    void on_membership(log_id at, const configuration& now)
+        requires membership_machine<inner>
+    {
+        inner_.on_membership(at, now);
+    }
+
+    result<image> capture() { return with_clock(inner_.capture()); }
+    result<image> capture_delta(const image& since)
+        requires incremental_machine<inner>
+    {
+        if (since.has_section() != has_started()) return capture();
+        return with_clock(inner_.capture_delta(since.inner()));
+    }
+    result<restore_writer> restore(const snapshot_meta& snapshot) {
+        result<restore_writer_of<inner>> own = inner_.restore(snapshot);
+        if (!own) return own.why();
+        return restore_writer(*this, snapshot, std::move(*own));
+    }
+    u64 digest() const noexcept
+        requires digesting_machine<inner>
+    {
+        return inner_.digest();
+    }
+
+private:
+    // The clock starts only after the cluster has enabled timers. Until then, snapshots have no
+    // clock section, so that members which run a version without timers can read them.
+    bool has_started() const noexcept { return state_.now != instant{}; }
+    result<image> with_clock(result<image_of<inner>> own) const {
+        if (!own) return own.why();
+        std::optional<clock_section::frozen> clock;
+        if (has_started()) clock.emplace().now = state_.now;
+        return image(clock, std::move(*own));
+    }
+
+    inner inner_;
+    detail::timer_state state_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
