@@ -156,6 +156,25 @@ TEST_CASE_FIXTURE(open_host, "a group that is added again is empty and has a new
     CHECK(!same_directory(host->log.find(1)->self.incarnation, first));
 }
 
+TEST_CASE_FIXTURE(open_host, "the incarnation of a new replica depends on its cluster id") {
+    const auto open_without_adoption = [&](u64 cluster) {
+        cut_power_and_restart();
+        mailbox box;
+        return host->log.log_of(1).open({cluster, 1, {2}, 0}, {&box})->self.incarnation;
+    };
+    const u64 first = open_without_adoption(11);
+    CHECK(!same_directory(open_without_adoption(12), first));
+}
+
+TEST_CASE_FIXTURE(open_host, "repair() does not create a group that was removed") {
+    open(1).log.close();
+    removal done;
+    REQUIRE(host->log.remove(1, done));
+    host->settle();
+    CHECK(test_group(*host, 1).repair(nullptr).why().code == errc::not_found);
+    CHECK(!host->log.find(1));
+}
+
 TEST_CASE_FIXTURE(open_host, "a host remembers a removal through reclaim, restarts and rejoining") {
     removal done;
     for (const u64 id : {u64{1}, u64{2}}) {

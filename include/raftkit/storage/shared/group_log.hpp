@@ -47,7 +47,8 @@ public:
     /// Opens a group that has lost entries, with a shorter log and a fence. The log keeps the
     /// entries before the first lost one if `snapshot` is null or among them, and otherwise starts
     /// after `snapshot`. Sets `found` and changes nothing if no usable log remains, or if the log
-    /// would end before `reaches`.
+    /// would end before `reaches`. Fails as open() does, and with `not_found` if the group is not
+    /// stored.
     result<recovered_log> repair(const identity& who, completion_port port,
                                  const log_base* snapshot, index_t reaches) noexcept;
     /// Returns the stored identity of the group. Fails with `not_found` if the group is not stored.

@@ -65,8 +65,6 @@ public:
     const damage* found() const noexcept;
     /// Returns the directory in which open() has kept a salvaged log's original, or "".
     const std::string& set_aside_in() const noexcept;
-    /// Returns true if open() found a log to which no group had ever written.
-    bool is_new() const noexcept;
 
     /// Returns a handle that can open `group`. Thread-safe. Ids range from 1 to 2^64 - 2.
     group_log log_of(u64 group) noexcept;

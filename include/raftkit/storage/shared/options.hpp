@@ -17,7 +17,7 @@ struct shared_log_options {
     /// three times its live bytes.
     u64 reclaim_bytes_min = u64{256} << 20;
     /// The size of one read from the log, and the unit in which the log reclaims space. A read is
-    /// up to four times as large while hundreds of groups are waiting for entries.
+    /// up to 16 times as large while hundreds of groups are waiting for entries.
     u32 read_bytes = 1U << 20;
     /// How long an echo (the second copy of a term and a vote) waits for a commit that it can join.
     duration echo_delay = seconds(1);

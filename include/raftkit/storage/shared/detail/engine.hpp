@@ -46,7 +46,7 @@ public:
     reclaimer reclaim{log, inner};
     live_budget budget{log, reclaim};
     opening_report report;
-    bool is_open = false, is_new = false;
+    bool is_open = false;
 
 private:
     static constexpr duration read_retry_delay = milliseconds(100);
@@ -96,7 +96,6 @@ inline result<void> engine::open(identity host, completion_port port) noexcept {
     }
     groups.host_incarnation = report.self.incarnation;
     reclaim.start(report.segment_bytes);
-    is_new = log.contents.groups.empty();
     is_open = true;
     return {};
 }

@@ -55,7 +55,7 @@ private:
 
     static error check_owner(const identity& stored, const identity& who) noexcept;
     static group_metadata changed_by(const persist_batch& batch, group_metadata meta);
-    u64 new_incarnation(u64 group) const noexcept;
+    u64 new_incarnation(u64 group, u64 cluster) const noexcept;
     void write_state(group_state& group, const opening_record& state);
     void write_entries(group_state& group, group_record record, std::span<const run_view> runs);
     void write_piece(group_state& group, group_record& record);
@@ -78,8 +78,12 @@ inline error group_table::check_owner(const identity& stored, const identity& wh
 
 // The host's incarnation is random, and the tombstone of an earlier replica has raised the sequence
 // number. Each replica of a group therefore gets another incarnation.
-inline u64 group_table::new_incarnation(u64 group) const noexcept {
-    u64 mixed = host_incarnation;
+//
+// A replica that was never stored may get the same incarnation again after a restart, and then
+// finds the snapshot that its first attempt imported. The cluster id depends on the imported state,
+// so mixing it in keeps an attempt with another `begin_with` from starting with that snapshot.
+inline u64 group_table::new_incarnation(u64 group, u64 cluster) const noexcept {
+    u64 mixed = host_incarnation ^ cluster;
     for (const u64 each : {group, log_->last(), openings_}) {
         mixed += each;
         mixed = prng::scramble(mixed);
@@ -101,9 +105,11 @@ inline result<recovered_log> group_table::open_one(u64 group, const identity& wh
     recovered_log found;
     std::optional<opening_record> opening;
     if (state == nullptr || !state->stored) {
+        if (repair != nullptr)  // Another thread has removed the group since open().
+            return error{errc::not_found, 0, detail::shared_log_errors.group_unknown, group};
         if (who.cluster == 0 || !who.self) return invalid;
         found.self = {who.cluster, group, who.self,
-                      who.incarnation != 0 ? who.incarnation : new_incarnation(group)};
+                      who.incarnation != 0 ? who.incarnation : new_incarnation(group, who.cluster)};
         opening.emplace().meta.self = found.self;
         opening->meta.was_removed = state != nullptr;
     } else {

@@ -25,7 +25,6 @@ RAFTKIT_INLINE const damage* shared_log::found() const noexcept {
 RAFTKIT_INLINE const std::string& shared_log::set_aside_in() const noexcept {
     return engine_->report.set_aside_in;
 }
-RAFTKIT_INLINE bool shared_log::is_new() const noexcept { return engine_->is_new; }
 RAFTKIT_INLINE void shared_log::close() noexcept { engine_->close(); }
 
 RAFTKIT_INLINE group_log shared_log::log_of(u64 group) noexcept { return {*engine_, group}; }
