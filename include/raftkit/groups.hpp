@@ -44,7 +44,7 @@ public:
     /// unless it imports `begin_with`. A new replica sends no message until it is durable.
     ///
     /// Fails with `invalid_option` for a bad option, with `busy` if the group is open or is being
-    /// removed, with `not_found` if the options reopen a group that is not stored, with
+    /// closed or removed, with `not_found` if the options reopen a group that is not stored, with
     /// `not_member` if members() names a group that was removed from this host, with `foreign` if
     /// join() names another cluster than the stored one, and with `corrupt`, `io` or `stopped`.
     template <class Machine>

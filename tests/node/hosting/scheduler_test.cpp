@@ -159,6 +159,7 @@ private:
     static hosting::scheduler_options limits(u32 polls_max) {
         hosting::scheduler_options options;
         options.polls_max = polls_max;
+        options.drain_time_max = seconds(10);
         return options;
     }
 
@@ -289,6 +290,25 @@ TEST_CASE("a group counts as closed only when its last vote is durable") {
     host.settle();
     CHECK(node.hosted.closed());
     CHECK(host->counts().open == 0);
+}
+
+TEST_CASE("a group closes even if its disk completes no write, but cannot reopen until it does") {
+    test_disk disk;
+    test_host host(disk);
+    REQUIRE(host->open());
+    fake_node& node = host.add(1);
+    hosting::scheduler::close(node.hosted, {});
+    for (int round = 0; round < 5; ++round) host.poll();
+    const instant limit = instant{} + seconds(10);
+    host.poll(limit - milliseconds(1));
+    CHECK_FALSE(node.hosted.closed());
+    CHECK(host.deadline <= limit);
+
+    host.poll(limit);
+    CHECK(node.hosted.closed());
+    CHECK(host->add(host.build(group_options(1)).hosted).why().code == errc::busy);
+    host.settle();
+    CHECK(host->add(host.build(group_options(1)).hosted));
 }
 
 TEST_CASE("a host stops even if its disk completes no write") {

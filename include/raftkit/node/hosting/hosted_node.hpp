@@ -43,8 +43,11 @@ public:
     hosted_node(hosted_node&&) = delete;
 
     /// Returns whether the node has closed, its last record is durable, and the scheduler no longer
-    /// uses it. The group can then be opened again or removed. While the whole host stops, the
-    /// last record may still wait for scheduler::shut_down(). Thread-safe.
+    /// uses it. The group can then be opened again or removed. Thread-safe.
+    ///
+    /// The last record need not be durable if the whole host is stopping, or if
+    /// scheduler_options::drain_time_max has passed. Opening the group then fails with `busy` until
+    /// that record is durable.
     bool closed() const noexcept { return closed_.load(); }
     /// Fails the requests in the node's mailbox with `stopped` if the scheduler no longer polls the
     /// node. Call it after submitting a request to a node that may have closed. Thread-safe.
@@ -117,6 +120,7 @@ private:
     // Only the event loop uses these.
     bool log_has_adopted_ = false, router_has_adopted_ = false;
     u32 timer_slot_ = no_timer;
+    instant drain_deadline_ = never;
     u32 configured_priority_ = 100, current_priority_ = 100;
 };
 

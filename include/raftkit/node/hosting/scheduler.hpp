@@ -37,6 +37,9 @@ struct scheduler_options {
     core::shared_block_limits memory;
     /// How many snapshots the host sends to one peer at once.
     u32 sends_per_peer_max = 4;
+    /// How long a group that has stopped waits for its last record to become durable before it
+    /// counts as closed. The default is no limit.
+    duration drain_time_max{never.ns};
 };
 
 /// The numbers of a host's groups by their state. A leaderless group is open and knows no leader.
@@ -148,7 +151,7 @@ private:
 
     instant now_{};
     timer_heap timers_;
-    std::vector<hosted_node*> draining_;
+    std::vector<hosted_node*> draining_;  // Ordered by `drain_deadline_`.
     raftkit::detail::lean_vector<event> events_;
     u64 closed_count_ = 0;
     bool is_open_ = false, has_been_polled_ = false;

@@ -34,7 +34,7 @@ public:
           network_(network ? std::move(network)
                            : hosting::make_router(options,
                                                   tcp_transport(hosting::tcp_options_of(options)))),
-          scheduler_(host_options(options).observe(monitor_), *log_, *network_, real_clocks()),
+          scheduler_(host_options(options).observe(monitor_), *log_, *network_, scheduler_limits()),
           quota_(options.quota) {}
 
     result<void> open() {
@@ -118,9 +118,11 @@ private:
         bool signalled = false;
     };
 
-    static hosting::scheduler_options real_clocks() noexcept {
+    static hosting::scheduler_options scheduler_limits() noexcept {
         hosting::scheduler_options options;
         options.clocks = {&monotonic_now, &unix_ns};
+        // Stopping or destroying a group's handle must not block forever on a full disk.
+        options.drain_time_max = seconds(10);
         return options;
     }
 

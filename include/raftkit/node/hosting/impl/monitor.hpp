@@ -34,8 +34,7 @@ RAFTKIT_INLINE void monitor::record_sync(const log_persisted& done) noexcept {
 RAFTKIT_INLINE void monitor::log_corruption(const damage& found) noexcept {
     lines_.line(
         "corruption found in the host's log file=%s offset=%llu. The host keeps the intact data, "
-        "and "
-        "each group that has lost entries reports them. Check the disk",
+        "and each group that has lost entries reports them. Check the disk",
         found.file.c_str(), static_cast<unsigned long long>(found.offset));
 }
 

@@ -173,13 +173,15 @@ RAFTKIT_INLINE void scheduler::stop_polling(hosted_node& node) noexcept {
         if (std::exchange(node.is_ready_, false)) std::erase(ready_, &node);
     }
     timers_.set(node, never);
+    node.drain_deadline_ = now_ + limits_.drain_time_max;
     draining_.push_back(&node);
     node.polling_ended_.store(true);
     node.reject_if_stopped();
 }
 
-// A group counts as closed only when its last record is durable. A replica that was opened again
-// before then could act on a vote that a power failure still erases.
+// The log rejects a group whose last record is not durable, because the replica could act on a vote
+// that a power failure still erases. A group therefore counts as closed only when that record is
+// durable, or when a full or stalled disk has delayed it for `drain_time_max`.
 RAFTKIT_INLINE void scheduler::release_durable_groups() noexcept {
     if (draining_.empty()) return;
     // A host that is stopping opens no group again, and must not wait for space on a full disk.
@@ -187,7 +189,8 @@ RAFTKIT_INLINE void scheduler::release_durable_groups() noexcept {
     const bool is_stopping = is_stopping_;
     stopping.unlock();
     std::erase_if(draining_, [&](hosted_node* node) {
-        if (!is_stopping && !log_.is_durable(node->info_.group)) return false;
+        const bool may_wait = !is_stopping && now_ < node->drain_deadline_;
+        if (may_wait && !log_.is_durable(node->info_.group)) return false;
         {
             const std::lock_guard hold(mutex_);
             open_.erase(node->info_.group);
@@ -219,7 +222,8 @@ RAFTKIT_INLINE instant scheduler::poll(instant now) noexcept {
     const instant log_due = log_.advance(now_);
     release_durable_groups();
     if (finish_iteration()) return now_;
-    return std::min({network_due, log_due, timers_.earliest()});
+    const instant drain_due = draining_.empty() ? never : draining_.front()->drain_deadline_;
+    return std::min({network_due, log_due, drain_due, timers_.earliest()});
 }
 
 RAFTKIT_INLINE void scheduler::take_input() noexcept {
