@@ -98,6 +98,10 @@ template <class S>
 concept storage_scrub = requires(S& s) {
     { s.scrub() } -> scrub_reader;
 };
+template <class S>
+concept storage_ready_despite_budget = requires(const S& s, u64 bytes) {
+    { s.ready_despite_budget(bytes) } -> gives_truth;
+};
 // A storage with one of the next two members must wake the node when it has something to report.
 template <class S>
 concept storage_wants_compaction = requires(const S& s) {

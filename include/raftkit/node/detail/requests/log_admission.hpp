@@ -65,7 +65,7 @@ public:
     std::optional<append_request> trim_if_full(const append_request& request) noexcept {
         if (request.entries.bytes == 0) return std::nullopt;
         const bool was_full = state_.now < full_until_;
-        const bool fits = has_space_for(request.entries.bytes);
+        const bool fits = has_space_for(request.entries.bytes) || fits_beyond_budget(request);
         // After rejecting an AppendEntries for lack of space, also reject the ones pipelined behind
         // it for one heartbeat interval, even if they would fit.
         if (!fits) full_until_ = state_.now + state_.options.heartbeat_interval;
@@ -91,6 +91,20 @@ private:
     bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
         return true;
+    }
+
+    // A budget makes a follower wait until a snapshot has shrunk its log. That wait would never end
+    // if the snapshot needs further entries. Uncommitted entries of an earlier term are committed or
+    // overwritten only by entries of the new leader, and no snapshot is taken until a
+    // replace_state() has concluded.
+    bool fits_beyond_budget([[maybe_unused]] const append_request& request) const noexcept {
+        if constexpr (need::storage_ready_despite_budget<Storage>) {
+            const core::status& log = state_.core->status();
+            const bool undecided = log.last > log.commit && log.last_term < request.term;
+            if (undecided || snapshots_->saves().replacing())
+                return bool(storage_.ready_despite_budget(batch_bytes_ + request.entries.bytes));
+        }
+        return false;
     }
 
     bool matches_log(log_id previous) const noexcept {

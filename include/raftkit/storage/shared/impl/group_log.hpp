@@ -80,14 +80,20 @@ RAFTKIT_INLINE instant group_log::tick(instant) noexcept {
 }
 
 RAFTKIT_INLINE bool group_log::ready_for(u64 bytes) const noexcept {
+    if (open_ == nullptr || open_->held || log_->budget.admits(*open_->state))
+        return ready_despite_budget(bytes);
+    const std::lock_guard hold(log_->mutex);
+    ++log_->log.counters.budget_rejections;
+    return false;
+}
+
+RAFTKIT_INLINE bool group_log::ready_despite_budget(u64 bytes) const noexcept {
     if (open_ == nullptr || open_->held) return open_ != nullptr;
     bytes += detail::shared_disk::record_overhead_bytes + log_->log.writer.queued_bytes();
-    const bool within_budget = log_->budget.admits(*open_->state);
-    if (within_budget && log_->inner.ready_for(bytes)) return true;
+    if (log_->inner.ready_for(bytes)) return true;
     const std::lock_guard hold(log_->mutex);
-    shared_log_counters& counters = log_->log.counters;
-    ++(within_budget ? counters.disk_rejections : counters.budget_rejections);
-    if (within_budget) log_->reclaim.on_disk_full(bytes);
+    ++log_->log.counters.disk_rejections;
+    log_->reclaim.on_disk_full(bytes);
     return false;
 }
 
