@@ -67,9 +67,9 @@ TEST_CASE("every row of scenarios.md has a test or a remark, and every claimed n
                       "no test names this row, and the row has no remark that explains why");
     }
     // These counts detect a row that was deleted or is malformed.
-    CHECK(scenarios == 106);
+    CHECK(scenarios == 117);
     CHECK(known.contains("A1"));
-    CHECK(known.contains("K147"));
+    CHECK(known.contains("L158"));
     CHECK(bugs == 100);
     for (int bug = 1; bug <= 100; ++bug) CHECK_MESSAGE(known.contains(std::to_string(bug)), bug);
     for (const claim& each : claims) {

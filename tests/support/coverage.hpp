@@ -103,7 +103,7 @@ inline bool is_word_like(std::string_view text, std::string_view word) {
 
 inline bool is_number(std::string_view text, bool lettered) {
     if (lettered) {
-        if (text.size() < 2 || text[0] < 'A' || text[0] > 'K') return false;
+        if (text.size() < 2 || text[0] < 'A' || text[0] > 'L') return false;
         text.remove_prefix(1);
     }
     return !text.empty() && std::all_of(text.begin(), text.end(), is_digit);

@@ -11,7 +11,7 @@ namespace testing {
 template <class Seat>
 void sim_group<Seat>::perform(const fault::replace_state& what) {
     Seat* at = seat_of(what.whom);
-    if (at == nullptr) return;
+    if (at == nullptr || at->node().closed()) return;
     auto mine = request<asked_import>(*at);
     mine->state = foreign_state(what.state, world_.plan.image_weight);
     at->node().replace_state(mine->state, *mine);

@@ -83,6 +83,11 @@ public:
     void stop_clients() noexcept { quiet_ = true; }
     /// Returns why the group has not converged, or an empty string.
     std::string why_not_converged();
+    bool has_pending_requests() {
+        return raftkit::detail::some_of(seats_, [](const auto& each) {
+            return each->up() && each->node().status().operations != 0;
+        });
+    }
     void check_requests_completed() {
         look_at_requests([this](const char* what, const auto& all) { check_answered(what, all); });
     }

@@ -30,7 +30,13 @@ struct hosts_world {
           time(shared->time),
           net(shared->net),
           log(shared->log),
-          links(net, time) {}
+          links(net, time) {
+        constexpr u64 commands_per_batch = 40, other_records = 32U << 10;
+        for (const group_plan& each : plan.groups) {
+            bytes_beyond_limits += commands_per_batch * each.features.value_bytes_max +
+                                   plan.common.numbers.message_bytes_max + other_records;
+        }
+    }
 
     bool ok() const noexcept { return failure.empty(); }
     void fail(const std::string& why) {
@@ -49,6 +55,9 @@ struct hosts_world {
     network& net;
     trace& log;
     host_network links;
+    /// The limits on the log and on memory reject further entries, but each group may still add the
+    /// batch that crosses a limit, as well as its votes, barriers and configurations.
+    u64 bytes_beyond_limits = 0;
     bool faults = true;  ///< False once the faults have ended.
     std::string failure, failed_label;
 };
@@ -256,7 +265,7 @@ void basic_sim_host<Replica>::start() {
     if (!opened) return on_failure(opened.why());
     if (running_->log.found() != nullptr && !damaged_ && !disturbed_)
         return fail("I-13 salvages a log that was not corrupted");
-    for (const auto& [group, replica] : replicas_) replica->on_host_started();
+    for (const auto& [group, replica] : replicas_) replica->reopen();
     nudge();
 }
 

@@ -87,17 +87,15 @@ void basic_sim_host<Replica>::end_faults() {
     hang_disk({});
     set_clock(0);
     pause({});
+    for (const auto& [group, replica] : replicas_) replica->reopen();
 }
 
-// The limits reject further entries, but each group may still add the batch that crosses a limit,
-// as well as its votes, barriers and configurations.
 template <class Replica>
 void basic_sim_host<Replica>::check_bounds() {
     const hosts_plan& plan = in_->plan;
     const hosting::shared_log_counters log = running_->log.counters();
     const u64 groups = replicas_.size(), budget = plan.log.live_bytes_max;
-    const u64 slack =
-        groups * (plan.common.numbers.command_bytes_max + plan.common.numbers.message_bytes_max);
+    const u64 slack = in_->bytes_beyond_limits;
     u64& peak = running_->peak_live_bytes;
     peak = std::max({peak, log.live_bytes, budget});
     if (log.live_bytes > 3 * budget + slack)
@@ -117,8 +115,9 @@ void basic_sim_host<Replica>::check_idle_disk() {
     if (!up() || damaged_ || disturbed_) return;
     const hosts_plan& plan = in_->plan;
     const hosting::shared_log_counters log = running_->log.counters();
-    const u64 allowed =
-        std::max(plan.log.reclaim_bytes_min, 3 * log.live_bytes) + plan.log.read_bytes;
+    // Reclaim stops at its own records, whose echoes can be as large again as its usual target.
+    const u64 target = std::max(plan.log.reclaim_bytes_min, 3 * log.live_bytes);
+    const u64 allowed = 2 * target + plan.log.read_bytes;
     if (log.log_bytes > allowed)
         fail("I-12 its idle log has " + std::to_string(log.log_bytes) + " bytes, of which " +
              std::to_string(log.live_bytes) + " are live");

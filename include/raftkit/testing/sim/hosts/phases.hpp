@@ -26,6 +26,7 @@ inline void host_cluster::converge() {
     // A replica whose disk was full backs off from installs for as long as the disk was full.
     const duration bound =
         timeout * (12 + 3 * static_cast<i64>(tasks)) + faults_last(world_.plan.common);
+    const instant quorum_due = now() + seconds(6);
     std::vector<hosted_group*> pending;
     for (const auto& each : groups_) pending.push_back(each.get());
     for (instant deadline = now() + bound, attend_at = now() + timeout * 3; world_.ok();) {
@@ -38,8 +39,8 @@ inline void host_cluster::converge() {
         }
         std::erase_if(pending, [&](hosted_group* each) {
             if (!each->runs()) return true;
-            // A replica may still be opening, or may be repairing its log.
-            if (!each->is_available()) return attends;
+            // A replica may still be waiting for a hung write, or may be repairing its log.
+            if (!each->is_available()) return now() >= quorum_due;
             const bool converged = each->has_converged();
             if (!(converged || attends) || !each->attend_to_reports()) return converged;
             deadline = now() + bound;
@@ -129,15 +130,14 @@ inline void host_cluster::survive_outage() {
     }
     if (loses_leader) RAFTKIT_MARK(hosts_idle_leader_replaced);
     end_faults();
-    for (const auto& group : groups_) {
-        group->state().late_transfers = 0;
-        for (const auto& each : hosts_) group->seat(each->id()).on_host_started();
-    }
+    for (const auto& each : groups_) each->state().late_transfers = 0;
     await_idle_groups();
 }
 
 // A last power cut shows that every replica can recover all that it has acknowledged.
 inline void host_cluster::check_recovery() {
+    // A request may legitimately wait until its deadline.
+    run_until_all(seconds(5), [](hosted_group& each) { return !each.has_pending_requests(); });
     for (const auto& each : groups_) {
         if (each->is_available()) each->check_requests_completed();
         if (!each->is_available()) ++counted_.groups_outside_fault_model;

@@ -51,6 +51,11 @@ public:
         closed_for_ = closed_for;
         host_->running().groups.close(*handle_, timeout);
     }
+    /// Cancels the wait after close().
+    void reopen() {
+        closed_for_ = {};
+        start();
+    }
     /// Closes the replica and removes it from the host. It stays down until renew().
     void lose();
     /// Allows a new replica after lose(). With `from_list`, the application repeats its call of
@@ -58,7 +63,6 @@ public:
     void renew(bool from_list, start_rule rule);
 
     // --- called by the host and the node
-    void on_host_started() { start(); }
     void on_host_killed() {
         if (up()) destroy_node();
         removal_running_ = false;
