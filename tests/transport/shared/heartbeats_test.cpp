@@ -77,6 +77,17 @@ TEST_CASE("a leader's heartbeats follow the reachability and membership of its p
     CHECK(net.two.poll() == "heard1:5");
 }
 
+TEST_CASE("repeated rejections of a heartbeat are queued once per poll") {
+    pair net;
+    net.make_idle();
+    net.two.follow(1, 5, 39);
+    for (int polls = 0; polls < 2; ++polls) {
+        net.beat();
+        net.beat();
+        CHECK(net.one.poll() == "no2:5");
+    }
+}
+
 TEST_CASE("a reply from an earlier term is ignored") {
     pair net;
     net.make_idle();

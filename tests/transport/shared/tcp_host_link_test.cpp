@@ -94,6 +94,23 @@ TEST_CASE("a host rejects a host of another name, and reports its cluster id") {
     CHECK_FALSE(one.is_connected({2}));
 }
 
+TEST_CASE("a wiped replica may return only if its host answers at the member's address") {
+    tcp_hosts net;
+    replica one = replica_on(net.start(1), 1, 1);
+    one.transport.know({2}, directory(20));
+    replica wiped = replica_on(net.start(2), 2, 2);
+    net.dial(2, 1);
+    REQUIRE(net.receives(one, "rejects2"));
+    CHECK(one.last_rejection.answered_as == 0);
+
+    net.dial(1, 2);
+    CHECK(net.until([&] {
+        wiped.send(1, 3);
+        (void)one.poll();
+        return one.last_rejection.answered_as == directory(2);
+    }));
+}
+
 TEST_CASE("a host accepts more peers than a single node") {
     tcp_hosts net;
     const router& hub = net.start(1);

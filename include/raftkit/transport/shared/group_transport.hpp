@@ -32,7 +32,8 @@ public:
     ~group_transport();
 
     /// Reserves the group. `who.group` must be the id that was passed to transport_of(). `port` is
-    /// woken whenever drain() has work. Fails with `busy` if another handle has the group open.
+    /// woken whenever drain() has work. Fails with `busy` if another handle has the group open, and
+    /// with `stopped` if the router is closed.
     result<void> open(const identity& who, completion_port port) noexcept;
     /// Releases the group, discards its queued messages, and notifies its peers. Idempotent.
     void close() noexcept;

@@ -40,6 +40,9 @@ struct received_frame {
     /// The block that holds the frame at `offset`. The receiver may keep a reference to it.
     block* owner = nullptr;
     u32 offset = 0;
+    /// False if `process` has not answered at the address of `peer`. It may then be another host
+    /// that was started with the same id.
+    bool is_at_address = true;
 };
 
 /// The callbacks through which a link reports to its router. A link calls them only in drain().

@@ -67,7 +67,8 @@ private:
         }
         bool on_tagged_frame(node_id peer, u64 process, const frame_head& head, block& owner,
                              u32 offset) const noexcept {
-            return to.on_frame(to.router, {peer, process, &head, &owner, offset});
+            const bool is_at_address = state.is_at_address(peer, process);
+            return to.on_frame(to.router, {peer, process, &head, &owner, offset, is_at_address});
         }
         void on_control_bytes(node_id peer, u64 bytes) const noexcept {
             to.on_bytes(to.router, peer, bytes);

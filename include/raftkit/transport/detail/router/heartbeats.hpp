@@ -39,10 +39,11 @@ inline void router_state::update_heartbeat_entry(routed_group& group, group_peer
     peer.has_heartbeat_entry = is_needed;
 }
 
-// Moves the time of the last heartbeat from the host's table to the peer.
+// Moves the time of the last heartbeat from the host's table to the peer, and allows another "no".
 inline void router_state::collect_heartbeat(const routed_group& group, group_peer& peer) noexcept {
     if (!peer.has_heartbeat_entry) return;
     heartbeat_entry& entry = *hosts_.at(peer.id).heartbeats.find(group.self.group);
+    entry.rejected = false;
     if (entry.heard_at == never) return;
     peer.heard_at = std::exchange(entry.heard_at, never);
     peer.heard_term = entry.term;
@@ -109,7 +110,7 @@ inline void router_state::on_heartbeat_reply(node_id from, peer_host& host,
     if (entry == nullptr || !entry->leads || entry->term != item.term) return;
     if (item.value == 1 && entry->matches(item)) {
         entry->heard_at = now_;
-    } else {
+    } else if (!std::exchange(entry->rejected, true)) {  // A frame can repeat an item many times.
         enqueue(*find_group(item.group), {core::peer_heard{from, item.term, now_, false}, {}});
     }
 }

@@ -50,8 +50,10 @@ inline void router_state::reject(routed_group& group, group_peer& peer, refusal_
     const error why = peer_error(
         errc::foreign, other_cluster ? router_errors.other_cluster : rejection_text(reason, false),
         peer.id, {});
+    // The autopilot may replace a member only by a data directory that is at the member's address.
+    const bool answered = !other_cluster && hosts_.at(peer.id).is_at_address;
     enqueue(group, {peer_refused{peer.id, reason, false, why, other_cluster ? tag.cluster : 0,
-                                 other_cluster ? 0 : tag.sender},
+                                 answered ? tag.sender : 0},
                     {}});
     const identity& self = group.self;
     send_frame(peer.id, hosting::route::control,

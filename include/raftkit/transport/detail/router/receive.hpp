@@ -54,6 +54,7 @@ inline bool router_state::on_frame(const hosting::received_frame& raw) noexcept 
     peer_host* const host = hosts_.find(raw.peer);
     if (host == nullptr || !host->connected || (!on_bulk_lane && raw.process != host->process))
         return true;
+    if (!on_bulk_lane) host->is_at_address = raw.is_at_address;
     if (const auto* batch = std::get_if<heartbeat_batch>(&frame.body))
         return on_batch(raw.peer, *host, *batch);
     if (routed_group* const group = find_group(frame.tag.group)) {

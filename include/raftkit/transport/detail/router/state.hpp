@@ -96,14 +96,16 @@ struct heartbeat_entry {
     index_t commit;
     instant heard_at = never;  // The last heartbeat or "yes" that the group has not collected.
     u32 own_digest = 0, peer_digest = 0;
-    bool leads = false;  // The group is an idle leader. Otherwise it follows the peer.
+    bool leads = false;     // The group is an idle leader. Otherwise it follows the peer.
+    bool rejected = false;  // A "no" has been queued since the group's last poll.
 };
 
 // The state that the router keeps for another host.
 struct peer_host {
     bool connected = false;
-    u64 process = 0;    // The id of the process that is connected, or was connected last.
-    u64 listed_by = 0;  // The number of groups whose configuration has this host.
+    u64 process = 0;             // The id of the process that is connected, or was connected last.
+    u64 listed_by = 0;           // The number of groups whose configuration has this host.
+    bool is_at_address = false;  // The connected process has answered at the host's address.
     bool congested = false;
     // The ids of the groups that wait for the connection to drain. The groups in `overtaken` found
     // it congested again after they had been woken, and come first.

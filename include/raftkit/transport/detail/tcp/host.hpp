@@ -52,5 +52,13 @@ u64 tcp_state<Stream>::unsent_bytes(node_id to) const noexcept {
     return connection != nullptr ? connection->queued_bytes() : 0;
 }
 
+// Returns true if `process` has answered at the address of the host `id`.
+template <class Stream>
+bool tcp_state<Stream>::is_at_address(node_id id, u64 process) const noexcept {
+    const tcp_peer* peer = peers_.find(id);
+    const tcp_connection* dialled = peer != nullptr ? peer->control.dialled : nullptr;
+    return dialled != nullptr && dialled->said && dialled->said->process == process;
+}
+
 }  // namespace detail
 RAFTKIT_NAMESPACE_END

@@ -69,6 +69,7 @@ public:
     bool send_host_frame(node_id to, bool is_reply, encoded_frame& made) noexcept;
     bool send_bulk_frame(node_id to, encoded_frame& made) noexcept;
     u64 unsent_bytes(node_id to) const noexcept;
+    bool is_at_address(node_id id, u64 process) const noexcept;
 
     const tcp_counters& counters() const noexcept { return counters_; }
     const std::string& listening_at() const noexcept { return listening_at_; }
