@@ -191,6 +191,20 @@ TEST_CASE("a session ticket survives one rotation of the ticket key, but not two
     }
 }
 
+TEST_CASE("a ticket key is erased after two periods, even if its successor is created late") {
+    constexpr raftkit::i64 period = tls::inner::ticket_keys::period_seconds, start = 100 * period;
+    const tls::inner::held<EVP_CIPHER_CTX, EVP_CIPHER_CTX_free> cipher(EVP_CIPHER_CTX_new());
+    const tls::inner::held<EVP_MAC, EVP_MAC_free> hmac(EVP_MAC_fetch(nullptr, "HMAC", nullptr));
+    const tls::inner::held<EVP_MAC_CTX, EVP_MAC_CTX_free> mac(EVP_MAC_CTX_new(hmac.get()));
+    unsigned char first[16], second[16], iv[16];
+    tls::inner::ticket_keys keys;
+    REQUIRE(keys.prepare_encryption(start, first, iv, cipher.get(), mac.get()));
+    REQUIRE(keys.prepare_encryption(start + 2 * period - 1, second, iv, cipher.get(), mac.get()));
+    CHECK(keys.prepare_decryption(start + 2 * period - 1, first, iv, cipher.get(), mac.get()));
+    CHECK_FALSE(keys.prepare_decryption(start + 2 * period, first, iv, cipher.get(), mac.get()));
+    CHECK(keys.prepare_decryption(start + 3 * period - 1, second, iv, cipher.get(), mac.get()));
+}
+
 TEST_CASE("a stricter system policy limits the versions, cipher suites and groups") {
     struct row {
         const char* policy;

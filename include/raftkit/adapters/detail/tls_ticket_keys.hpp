@@ -38,7 +38,8 @@ public:
         rotate_locked(now);
         if (!current_.valid) {
             if (!current_.generate()) return false;
-            period_start_ = now;
+            // A new period would postpone the erasure of the previous key.
+            if (!previous_.valid) period_start_ = now;
         }
         std::copy(current_.name.begin(), current_.name.end(), name);
         return RAND_bytes(iv, iv_bytes) == 1 && current_.install(iv, cipher, mac, true);
