@@ -298,8 +298,12 @@ TEST_CASE("a snapshot transfer waits while other groups use the host's quota for
     hosting::send_quota::claim other_group;
     REQUIRE(other_group.acquire(quota, {behind}, {&inbox}));
     REQUIRE(group.start(behind));
-    group.run(seconds(3));
+    group.run(group.at(leader).options.progress_interval + seconds(3));
     CHECK(group.at(behind).heard.restored == 0);
+    const std::vector<snapshot_progress>& reports = group.at(leader).heard.progress;
+    REQUIRE_FALSE(reports.empty());
+    REQUIRE(reports.back().waits.code == errc::busy);
+    CHECK(std::string(reports.back().waits.where) == "sender: the host's limit for one peer");
     other_group.release();
     CHECK(group.run_until([&] { return group.values(behind).size() == 30; }, seconds(1)));
     group.wait_until_idle();

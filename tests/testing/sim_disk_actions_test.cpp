@@ -180,7 +180,7 @@ TEST_CASE("a broken sector is one, and what may destroy something is told from w
     CHECK_FALSE(destroys({disk_fault::full, stored_file::segment, 0}));
 }
 
-// Whether a quorum can spare a disk is decided while the cluster runs: sim/cluster/fault_model.hpp.
+// Whether a quorum can spare a disk is decided while the cluster runs: sim/group/fault_model.hpp.
 TEST_CASE("a plan keeps all corruption that a node can detect, whichever node it strikes") {
     swarm in;
     in.voters = 3;

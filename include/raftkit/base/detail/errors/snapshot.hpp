@@ -145,6 +145,9 @@ inline constexpr struct snapshot_error_group : error_group {
     message too_many_sends{"sender: snapshot_sends_max",
         "this node is already sending the maximum number of snapshots (snapshot_sends_max is #)",
         "This transfer will start when another one finishes"};
+    message too_many_host_sends{"sender: the host's limit for one peer",
+        "this host is already sending the maximum number of snapshots to that node for other "
+        "groups", too_many_sends.remedy};
     message receiver_silent{"sender: the peer asks for nothing",
         "the receiving node stopped requesting chunks of the snapshot",
         "Read the cause in that node's log output. The leader will offer the snapshot again"};

@@ -139,9 +139,13 @@ public:
         track_followers();
         sender_.advance(parts_.now, shared_.actions);
         sender_.each_queued([this](node_id to, const snapshot_meta& meta) {
+            const u32 sends_max = parts_.options.snapshot_sends_max;
+            const bool waits_for_host =
+                parts_.options.resources != nullptr && sender_.sending() < sends_max;
             shared_.progress.waiting(
                 {bulk_use::send, to, meta.id, 0, meta.bytes},
-                {errc::busy, 0, snapshot_errors.too_many_sends, parts_.options.snapshot_sends_max});
+                waits_for_host ? error{errc::busy, 0, snapshot_errors.too_many_host_sends}
+                               : error{errc::busy, 0, snapshot_errors.too_many_sends, sends_max});
         });
     }
     instant deadline() const noexcept {

@@ -165,7 +165,7 @@ struct fault_plan {
 };
 
 // Counts the disks that a plan destroys, for plans that should stay within a fixed minority. Drawn
-// plans do not use it: the cluster decides while it runs (sim/cluster/fault_model.hpp).
+// plans do not use it: the cluster decides while it runs (sim/group/fault_model.hpp).
 class fault_budget {
 public:
     explicit fault_budget(const swarm& in) noexcept
