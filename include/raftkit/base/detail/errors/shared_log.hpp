@@ -61,7 +61,7 @@ inline constexpr struct shared_log_error_group : error_group {
         "its options"};
     message other_cluster{"shared_log: the group belongs to another cluster",
         "the stored replica of group # belongs to another cluster",
-        "Open the group with the host name and the members that it was created with"};
+        "Pass the cluster id of the group to join(), or reopen the replica without join()"};
     message other_member{"shared_log: the group belongs to another member",
         "the stored replica of group # belongs to another member id",
         "Start the host with the id that the directory was created with"};
