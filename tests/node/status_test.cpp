@@ -39,3 +39,16 @@ TEST_CASE("a reader never sees half of a status") {
     CHECK(fell == 0);
     CHECK(shared->read().commit == index_t{last});
 }
+
+TEST_CASE("a published status shows exactly the peers of its latest copy") {
+    const auto shared = std::make_unique<published_status>();
+    for (const u32 count : {u32{2}, u32{peers_max}, u32{1}, u32{0}}) {
+        node_status status;
+        status.peer_count = count;
+        for (u32 at = 0; at < count; ++at) status.peers[at].id = {100 * count + at};
+        shared->publish(status);
+        const node_status seen = shared->read();
+        CHECK(seen.peer_count == count);
+        for (u32 at = 0; at < peers_max; ++at) CHECK(seen.peers[at].id == status.peers[at].id);
+    }
+}
