@@ -238,4 +238,29 @@ TEST_CASE("a replica that was removed or wiped does not vote until it has been a
     }
 }
 
+TEST_CASE("a follower beyond its log budget accepts the entries that a new leader has inherited") {
+    hosts_plan plan = calm_hosts(2, 2);
+    plan.log.live_bytes_max = 32U << 10;
+    plan.groups[0].founders = {2};
+    for (group_plan& group : plan.groups) group.features.value_bytes_max = 4000;
+    settled_hosts hosts(plan);
+    hosted_group &closed = *hosts.groups()[0], &group = *hosts.groups()[1];
+    REQUIRE(leader_of(group) == host_1);
+    // A closed group cannot compact, so it keeps host 2 above twice the budget.
+    for (int count = 0; count < 50; ++count) closed.write_at(host_2);
+    closed.seat(host_2).close({}, minutes(10));
+    hosts.net().cut(host_2, host_1);
+    for (int count = 0; count < 20; ++count) {
+        group.write_at(host_1);
+        hosts.run_for(milliseconds(10));
+    }
+    hosts.run_for(election_timeout_max * 2);
+    REQUIRE(group.seat(host_2).node().status().last < group.seat(host_1).node().status().last);
+    REQUIRE_FALSE(has_leader(group));
+
+    hosts.net().join_all();
+
+    hosts.await(election_timeout_max * 5, [&](hosted_group&) { return group.has_converged(); });
+}
+
 }  // namespace host_scenarios_test
