@@ -13,6 +13,7 @@
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
 #include <serving/client_advice.hpp>
+#include <serving/corruption_location.hpp>
 #include <serving/data_directory.hpp>
 #include <serving/frontend.hpp>
 #include <serving/library_options.hpp>
@@ -62,6 +63,29 @@ struct replica {
     hosting::hosted_node hosted;
     group_on_node<node_type> group;
 };
+
+// The advice of serving::say_damaged() does not work with --groups: the node has to leave every
+// group, and kvd cannot open the directory that inspect recover writes for one group.
+int say_corrupt(const char* prefix, const options& opts, const std::string& file, u64 offset,
+                const char* what) {
+    const std::string place =
+        serving::corruption_location(file.empty() ? opts.data : file, offset, what);
+    serving::say(
+        "%s: data directory damaged: %s: %s. Keep the directory, and check the disk. Start the "
+        "other members, and send each group's leader RAFT <group> REMOVE %s. Only after every "
+        "removal has succeeded, start this node with a new --data and --join, and add it to every "
+        "group again. If half or more of the voters are permanently lost, send SNAPSHOT to a "
+        "surviving node, and restore its snapshots or a backup with --begin-with. Both methods can "
+        "lose the latest writes\n",
+        prefix, place.c_str(), raftkit::server_tools::corruption_text(what).c_str(),
+        std::to_string(opts.id.value).c_str());
+    return 3;
+}
+
+int say_open_failed(const char* prefix, const options& opts, const raftkit::error& why) {
+    if (why.code != raftkit::errc::corrupt) return serving::say_not_opened(prefix, opts, why);
+    return say_corrupt(prefix, opts, {}, raftkit::server_tools::number_in(why), why.where);
+}
 
 class sharded_backend final : public backend, private serving::frontend<server, session> {
 public:
@@ -150,10 +174,9 @@ int sharded_backend::open() {
     if (const int exit_code = prepare(); exit_code != 0) return exit_code;
     configure(loop_.log_lines());
     if (const raftkit::result<void> done = loop_.open(); !done) {
-        if (log_damage_.file.empty())
-            return serving::say_not_opened(program_, *options_, done.why());
-        return serving::say_damaged(program_, log_damage_.file, log_damage_.offset,
-                                    log_damage_.where);
+        const options& opts = server_->values();
+        if (log_damage_.file.empty()) return say_open_failed(program_, opts, done.why());
+        return say_corrupt(program_, opts, log_damage_.file, log_damage_.offset, log_damage_.where);
     }
     int exit_code = open_groups();
     if (exit_code != 0) return exit_code;
@@ -200,7 +223,7 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
     for (const auto& [id, address] : opts.cluster) ids.push_back(id.value);
     raftkit::group_options wanted(number);
     auto parts = loop_.prepare(opts.join != 0 ? wanted.join(opts.join) : wanted.members(ids));
-    if (!parts) return serving::say_not_opened(program_, opts, parts.why());
+    if (!parts) return say_open_failed(program_, opts, parts.why());
     // Each snapshot would give its group another cluster id, but --join needs one id for all
     // groups.
     raftkit::node_options& node_options = parts->options;
@@ -226,12 +249,10 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
 int sharded_backend::say_group_failed(replica& failed, const raftkit::error& why) {
     const std::string prefix =
         std::string(program_) + ": group " + std::to_string(failed.group.number);
-    if (const raftkit::damage* found = failed.node.found()) {
-        return serving::say_damaged(prefix.c_str(),
-                                    found->file.empty() ? options_->data : found->file,
-                                    found->offset, found->where);
-    }
-    if (!failed.hosted.closed()) return serving::say_not_opened(prefix.c_str(), *options_, why);
+    const options& opts = server_->values();
+    if (const raftkit::damage* found = failed.node.found())
+        return say_corrupt(prefix.c_str(), opts, found->file, found->offset, found->where);
+    if (!failed.hosted.closed()) return say_open_failed(prefix.c_str(), opts, why);
     serving::say("%s: stopped: %s\n", prefix.c_str(), to_string(why).c_str());
     return why.code == raftkit::errc::foreign ? 3 : 1;  // A restart would not help.
 }

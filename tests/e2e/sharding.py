@@ -418,6 +418,27 @@ def test_wrong_backup():
             assert code == 3 and reason in line, line
 
 
+def test_lost_quorum():
+    """a node without its log advises steps that work with --groups, and a survivor's snapshots start a new cluster"""
+    with Sharded(2) as cluster, Sharded(1, start=False) as restored:
+        survivor, lost = cluster.nodes
+        for key in KEY.values():
+            cluster.put(key, key)
+        wait_until(lambda: all(group["keys"] == "1" for group in groups_of(survivor).values()), "the keys on node 1")
+        lost.kill()
+        shutil.rmtree(Path(lost.data, "log"))
+        code, line = failed_start(lost)
+        assert code == 3 and "RAFT <group> REMOVE 2" in line and "send SNAPSHOT to a surviving node" in line, line
+
+        wait_until(lambda: all(group["leader"] == "0" for group in groups_of(survivor).values()), "no leaders")
+        assert len(survivor.ask("SNAPSHOT")) == GROUPS and survivor.stop() == 0
+        backup = Path(cluster.folder, "backup")
+        for group in KEY:
+            shutil.copytree(max(Path(survivor.data).glob("snap/%d-*/snap-*" % group)), backup / str(group))
+        restored.nodes[0].start("--begin-with", str(backup))
+        assert [restored.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
+
+
 def test_wiped_node():
     """with --heal yes, a node whose directory was wiped returns to every group"""
     with Sharded(options=["--heal", "yes"]) as cluster:
