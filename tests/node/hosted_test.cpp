@@ -284,6 +284,19 @@ TEST_CASE("a group reports the corruption that a shared log has found in its ent
     group.node(leader).storage().corruption = found;
     group.run(milliseconds(50));
     CHECK(group.at(leader).heard.damaged == 1);
+    CHECK(group.node(leader).status().phase == node_phase::serving);
+}
+
+TEST_CASE("a leader stops if a shared log has lost entries that are not committed") {
+    hosted_cluster group;
+    const u64 leader = group.elect();
+    group.set_many(5);
+    damage found;
+    found.part = damaged_part::log;
+    found.first = found.last = group.node(leader).status().commit.next();
+    group.node(leader).storage().corruption = found;
+    REQUIRE(group.run_until([&] { return group.node(leader).closed(); }, seconds(5)));
+    CHECK(group.node(leader).status().stop_cause.code == errc::corrupt);
 }
 
 TEST_CASE("a snapshot transfer waits while other groups use the host's quota for that peer") {

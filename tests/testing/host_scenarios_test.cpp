@@ -215,7 +215,8 @@ TEST_CASE("a replica that was removed or wiped does not vote until it has been a
                     [](hosted_group& group) { return acknowledged_writes(group) == 1; });
         const u64 old_incarnation = hosts.groups().front()->seat(host_3).incarnation();
 
-        // Host 2 can win an election only with the vote of the new replica, which repeats members().
+        // Host 2 can win an election only with the vote of the new replica, which repeats
+        // members().
         hosts.isolate(host_1);
         if (wipes_host) {
             hosts.wipe(hosts.host(host_3), ~u64{0});

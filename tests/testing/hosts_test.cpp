@@ -46,6 +46,14 @@ TEST_CASE("hosts keep every group safe and available under every seed") {
     CHECK(never_reached(host_marks) == "");
 }
 
+TEST_CASE("hosts survive the rare combinations of faults that longer sweeps have found") {
+    const u64 uncommitted_entries_corrupt = 1002158, new_replica_on_bad_sector = 1002304,
+              large_batch_beyond_budget = 1003496;
+    for (const u64 seed :
+         {uncommitted_entries_corrupt, new_replica_on_bad_sector, large_batch_beyond_budget})
+        (void)host_runs::run_or_explain(draw_hosts_plan(seed));
+}
+
 TEST_CASE("a seed gives the same run of hosts with and without a trace") {  // I-15
     for (const u64 seed : {4U, 21U}) {
         const run_outcome silent = host_cluster(draw_hosts_plan(seed)).run();

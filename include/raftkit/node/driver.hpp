@@ -295,7 +295,13 @@ private:
         }
         if constexpr (need::storage_take_damage<typename types::storage>) {
             if (!parts_.core || !parts_.storage_open) return;
-            if (const auto found = parts_.storage.take_damage()) log_damaged(*found);
+            const auto found = parts_.storage.take_damage();
+            if (!found) return;
+            log_damaged(*found);
+            // No snapshot can replace uncommitted entries. As the leader, this node could neither
+            // send nor commit them, so it stops and leaves the repair to its next start.
+            if (found->last > parts_.core->status().commit)
+                fail({errc::corrupt, 0, found->where, found->first.value});
         }
     }
 

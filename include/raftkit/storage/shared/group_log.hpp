@@ -66,8 +66,8 @@ public:
 
     /// Returns false if the disk is full, or if the group must compact its log before it may grow.
     bool ready_for(u64 bytes) const noexcept;
-    /// Returns false only if the disk is full. A follower calls it for the entries without which its
-    /// group could never compact its log.
+    /// Returns false only if the disk is full. A follower calls it for the entries without which
+    /// its group could never compact its log.
     bool ready_despite_budget(u64 bytes) const noexcept;
     /// Returns true while the host's budget requires a snapshot that compacts the group's whole
     /// log. The handle wakes the node when the result becomes true.

@@ -94,8 +94,8 @@ private:
     }
 
     // A budget makes a follower wait until a snapshot has shrunk its log. That wait would never end
-    // if the snapshot needs further entries. Uncommitted entries of an earlier term are committed or
-    // overwritten only by entries of the new leader, and no snapshot is taken until a
+    // if the snapshot needs further entries. Uncommitted entries of an earlier term are committed
+    // or overwritten only by entries of the new leader, and no snapshot is taken until a
     // replace_state() has concluded.
     bool fits_beyond_budget([[maybe_unused]] const append_request& request) const noexcept {
         if constexpr (need::storage_ready_despite_budget<Storage>) {

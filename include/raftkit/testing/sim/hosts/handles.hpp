@@ -30,6 +30,12 @@ public:
                                  const log_base* snapshot, index_t reaches) {
         return note_identity(observed_log::repair(who, relay_->connect(port), snapshot, reaches));
     }
+    persisted persist(const persist_batch& batch) noexcept {
+        u64 bytes = 0;
+        for (const run_view& entries : batch.append) bytes += entries.bytes;
+        by_->largest_batch_bytes = std::max(by_->largest_batch_bytes, bytes);
+        return observed_log::persist(batch);
+    }
     instant tick(instant now) noexcept { return log_.tick(now); }
     bool ready_for(u64 bytes) const noexcept { return log_.ready_for(bytes); }
     bool ready_despite_budget(u64 bytes) const noexcept { return log_.ready_despite_budget(bytes); }

@@ -109,6 +109,8 @@ public:
     u64 polls() const noexcept { return polls_; }
     /// Returns whether corruption keeps the host from starting.
     bool is_broken() const noexcept { return broken_; }
+    /// Returns whether a spare segment had an unreadable sector, which a later write may fall on.
+    bool has_bad_spare() const noexcept { return bad_spare_; }
     /// Returns whether `why` is an error that an injected fault of the disk explains.
     bool excuses(error why) const noexcept {
         return disturbed_ && (why.code == errc::io || why.code == errc::no_space);
@@ -202,6 +204,7 @@ private:
     death dies_by_ = death::process;
     duration down_for_;  // After a crash in a file operation, or after an error of the disk.
     bool stopping_ = false, disturbed_ = false, damaged_ = false, broken_ = false;
+    bool bad_spare_ = false;
     std::shared_ptr<sim_workshop> workshop_;
     std::unique_ptr<process> running_;
 };

@@ -34,7 +34,10 @@ void basic_sim_host<Replica>::damage(const disk_action& what) {
     kill(death::power, for_good);
     const std::string done = perform(disk_, what);
     say("disk: " + done);
-    if (!done.empty()) mark_damaged();
+    if (!done.empty()) {
+        mark_damaged();
+        bad_spare_ |= what.where == stored_file::spare && what.what == disk_fault::broken_sector;
+    }
     start();
 }
 
@@ -70,7 +73,7 @@ void basic_sim_host<Replica>::wipe() {
     (void)disk_.wipe("");
     disk_.clear_faults();
     disk_.set_capacity(sim_disk::unlimited);
-    damaged_ = disturbed_ = broken_ = false;
+    damaged_ = disturbed_ = broken_ = bad_spare_ = false;
     for (const auto& [group, replica] : replicas_) replica->on_disk_wiped();
 }
 
@@ -95,7 +98,11 @@ void basic_sim_host<Replica>::check_bounds() {
     const hosts_plan& plan = in_->plan;
     const hosting::shared_log_counters log = running_->log.counters();
     const u64 groups = replicas_.size(), budget = plan.log.live_bytes_max;
-    const u64 slack = in_->bytes_beyond_limits;
+    // The budget admits or rejects a batch as a whole, and a leader that was paused can form a
+    // larger batch than `bytes_beyond_limits` expects.
+    u64 batches = 0;
+    for (const auto& [group, replica] : replicas_) batches += replica->largest_batch_bytes();
+    const u64 slack = std::max(in_->bytes_beyond_limits, batches);
     u64& peak = running_->peak_live_bytes;
     peak = std::max({peak, log.live_bytes, budget});
     if (log.live_bytes > 3 * budget + slack)

@@ -36,6 +36,9 @@ public:
     bool owns_file(const std::string& path) const {
         return witness_ && path.starts_with(witness_->snapshot_directory + "/");
     }
+    u64 largest_batch_bytes() const noexcept {
+        return witness_ ? witness_->largest_batch_bytes : 0;
+    }
     /// Call it after submitting a request to the node.
     void nudge() noexcept { handle_->reject_if_stopped(); }
 
@@ -137,7 +140,9 @@ inline result<node_options> sim_replica::prepare(const seat_plan& drawn) {
 }
 
 inline void sim_replica::make_node(const life_numbers& numbers) {
+    const u64 largest_batch = largest_batch_bytes();
     witness_ = std::make_shared<sim_witness>();
+    witness_->largest_batch_bytes = largest_batch;
     witness_->in = in_;
     witness_->id = id_;
     witness_->disk = &disk();
@@ -183,6 +188,7 @@ inline void sim_replica::start() {
     settled_ = false;
     closed_for_ = {};
     make_node(drawn.numbers);
+    if (host_->has_bad_spare()) on_disk_damaged();
     in_->check.started(id_);
     if (in_->plan.from_backup && options_.bootstrap) {
         foreign_state backup(in_->plan.seed, in_->plan.image_weight);
