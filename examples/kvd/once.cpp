@@ -102,8 +102,8 @@ void do_once(session& self, words args) {
             "    Execute a write command, or EXEC, at most once. A retry returns the same reply.",
             "    DONE confirms that you have received all replies up to that number.",
             "ONCE <session> <number> SETTLE",
-            "    Return the request's reply if it was executed. Otherwise cancel it and return "
-            "NEVER."};
+            ("    Return the request's reply if it was executed. Otherwise cancel it and return "
+             "NEVER.")};
         reply_writer reply = self.answer();
         reply.array(std::size(lines));
         for (const char* each : lines) reply.status(each);

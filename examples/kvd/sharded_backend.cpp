@@ -102,6 +102,7 @@ public:
     serving::frontend<server, session>& clients() override { return *this; }
     std::vector<raft_group*> groups() override {
         std::vector<raft_group*> all;
+        all.reserve(replicas_.size());
         for (replica& each : replicas_) all.push_back(&each.group);
         return all;
     }
@@ -220,6 +221,7 @@ int sharded_backend::open_groups() {
 int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest128>& backup) {
     const options& opts = server_->values();
     std::vector<u64> ids;
+    ids.reserve(opts.cluster.size());
     for (const auto& [id, address] : opts.cluster) ids.push_back(id.value);
     raftkit::group_options wanted(number);
     auto parts = loop_.prepare(opts.join != 0 ? wanted.join(opts.join) : wanted.members(ids));

@@ -28,6 +28,7 @@ inline void host_cluster::converge() {
         timeout * (12 + 3 * static_cast<i64>(tasks)) + faults_last(world_.plan.common);
     const instant quorum_due = now() + seconds(6);
     std::vector<hosted_group*> pending;
+    pending.reserve(groups_.size());
     for (const auto& each : groups_) pending.push_back(each.get());
     for (instant deadline = now() + bound, attend_at = now() + timeout * 3; world_.ok();) {
         run_for(check_interval * 2);
