@@ -4,7 +4,9 @@
 
 #include "transport/shared/replica.hpp"
 
-namespace host_support::host_network_test {
+namespace shared_host_network_test {
+
+using namespace host_support;
 
 // Hosts 1 and 2, each with a replica of group 7.
 struct two_hosts {
@@ -113,4 +115,4 @@ TEST_CASE("a large entry on a thin simulated link causes congestion and steady s
     CHECK(net.poll(1) == "resumed2");
 }
 
-}  // namespace host_support::host_network_test
+}  // namespace shared_host_network_test

@@ -5,7 +5,9 @@
 
 #include "transport/shared/scripted_hosts.hpp"
 
-namespace host_support::heartbeats_test {
+namespace shared_heartbeats_test {
+
+using namespace host_support;
 
 TEST_CASE("an idle group's heartbeat is recorded on both sides without waking either") {
     pair net;
@@ -183,4 +185,4 @@ TEST_CASE("a receiver that was paused does not mistake its own delay for a backl
     CHECK(net.two.poll() == "");
 }
 
-}  // namespace host_support::heartbeats_test
+}  // namespace shared_heartbeats_test

@@ -5,7 +5,9 @@
 
 #include "transport/shared/scripted_hosts.hpp"
 
-namespace host_support::identity_test {
+namespace shared_identity_test {
+
+using namespace host_support;
 
 TEST_CASE("a replica of another cluster is rejected, and both sides learn the other's id") {
     hosts net;
@@ -178,4 +180,4 @@ TEST_CASE("frames from a process that is no longer connected are dropped") {
     }
 }
 
-}  // namespace host_support::identity_test
+}  // namespace shared_identity_test

@@ -7,7 +7,9 @@
 
 #include "transport/shared/scripted_hosts.hpp"
 
-namespace host_support::router_test {
+namespace shared_router_test {
+
+using namespace host_support;
 
 TEST_CASE("replicas announce themselves to each other when the second one opens") {
     hosts net;
@@ -233,4 +235,4 @@ TEST_CASE("the group table finds exactly the groups that were inserted and not e
     CHECK(count == expected.size());
 }
 
-}  // namespace host_support::router_test
+}  // namespace shared_router_test

@@ -5,7 +5,9 @@
 #include "transport/shared/tcp_hosts.hpp"
 #include "transport/tcp_support.hpp"
 
-namespace host_support::tcp_host_link_test {
+namespace shared_tcp_host_link_test {
+
+using namespace host_support;
 
 using doctest::Contains;
 
@@ -186,4 +188,4 @@ TEST_CASE("the bytes of an unfinished frame are a sign of life once a batch is o
     CHECK(two.arriving_bytes > 8U << 20);
 }
 
-}  // namespace host_support::tcp_host_link_test
+}  // namespace shared_tcp_host_link_test
