@@ -3,9 +3,9 @@
 // time and its memory can be measured separately. The parent starts no thread, which makes fork()
 // safe, and sends its requests through a socket pair.
 
-#include "groups/replicas.hpp"
-#include "support/cluster.hpp"
-#include "support/quiet.hpp"
+#include "../support/cluster.hpp"
+#include "../support/quiet.hpp"
+#include "replicas.hpp"
 
 namespace bench::groups {
 

@@ -13,7 +13,7 @@
 #include <raftkit/groups.hpp>
 #include <raftkit/node/hosting/rules.hpp>
 
-#include "support/load.hpp"
+#include "../support/load.hpp"
 
 namespace bench::groups {
 
