@@ -109,6 +109,7 @@ public:
     /// Returns the CPU time that each process has used so far.
     std::vector<double> cpu_seconds() const {
         std::vector<double> used;
+        used.reserve(processes_.size());
         for (const process& each : processes_)
             used.push_back(static_cast<double>(cpu_ns(each.id)) / 1e9);
         return used;

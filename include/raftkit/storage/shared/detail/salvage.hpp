@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include <raftkit/io/clock.hpp>
 #include <raftkit/storage/shared/detail/segments.hpp>
 #include <raftkit/storage/shared/detail/writer.hpp>
 #include <raftkit/storage/wal/engine.hpp>
