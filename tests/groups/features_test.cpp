@@ -86,7 +86,7 @@ TEST_CASE("idle groups batch their heartbeats, and still serve lease reads and c
         REQUIRE(eventually([&] { return sum("host_idle_groups") == 1; }));
         CHECK(must(replica.read(sees_first, hang_timeout)));
     }
-    CHECK(sum("host_batched_heartbeats_total") > 0);
+    CHECK(eventually([&] { return sum("host_batched_heartbeats_total") > 0; }));
     group.add("second");
     CHECK(group.applies(3, "second"));
 }

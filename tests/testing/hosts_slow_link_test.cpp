@@ -41,8 +41,9 @@ struct busy_link {
     }
     static hosts_plan plan(bool lease_reads) {
         hosts_plan made = calm_hosts(3, 6);
-        made.common.lease_reads = lease_reads;
-        for (group_plan& each : made.groups) each.features.lease_reads = lease_reads;
+        made.common.numbers.lease_reads = made.common.lease_reads = lease_reads;
+        for (group_plan& each : made.groups)
+            each.features.numbers.lease_reads = each.features.lease_reads = lease_reads;
         return made;
     }
     // Returns how often the replicas have campaigned, including PreVote rounds.

@@ -30,14 +30,15 @@ struct inline_places {
     void end() {}
 };
 
+template <class Executor>
 struct thread_places {
-    std::unique_ptr<thread_executor> held;
+    std::unique_ptr<Executor> held;
     // The suite gives up after 1,000 calls of wait() without progress.
     testing_support::growing_pause pause{milliseconds(1), 1000};
-    thread_executor& fresh() {
+    Executor& fresh() {
         pause.reset();
         held.reset();  // the former one ends before there is another
-        held = std::make_unique<thread_executor>();
+        held = std::make_unique<Executor>();
         return *held;
     }
     void wait() { pause.wait(); }
@@ -170,7 +171,11 @@ TEST_CASE("the simulator's executor conforms") {
     conform::check_executor(simulated_places{}, executor_kind::turns, each_check);
 }
 TEST_CASE("the executor with a thread conforms") {
-    conform::check_executor(thread_places{}, executor_kind::thread, each_check);
+    conform::check_executor(thread_places<thread_executor>{}, executor_kind::thread, each_check);
+}
+TEST_CASE("the executor that shares its thread between groups conforms") {
+    conform::check_executor(thread_places<hosting::shared_executor>{}, executor_kind::thread,
+                            each_check);
 }
 
 TEST_CASE("what is wrong about an executor without a thread is caught by name") {

@@ -2,9 +2,11 @@
 
 #include <doctest/doctest.h>
 
+#include <deque>
 #include <thread>
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/node/hosting/policies.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/defaults.hpp>
 #include <raftkit/policy/trigger/peers.hpp>
@@ -192,6 +194,8 @@ TEST_CASE("the kit's throttles and its clock conform") {
     conform::throttle(each_check, [] { return throttle::token_bucket{}; });
     conform::throttle(each_check, [] { return throttle::shared<throttle::adaptive>{}; });
     conform::throttle(each_check, [] { return throttle::adaptive{.busy_bytes_per_second = 4096}; });
+    std::deque<hosting::host_throttle::state> hosts;
+    conform::throttle(each_check, [&] { return hosting::host_throttle(hosts.emplace_back()); });
     conform::clock(each_check, &monotonic_now,
                    [] { std::this_thread::sleep_for(std::chrono::microseconds(10)); });
 }
