@@ -164,7 +164,9 @@ inline std::vector<test_place> tests_in(std::string_view text, language in) {
     const std::string code = tidy::code_of(text);
     for (const char* macro : {"TEST_CASE", "TEST_CASE_TEMPLATE", "TEST_CASE_FIXTURE"}) {
         for (const std::size_t place : tidy::places_of(code, macro)) {
-            const std::size_t open = code.find('(', place);
+            // The name of a test with a fixture is the macro's second argument.
+            const bool has_fixture = std::string_view(macro) == "TEST_CASE_FIXTURE";
+            const std::size_t open = code.find(has_fixture ? ',' : '(', place);
             if (open != std::string::npos) tests.push_back({literal_at(text, open + 1), place});
         }
     }
