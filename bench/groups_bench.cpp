@@ -7,8 +7,6 @@
 
 #include <numeric>
 
-#include <raftkit/node/detail/compiled/impl/node.hpp>
-
 #include "groups/deployment.hpp"
 
 namespace {
@@ -40,21 +38,6 @@ struct settings {
 constexpr unsigned in_flight_per_group = 16;
 // The logs of idle groups are small, and large segments would only prolong the set-up.
 constexpr u64 idle_segment_bytes = 8U << 20;
-
-// The fixed objects of one group: the node with its consensus core and its snapshot manager, and
-// the objects that connect the node to the application and to the host.
-constexpr std::size_t group_bytes() {
-    using namespace raftkit::detail;
-    using namespace raftkit::hosting;
-    using parts = raftkit::node_parts<group_log, group_transport, machine_proxy,
-                                      precompiled_snapshots, policies_proxy>;
-    return sizeof(typed_node<group_log, group_transport, machine_proxy, precompiled_snapshots,
-                             policies_proxy>) +
-           sizeof(snapshots_of<parts>) +
-           sizeof(raftkit::node<group_log, group_transport, adapted_machine<counter>,
-                                raftkit::file_snapshots, raftkit::hosting::policies>) +
-           sizeof(hosted_group);
-}
 
 void report(const figure& result) {
     std::printf("%s\n", result.name.c_str());
@@ -207,7 +190,7 @@ void measure_idle_cost(const settings& run, deployment& hosts,
         for (std::size_t at = 0; at < growth.size(); ++at) growth[at] -= empty_bytes[at];
         memory.measured.rounds.push_back(spread_of(growth).high /
                                          static_cast<double>(run.idle_groups));
-        memory.baseline.rounds.push_back(group_bytes());
+        memory.baseline.rounds.push_back(group_bytes<counter>());
         warn_unless_idle(hosts, run.idle_groups);
     }
     report(cpu);

@@ -11,9 +11,9 @@
 #include <thread>
 
 #include <raftkit/groups.hpp>
-#include <raftkit/node/hosting/rules.hpp>
 
 #include "../support/load.hpp"
+#include "internals.hpp"
 
 namespace bench::groups {
 
@@ -120,7 +120,7 @@ public:
             if (each.role != raftkit::role_kind::leader) continue;
             ++total.leading;
             if (host_ && shape_.spreads_leaders &&
-                raftkit::hosting::leader_priority(each.group, voters, {self_}) != 100)
+                leader_priority(each.group, voters, {self_}) != 100)
                 ++total.misplaced;
         }
         if (host_) total.idle = metric("raftkit_host_idle_groups");

@@ -7,7 +7,7 @@
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 #include <raftkit/snapshot/store/file/layout.hpp>
-#include <raftkit/snapshot/store/file/published.hpp>
+#include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/timers.hpp>
 
 #include "backend.hpp"

@@ -1,7 +1,6 @@
 #include "slot_map.hpp"
 
 #include <raftkit/node/options.hpp>
-#include <raftkit/snapshot/capture/persistent_map.hpp>
 
 namespace kvd {
 
@@ -9,7 +8,8 @@ using raftkit::u64;
 
 namespace {
 
-constexpr u64 scan_positions = raftkit::detail::map_hash_end;
+// Every cursor of persistent_map::scan() is below this number.
+constexpr u64 scan_positions = u64{1} << 52;
 static_assert(groups_max <= (u64{1} << 63) / scan_positions);
 
 }  // namespace

@@ -15,7 +15,7 @@
 #include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/store/file.hpp>
-#include <raftkit/snapshot/store/file/published.hpp>
+#include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 
 #include "client_address.hpp"

@@ -12,6 +12,8 @@ from pages import MANUAL, ROOT, blocks_of
 HEADERS = ROOT / "include/raftkit"
 # These declare only detail:: names, but programs that were written for a release include them.
 DETAIL_ONLY_EXCEPTIONS = {"coroutine.hpp", "transport/wire/notes.hpp"}
+# groups_bench compares a group's memory with the size of its internal objects.
+USES_INTERNALS = {"bench/groups/internals.hpp"}
 
 TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|^\#(?:\\\n|[^\n])*|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|"""
                    r"""\d[\w'.]*|'(?:\\.|[^'\\\n])+'|\w+|::|\S""", re.DOTALL | re.MULTILINE)
@@ -96,7 +98,8 @@ def problems() -> Iterator[str]:
     released = Path(__file__).with_name("released_headers.txt").read_text(encoding="utf-8").splitlines()
     yield from path_problems((line for line in released if not line.startswith("#")), "released_headers.txt")
     for place, code in user_code():
-        yield from usage_problems(place, code, public)
+        if place not in USES_INTERNALS:
+            yield from usage_problems(place, code, public)
     for header in HEADERS.rglob("*.hpp"):
         yield from placement_problems(header.relative_to(HEADERS).as_posix(), header.read_text(encoding="utf-8"))
 

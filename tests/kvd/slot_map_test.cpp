@@ -1,5 +1,7 @@
 // Tests how --groups divides the hash slots, and the values that name a group.
 
+#include <raftkit/snapshot/capture/persistent_map.hpp>
+
 #include <kvd/slot_map.hpp>
 
 #include <doctest/doctest.h>
@@ -65,7 +67,7 @@ TEST_CASE("only the plain decimal number of an existing group names a group") {
 
 TEST_CASE("a SCAN cursor holds any group and position in a signed 64-bit integer") {
     CHECK(kvd::scan_cursor{}.encode() == 0);
-    const kvd::scan_cursor last{kvd::groups_max, (u64{1} << 52) - 1};
+    const kvd::scan_cursor last{kvd::groups_max, raftkit::detail::map_hash_end - 1};
     CHECK(last.encode() < u64{1} << 63);
     CHECK(kvd::scan_cursor::decode(last.encode()).group == last.group);
     CHECK(kvd::scan_cursor::decode(last.encode()).position == last.position);
