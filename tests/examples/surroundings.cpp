@@ -8,6 +8,7 @@
 
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/groups_custom.hpp>
 #include <raftkit/io/child.hpp>
 #include <raftkit/node/witness.hpp>
 #include <raftkit/open.hpp>
@@ -124,6 +125,21 @@ struct word_set {
 void opens_custom_components(const open_options& options, memory_storage (&my_storage)(),
                              memory_snapshots (&my_store)()) {
 #include <example/include/raftkit/open_custom.hpp>
+}
+
+void chooses_groups() {
+#include <example/include/raftkit/node/hosting/options.hpp>
+}
+// These two functions are templates so that a hosted node is not instantiated here. tests/groups
+// instantiates one.
+template <class ledger>
+void opens_host(const host_options& options) {
+    using namespace std::chrono_literals;
+#include <example/include/raftkit/groups.hpp>
+}
+template <class machine>
+void shares_loop(const host_options& options) {
+#include <example/include/raftkit/node/drive/shared_loop.hpp>
 }
 
 void overrides() {
@@ -277,6 +293,12 @@ void codes() {
 template <class words>
 void opens_over(open_options options, tls::credentials keys) {
 #include <example/include/raftkit/open_over.hpp>
+}
+
+template <class word_set, class Storage>
+void opens_custom_host(const host_options& options, tls::credentials keys, Storage (&my_storage)(),
+                       result<group_host>& host) {
+#include <example/include/raftkit/groups_custom.hpp>
 }
 
 void secures(tcp_options options) {
