@@ -24,6 +24,8 @@ NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
 # Optional members that have no public concept.
 INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
             "needs_time": "detail::timed_machine"}
+# Members that only a hosted group's components have. The page lists them separately.
+HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage"}, "Transport": {"reaches", "allows_idle", "report"}}
 LISTS = {"Storage": "storage", "Transport": "transport", "SnapshotStore": "store", "writer": "writer",
          "reader": "reader"}
 PRELUDE = """#include <raftkit/concepts/diagnose.hpp>
@@ -92,7 +94,8 @@ def main(compiler: str, include: str) -> int:
     for component in ("Storage", "Transport"):
         listed = " ".join(each for each, _ in members[component, "Required"] + members[component, "Optional"])
         for name in re.findall(rf"\b{component.lower()}(?:\(\))?\.(\w+)\(", node):
-            if f" {name}(" not in listed:
+            in_prose = name in HOSTED_ONLY.get(component, ()) and f"`{name}`" in page
+            if f" {name}(" not in listed and not in_prose:
                 sys.exit(f"the node calls {component}::{name}, which {PAGE} does not list: add a row")
     lines = [PRELUDE, *(line for each in CONCEPTS for line in member_checks(each, members)), *field_checks(page)]
     command = [compiler, "-std=c++20", "-fsyntax-only", f"-I{include}", "-xc++", "-"]
