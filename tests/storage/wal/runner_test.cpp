@@ -201,9 +201,12 @@ TEST_CASE("a thread tells through the port what fails between two groups") {
     mailbox box;
     thread_runner runner;
     REQUIRE(runner.start(wal_work::of(engine, {&box}, milliseconds(1))));
-    engine.fails_when_idle = true;
     engine.pending = true;
     CHECK_FALSE(runner.flush().status);
+    wait_until_committed(engine);
+    engine.fails_when_idle = true;
+    engine.pending = true;
+    (void)runner.flush();  // The thread may fail before or after this reads the watermark.
     std::vector<event> arrived;
     bool told = false;
     CHECK(eventually([&] {
