@@ -256,6 +256,37 @@ TEST_CASE_FIXTURE(open_host, "one sweep over the log serves the loads of all gro
     CHECK(host->log.counters().sweep_reads <= windows + 2);
 }
 
+TEST_CASE_FIXTURE(open_host, "a read grows with the number of waiting groups, up to 16 times") {
+    for (u64 id = 1; id <= 2100; ++id) open(id).append(1, 1, 1, static_cast<u8>(id));
+    host->settle();
+    // Returns how many of the first `count` groups get their entry from one read.
+    const auto served_by_one_read = [&](std::size_t count) {
+        const auto poll_all = [&] {
+            for (test_group& each : groups) each.poll();
+        };
+        REQUIRE(groups.back().marks(1, 1).size() == 1);  // This moves the window to the end.
+        const u64 reads = host->log.counters().sweep_reads;
+        for (std::size_t i = 0; i < count; ++i) groups[i].log.load({{}, {1}, {1}, 1U << 20});
+        host->settle();
+        REQUIRE(host->log.counters().sweep_reads == reads + 1);
+        poll_all();
+        const auto served = std::count_if(groups.begin(), groups.end(),
+                                          [](const auto& each) { return !each.answers.empty(); });
+        for (std::size_t i = 0; i < count; ++i) {
+            for (int step = 0; step < 3 && groups[i].answers.empty(); ++step) {
+                host->settle();
+                poll_all();
+            }
+            const loaded answer = std::move(std::exchange(groups[i].answers, {}).at(0));
+            REQUIRE((*answer.entries.at(0).view().begin()).body[8] == std::byte(groups[i].id));
+        }
+        return static_cast<double>(served);
+    };
+    const double single = served_by_one_read(100);
+    CHECK(served_by_one_read(256) / single == doctest::Approx(4).epsilon(0.2));
+    CHECK(served_by_one_read(2000) / single == doctest::Approx(16).epsilon(0.2));
+}
+
 TEST_CASE("a batch above 8 MiB is split into several records") {
     test_host host(memory_storage{}, {});
     REQUIRE(host.open());

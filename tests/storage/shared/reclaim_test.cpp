@@ -174,6 +174,109 @@ TEST_CASE_FIXTURE(reclaiming_host, "on a full disk, groups can vote and reclaim 
     CHECK(open(1).marks(1, 1) == marks{7});
 }
 
+// Two groups on a disk with space for eight segments.
+struct small_disk : reclaiming_host {
+    small_disk() {
+        disk.set_capacity(8 * segment_bytes);
+        shared_log_options options = small_limits();
+        options.reclaim_bytes_min = u64{1} << 30;
+        wal_options files = small_segments();
+        files.segment_bytes = segment_bytes;
+        REQUIRE(host.emplace(disk, options, files).open());
+        older = &open(1);
+        newer = &open(2);
+    }
+    u64 last_of(const test_group& group) const {
+        return host->log.find(group.id)->last.index.value;
+    }
+    void append(test_group& group, u64 count) {
+        for (; count != 0; --count) {
+            group.append(last_of(group) + 1, 1, 1, 7, entry_bytes);
+            host->pass(milliseconds(200));
+        }
+    }
+    void compact(test_group& group) { group.log.compact(base_at(last_of(group), 1)); }
+    void wait() {
+        for (int i = 0; i < 10; ++i) host->pass(milliseconds(200));
+        // The simulated disk frees a deleted file only when its directory is synced.
+        REQUIRE(disk.files().sync_directory("/host/log"));
+    }
+    bool accepts_entries() const { return newer->log.ready_for(entry_bytes); }
+    // Appends to `newer` until the disk is still full after a pause. Returns the number of entries.
+    u64 fill_log() {
+        const u64 before = last_of(*newer);
+        for (; accepts_entries(); wait()) {
+            while (accepts_entries()) append(*newer, 1);
+        }
+        return last_of(*newer) - before;
+    }
+    void leave_free(u64 bytes) { disk.set_capacity(disk.used_bytes() + bytes); }
+
+    static constexpr u32 entry_bytes = 20'000, entries_per_segment = 12;
+    static constexpr u64 segment_bytes = 256U << 10;
+    test_group *older = nullptr, *newer = nullptr;
+};
+
+TEST_CASE_FIXTURE(small_disk, "reclaim leaves the reserve to votes if its copies would not fit") {
+    append(*older, 2 * entries_per_segment);
+    fill_log();
+    leave_free(0);
+    compact(*newer);
+    wait();
+    for (u64 term = 2; term < 20; ++term) {
+        older->vote(term, 3);
+        wait();
+        REQUIRE(older->is_acknowledged());
+    }
+    CHECK(!accepts_entries());
+
+    leave_free(2 * segment_bytes);
+    wait();
+    CHECK(fill_log() > 4 * entries_per_segment);
+}
+
+TEST_CASE_FIXTURE(small_disk, "on a full disk, reclaim frees segments that are half live") {
+    while (accepts_entries()) append(last_of(*older) < last_of(*newer) ? *older : *newer, 1);
+    compact(*newer);
+    wait();
+    CHECK(fill_log() > entries_per_segment);
+    CHECK(older->marks(1, last_of(*older)) == marks(last_of(*older), 7));
+}
+
+TEST_CASE_FIXTURE(small_disk, "discarding entries frees a full disk before a write is rejected") {
+    append(*older, 2 * entries_per_segment);
+    append(*newer, entries_per_segment * 3 / 2 + 4);
+    leave_free(0);
+    const u64 before = counters().file_bytes;
+    removal done;
+    SUBCASE("by a compaction") { compact(*older); }
+    SUBCASE("by a removal") {
+        older->log.close();
+        REQUIRE(host->log.remove(1, done));
+    }
+    wait();
+    CHECK(counters().disk_rejections == 0);
+    CHECK(counters().file_bytes < before);
+}
+
+TEST_CASE_FIXTURE(reclaiming_host,
+                  "an open group keeps its share of a budget that a closed group exceeds") {
+    shared_log_options options = small_limits();
+    options.live_bytes_max = 10'000;
+    start(options);
+    test_group &closed = open(1), &group = open(2);
+    closed.append(1, 1, 30, 1, 1000);
+    closed.log.close();
+    for (u64 last = 0, round = 1; round <= 3; ++round) {
+        while (last < 100 && group.log.ready_for(1000)) group.append(++last, 1, 1, 1, 1000);
+        CHECK(last == 5 * round);
+        host->pass(seconds(1));
+        CHECK(group.log.wants_compaction());
+        group.log.compact(base_at(last, 1));
+        host->pass(seconds(1));
+    }
+}
+
 TEST_CASE_FIXTURE(reclaiming_host,
                   "the budget first requests snapshots, and then rejects entries") {
     shared_log_options options = small_limits();

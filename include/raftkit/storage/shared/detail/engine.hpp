@@ -124,6 +124,7 @@ inline result<void> engine::remove(u64 group, operation& done) noexcept {
     log.write(tombstone, state);
     state->last_write = log.last();
     if (!log.failure) removals_.push_back({log.last(), &done});
+    reclaim.on_entries_discarded();
     on_group_write();
     if (log.failure) return log.failure;
     return {};

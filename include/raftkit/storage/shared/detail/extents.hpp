@@ -69,6 +69,17 @@ public:
         }
         return nullptr;
     }
+    // Returns the union of the extents that cover `bytes` bytes from the record `first` on.
+    extent covering(u64 first, u64 bytes) const noexcept {
+        extent all{first};
+        for (u64 at = extents_.first(); at != extents_.end() && all.bytes < bytes; ++at) {
+            if (extents_[at].last < first) continue;
+            all.last = extents_[at].last;
+            all.bytes += extents_[at].bytes;
+            all.live_bytes += extents_[at].live_bytes;
+        }
+        return all;
+    }
     // Requires: base() < sequence <= last().
     extent& containing(u64 sequence) noexcept {
         RAFTKIT_ASSERT(base_ < sequence && sequence <= last_);

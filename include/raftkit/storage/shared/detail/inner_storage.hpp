@@ -57,6 +57,10 @@ public:
         return table_->flush(backend_, now, due);
     }
     bool ready_for(u64 bytes) const noexcept { return table_->ready_for(backend_, bytes); }
+    // Returns whether `bytes` fit if they may use the reserve that ready_for() keeps for votes.
+    bool fits_with_reserve(u64 bytes) noexcept {
+        return ready_for(bytes) || table_->fits_with_reserve(backend_, bytes);
+    }
     result<log_scrubbed> scrub_step() noexcept { return table_->scrub_step(backend_); }
     // Reads the intact records from `first` to `last` directly from the files, skipping corrupt
     // frames. Blocks. Fails with `not_found` if the backend cannot do that.
@@ -75,6 +79,7 @@ private:
         void (*compact)(void*, const log_base&, bool);
         persisted (*flush)(void*, instant, instant&);
         bool (*ready_for)(void*, u64);
+        bool (*fits_with_reserve)(void*, u64);
         result<log_scrubbed> (*scrub_step)(void*);
         error (*rescue)(void*, u64, u64, record_sink);
         void (*close)(void*);
@@ -121,6 +126,7 @@ private:
                 return bool(static_cast<Backend*>(self)->log.ready_for(bytes));
             return true;
         },
+        [](void* self, u64 bytes) { return static_cast<Backend*>(self)->fits_with_reserve(bytes); },
         [](void* self) { return static_cast<Backend*>(self)->scrub_step(); },
         [](void* self, u64 first, u64 last, record_sink sink) {
             return static_cast<Backend*>(self)->rescue(first, last, sink);
@@ -165,6 +171,7 @@ public:
         for (event& each : others) port.post(std::move(each));
         return why;
     }
+    static bool fits_with_reserve(u64) noexcept { return true; }  // The reserve is unknown.
     static result<log_scrubbed> scrub_step() noexcept { return log_scrubbed{0, true}; }
     static error rescue(u64, u64, record_sink) noexcept { return {errc::not_found}; }
     void close() noexcept { log.close(); }

@@ -27,6 +27,12 @@ public:
     void on_group_write() noexcept { group_writes_through_ = log_->last(); }
     // Notes that the inner storage has no space for `bytes`.
     void on_disk_full(u64 bytes) noexcept { rejected_bytes_ = std::max<u64>(bytes, 1); }
+    // Notes that a group has discarded entries. On a full disk their space is freed at once,
+    // without waiting for the next write to be rejected.
+    void on_entries_discarded() noexcept {
+        if (rejected_bytes_ == 0 && !inner_->ready_for(segment_bytes_ / 2))
+            on_disk_full(segment_bytes_ / 2);
+    }
     // Makes reclaim continue until the record `sequence` has left the log.
     void on_corruption(u64 sequence) noexcept {
         if (sequence > extents().base()) extents().containing(sequence).full = true;
@@ -36,10 +42,12 @@ public:
     // Drops the dead extents. Returns true if the caller should now call compact().
     bool drop_dead() noexcept {
         if (rejected_bytes_ != 0 && inner_->ready_for(rejected_bytes_)) rejected_bytes_ = 0;
+        if (rejected_bytes_ != 0) full_through_ = log_->last();
+        const bool is_urgent = extents().base() < full_through_;
         dropped_bytes_ += extents().drop_dead(log_->durable);
         // Each compaction costs an fsync, so the dropped extents are collected for a while.
         return dropped_bytes_ != 0 && (dropped_bytes_ >= log_->options.reclaim_bytes_min / 8 ||
-                                       rejected_bytes_ != 0 || has_passed_corruption());
+                                       is_urgent || has_passed_corruption());
     }
     void compact() noexcept {
         inner_->compact(extents().base(), has_passed_corruption());
@@ -68,6 +76,7 @@ private:
         return corrupt_through_ != 0 && extents().base() >= corrupt_through_;
     }
     bool is_needed(const extent& oldest, u64 log_bytes) noexcept;
+    bool has_space_for_copies(const extent& oldest) noexcept;
     void copy_if_live(u64 sequence, byte_span bytes);
     void rewrite_state(group_state& group);
     void write(const group_record& record, group_state& group);
@@ -79,6 +88,8 @@ private:
     u64 next_ = 0;  // The records before this number have no live data, unless they are corrupt.
     u64 group_writes_through_ = 0;
     u64 corrupt_through_ = 0;
+    u64 has_space_through_ = 0;
+    u64 full_through_ = 0;    // The last record when the disk was last full.
     u64 rejected_bytes_ = 0;  // Not 0 while the disk is full.
     u64 dropped_bytes_ = 0;   // The size of the extents that the inner storage still keeps.
 };
@@ -88,8 +99,21 @@ inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
     // Copying its own copies again would never end if they alone exceeded the limits.
     if (oldest.first > group_writes_through_) return false;
     const u64 live = extents().live_bytes();
-    if (rejected_bytes_ != 0 && log_bytes >= live + segment_bytes_ / 2) return true;
+    // A full disk starts a whole pass. If reclaim stopped as soon as one write fits, new entries
+    // would take the space that it needs to reach the dead records.
+    if (oldest.first <= full_through_ && log_bytes >= live + segment_bytes_ / 2) return true;
     return log_bytes > std::max(log_->options.reclaim_bytes_min, space_factor * live);
+}
+
+// The copies free no space until the whole oldest segment is dead. If they used up the wal's
+// reserve before that, no group could vote or compact its log. Reclaim therefore starts on a
+// segment's worth of records only if all of their copies fit, with a margin for votes.
+inline bool reclaimer::has_space_for_copies(const extent& oldest) noexcept {
+    if (oldest.first <= has_space_through_) return true;
+    const extent next = extents().covering(oldest.first, segment_bytes_);
+    if (!inner_->fits_with_reserve(next.live_bytes + next.live_bytes / 32)) return false;
+    has_space_through_ = next.last;
+    return true;
 }
 
 inline load_request reclaimer::next_read() {
@@ -97,6 +121,7 @@ inline load_request reclaimer::next_read() {
         u64 dead_bytes = 0;
         extent* const oldest = extents().oldest_live(dead_bytes);
         if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) break;
+        if (!has_space_for_copies(*oldest)) break;
         oldest->full = true;
         if (oldest->last > log_->durable) break;
         next_ = std::max(next_, oldest->first);

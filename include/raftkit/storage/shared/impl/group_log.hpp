@@ -70,6 +70,7 @@ RAFTKIT_INLINE void group_log::compact(const log_base& base) noexcept {
         open_->held->compaction = base;
     } else {
         log_->groups.compact(*open_, base);
+        log_->reclaim.on_entries_discarded();
         log_->on_group_write();
     }
 }
