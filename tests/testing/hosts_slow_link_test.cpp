@@ -1,5 +1,6 @@
-// Hosted groups whose heartbeats wait behind the large entry of another group.
+// Hosted groups whose heartbeats and entries wait behind the entries of other groups.
 
+#include <algorithm>
 #include <deque>
 #include <vector>
 
@@ -86,6 +87,52 @@ TEST_CASE("the bytes of another group's large write do not extend a lease") {
     link.hosts.run_for(seconds(3));
     CHECK(read.has_succeeded);
     CHECK(link.hosts.failure() == "");
+}
+
+TEST_CASE("followers catch up from the disk while other groups keep their link congested") {
+    hosts_plan plan = calm_hosts(3, 24);
+    plan.log.read_bytes = 2U << 10;
+    plan.router.unsent_bytes_max = 4U << 10;
+    for (group_plan& each : plan.groups) {
+        each.features.value_bytes_max = 12'000;
+        each.features.numbers.message_bytes_max = plan.common.numbers.message_bytes_max = 16U << 10;
+        each.features.numbers.inflight_bytes_max = 32U << 10;
+    }
+    host_cluster hosts(plan, std::vector<host_action>());
+    hosts.start();
+    REQUIRE(hosts.run_until_all(seconds(60), [](hosted_group& group) {
+        return group.is_idle() && group.reported_leader()->node().options().priority == 100;
+    }));
+    std::vector<hosted_group*> busy;
+    for (const auto& group : hosts.groups()) {
+        if (group->reported_leader()->id() == node_id{1}) busy.push_back(group.get());
+    }
+    // Each lagging group's read displaces the other's entries from the window of the shared log.
+    const std::vector<hosted_group*> lagging(busy.begin() + 6, busy.end());
+    busy.resize(6);
+    for (hosted_group* const group : lagging) group->seat({3}).close({}, seconds(4));
+    hosts.run_for(milliseconds(500));
+    for (hosted_group* const group : lagging) {
+        for (int count = 0; count < 5; ++count) group->write_at({1});
+        hosts.run_for(milliseconds(1500));
+        REQUIRE(group->seat({1}).node().status().tail_bytes == 0);
+    }
+
+    hosts.net().limit({1}, {3}, {200'000, milliseconds(1)});
+    const auto has_caught_up = [&] {
+        return std::all_of(lagging.begin(), lagging.end(), [](hosted_group* group) {
+            sim_replica& follower = group->seat({3});
+            return follower.up() &&
+                   follower.node().status().last >= group->state().check.committed();
+        });
+    };
+    for (int round = 0; round < 300 && !has_caught_up(); ++round) {
+        for (hosted_group* const group : busy) group->write_at({1});
+        hosts.run_for(milliseconds(20));
+    }
+    CHECK(has_caught_up());
+    CHECK(hosts.host({1}).running().router.counters().congestions > 5);
+    CHECK(hosts.failure() == "");
 }
 
 }  // namespace hosts_slow_link_test

@@ -127,6 +127,32 @@ TEST_CASE("a host is dialled as long as any group lists it") {
     CHECK(net.links[1].addresses[{3}] == "");
 }
 
+TEST_CASE("two addresses for one host are reported once") {
+    hosts net;
+    replica& first = net.open(1, 7);
+    replica& second = net.open(1, 8);
+    const auto list_at = [&](replica& group, const char* address) {
+        configuration members = members_of({1, 3});
+        members.members[1].address = address;
+        group.transport.members(members);
+        std::string text;
+        for (const hosting::address_conflict& each : net.routers.at(1).take_address_conflicts())
+            text += each.listed + (each.pinned ? " ignored for " : " replaces ") + each.expected;
+        return text;
+    };
+    CHECK(list_at(first, "old") == "");
+    CHECK(list_at(first, "a") == "");
+    CHECK(list_at(second, "a") == "");
+    CHECK(list_at(second, "b") == "b replaces a");
+    CHECK(list_at(first, "a") == "");
+    CHECK(list_at(second, "b") == "");
+
+    net.routers.at(1).add_peer({3}, "c");
+    CHECK(list_at(second, "b") == "");
+    CHECK(list_at(second, "d") == "d ignored for c");
+    CHECK(list_at(first, "d") == "");
+}
+
 TEST_CASE("entries are not copied between the node and the link") {
     pair net;
     const conform::own_message sent = conform::mail_with_entries(1, 1, 1000);
@@ -190,6 +216,33 @@ TEST_CASE("congested groups resume in order, and an overtaken group keeps its pl
     CHECK(second.was_woken());
     CHECK(second.poll() == "resumed2");
     CHECK(net.routers.at(1).advance(net.now) > net.now);
+}
+
+TEST_CASE("a group that has resumed keeps its turn until it sends entries, within a limit") {
+    constexpr u64 limit = router_options().unsent_bytes_max;
+    pair net;
+    replica& busy = net.open(1, 8);
+    net.settle_and_poll();
+    const auto set_unsent = [&](u64 bytes) {
+        net.links[1].unsent = bytes;
+        busy.send_entry(2, 10);
+        (void)net.routers.at(1).advance(net.now);
+    };
+    for (const u64 unsent : {9 * limit, 2 * limit}) {
+        net.one.send_entry(2, 10);
+        set_unsent(unsent);
+        CHECK(net.one.poll() == "congested2");
+        set_unsent(0);
+        CHECK(net.one.poll() == "resumed2");
+        net.one.send(2, 3);
+        set_unsent(unsent);
+        CHECK(net.one.poll() == "");
+        set_unsent(unsent + limit);
+        CHECK(net.one.poll() == "");
+    }
+    SUBCASE("the group uses its turn") { net.one.send_entry(2, 10); }
+    SUBCASE("other groups use theirs first") { set_unsent(3 * limit + 1); }
+    CHECK(net.one.poll() == "congested2");
 }
 
 TEST_CASE("a disconnection ends a congestion") {

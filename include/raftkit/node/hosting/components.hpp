@@ -39,9 +39,9 @@ inline tcp_options tcp_options_of(const host_options& options) {
     merged.message_bytes_max = options.node.message_bytes_max;
     merged.command_bytes_max = options.node.command_bytes_max;
     // Each of the two lanes needs space for the largest frame, behind the bytes that flow control
-    // lets the groups queue.
-    const u64 lane_bytes = u64{merged.body_bytes_max()} + router_options{}.unsent_bytes_max +
-                           options.node.inflight_bytes_max;
+    // lets the groups queue. Groups that have not used their turn may queue as much again.
+    const u64 lane_bytes = 2 * (u64{merged.body_bytes_max()} + router_options{}.unsent_bytes_max +
+                                options.node.inflight_bytes_max);
     if (merged.buffer_bytes_max == tcp_options{}.buffer_bytes_max)
         merged.buffer_bytes_max = std::max(merged.buffer_bytes_max, 2 * lane_bytes);
     return merged;

@@ -31,7 +31,10 @@ RAFTKIT_INLINE void router::close() noexcept {
     if (state_) state_->close();
 }
 RAFTKIT_INLINE void router::add_peer(node_id peer, const std::string& address) noexcept {
-    state_->call_link(&detail::link_table::set_address, peer, address, true);
+    state_->pin_address(peer, address);
+}
+RAFTKIT_INLINE std::vector<address_conflict> router::take_address_conflicts() noexcept {
+    return state_->take_address_conflicts();
 }
 RAFTKIT_INLINE group_transport router::transport_of(u64 group) { return {*state_, group}; }
 RAFTKIT_INLINE void router::adopt(u64 group) noexcept { state_->adopt(group); }

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <raftkit/transport/shared/group_transport.hpp>
 #include <raftkit/transport/shared/link.hpp>
@@ -43,6 +44,8 @@ public:
     void close() noexcept;
     /// Dials `peer` at `address` from now on, whatever the groups' configurations say.
     void add_peer(node_id peer, const std::string& address) noexcept;
+    /// Returns the address conflicts that have arisen since the last call, at most one per host.
+    std::vector<address_conflict> take_address_conflicts() noexcept;
 
     /// Returns a new, unopened Transport for `group`. Thread-safe.
     group_transport transport_of(u64 group);

@@ -1,6 +1,8 @@
 #pragma once
 // The settings of a router, and the statistics and reports that it gives to its host.
 
+#include <string>
+
 #include <raftkit/transport/tcp_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -41,6 +43,17 @@ struct router_counters {
     u64 congestions = 0;          ///< How often a peer has become congested.
     u64 backlogs = 0;             ///< How often a peer's bytes counted in place of its heartbeats.
     u64 receive_pauses = 0;       ///< How often receive() left the link unread.
+};
+
+/// Reports that the configuration of `group` lists `host` at an unexpected address.
+struct address_conflict {
+    node_id host;
+    u64 group = 0;
+    std::string listed;    ///< The address in the group's configuration.
+    std::string expected;  ///< The address at which the router has dialled the host so far.
+    /// True if router::add_peer() has set `expected`, which then stays in use. Otherwise `expected`
+    /// is from another group's configuration, and `listed` replaces it.
+    bool pinned = false;
 };
 
 /// The callbacks through which a router reports to its host. Each may be null. They run inside

@@ -11,7 +11,12 @@ namespace detail {
 template <class Body>
 void router_state::send(routed_group& group, node_id to, hosting::route way,
                         const Body& body) noexcept {
-    const group_peer* const peer = group.find(to);
+    group_peer* const peer = group.find(to);
+    if constexpr (std::is_same_v<Body, message>) {
+        const auto* const append = std::get_if<append_request>(&body);
+        if (peer != nullptr && append != nullptr && !append->entries.empty())
+            peer->has_turn = false;
+    }
     const identity& self = group.self;
     send_frame(to, way,
                {self.group, self.cluster, self.incarnation, peer != nullptr ? peer->expected : 0},
@@ -59,8 +64,20 @@ inline instant router_state::advance(instant now) noexcept {
 
 inline void router_state::update_congestion(node_id id, peer_host& host) noexcept {
     const bool congested = call_link(&link_table::unsent_bytes, id) > options_.unsent_bytes_max;
-    if (congested && !host.congested) ++counters_.congestions;
+    if (congested && !host.congested) {
+        ++counters_.congestions;
+        host.turn_bytes_max = 0;
+    }
     host.congested = congested;
+}
+
+// A group that resumes may have to read its entries from the disk first. Busy groups congest the
+// connection again in the meantime, so without an exception that group would never send. In each
+// congestion, the groups that have not used their turn may together queue `unsent_bytes_max` more.
+inline bool router_state::has_space_for_turn(node_id id, peer_host& host) noexcept {
+    const u64 unsent = call_link(&link_table::unsent_bytes, id);
+    if (host.turn_bytes_max == 0) host.turn_bytes_max = unsent + options_.unsent_bytes_max;
+    return unsent <= host.turn_bytes_max;
 }
 
 // Notifies a group that is being polled whether it may send entries to `peer`. The notice of a
@@ -69,11 +86,13 @@ inline void router_state::report_congestion(routed_group& group, group_peer& pee
     peer_host* const host = hosts_.find(peer.id);
     const bool congested = host != nullptr && (host->congested || peer.flow == flow_state::waiting);
     if (!congested && peer.flow == flow_state::open) return;
+    if (congested && peer.has_turn && has_space_for_turn(peer.id, *host)) return;
     if (congested && peer.flow != flow_state::waiting) {
         ring<u64>& queue = peer.flow == flow_state::resumed ? host->overtaken : host->waiting;
         queue.push_back(group.self.group);
     }
     peer.flow = congested ? flow_state::waiting : flow_state::open;
+    peer.has_turn = !congested;
     inputs_.push_front(group.inputs, {core::peer_congested{peer.id, congested}, {}});
 }
 

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include <raftkit/base/detail/errors/router.hpp>
 #include <raftkit/base/detail/owned.hpp>
@@ -47,9 +48,10 @@ struct group_peer {
     bool announcement_owed = false;  // The group is in the host's `owed_announcements`.
     bool has_heartbeat_entry = false;
     flow_state flow = flow_state::open;
-    u32 sequence = 0;  // The sequence number of the peer's last announcement.
-    u64 process = 0;   // The process id in that announcement, or 0.
-    u64 expected = 0;  // The incarnation that the peer must present, or 0 to accept any.
+    bool has_turn = false;  // The group has resumed after a congestion, and has sent no entry yet.
+    u32 sequence = 0;       // The sequence number of the peer's last announcement.
+    u64 process = 0;        // The process id in that announcement, or 0.
+    u64 expected = 0;       // The incarnation that the peer must present, or 0 to accept any.
     // The rate limit for rejections: the same incarnation is not answered again before this time.
     u64 rejected_incarnation = 0;
     instant reject_again_at;
@@ -107,6 +109,8 @@ struct peer_host {
     u64 listed_by = 0;           // The number of groups whose configuration has this host.
     bool is_at_address = false;  // The connected process has answered at the host's address.
     bool congested = false;
+    // During a congestion, a group may use its turn up to this many unsent bytes. 0 if not set yet.
+    u64 turn_bytes_max = 0;
     // The ids of the groups that wait for the connection to drain. The groups in `overtaken` found
     // it congested again after they had been woken, and come first.
     ring<u64> overtaken, waiting;
@@ -117,6 +121,13 @@ struct peer_host {
     instant alive_at;
     u64 bytes_since_alive = 0;
     bool overdue = false;  // Bytes arrived in this receive() although a batch was overdue.
+};
+
+// The address at which the link dials a host.
+struct host_address {
+    std::string current;
+    std::string other;  // The last address that differed from `current`. It is not reported again.
+    bool pinned = false;
 };
 
 class router_state {
@@ -137,6 +148,10 @@ public:
     void adopt(u64 id) noexcept;
     void release(routed_group& group) noexcept;
     void set_members(routed_group& group, const configuration& members) noexcept;
+    void pin_address(node_id id, const std::string& address) noexcept;
+    std::vector<hosting::address_conflict> take_address_conflicts() noexcept {
+        return std::exchange(conflicts_, {});
+    }
 
     // ---- receive.hpp
     void receive(instant now) noexcept;
@@ -192,6 +207,7 @@ private:
 
     // ---- lifecycle.hpp
     void detach(routed_group& group) noexcept;
+    void suggest_address(u64 group, const member& listed) noexcept;
     void unlist(node_id id) noexcept;
     static group_peer& peer_for(routed_group& group, node_id id);
     static void forget_unused_peers(routed_group& group) noexcept;
@@ -227,6 +243,7 @@ private:
     bool send_frame(node_id to, hosting::route way, const frame_tag& tag,
                     const Body& body) noexcept;
     void update_congestion(node_id id, peer_host& host) noexcept;
+    bool has_space_for_turn(node_id id, peer_host& host) noexcept;
     void report_congestion(routed_group& group, group_peer& peer) noexcept;
     bool resume_groups(node_id id, peer_host& host) noexcept;
 
@@ -260,6 +277,8 @@ private:
 
     group_table<routed_group*> groups_;  // The adopted groups.
     flat_map<node_id, peer_host> hosts_;
+    flat_map<node_id, host_address> addresses_;
+    std::vector<hosting::address_conflict> conflicts_;  // At most one for each host.
     input_queues inputs_;
     heartbeat_writer batch_;
 };
