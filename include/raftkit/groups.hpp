@@ -85,7 +85,7 @@ public:
     const std::string& listening_at() const noexcept;
     /// Returns host_options::node, from which to derive the options of a single group.
     const node_options& node_defaults() const noexcept;
-    /// Returns the error of the log that has stopped the host and all of its groups, if any.
+    /// Returns the error of the log or the event loop that has stopped the host, if any.
     error failure() const noexcept;
 
     /// Stops all groups in parallel, as replicated::stop() does, and then closes the log and the

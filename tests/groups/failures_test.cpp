@@ -1,5 +1,7 @@
 // Hosts that fail, lose their disks, or find corruption.
 
+#include <unistd.h>
+
 #include <atomic>
 #include <fstream>
 #include <iterator>
@@ -276,6 +278,82 @@ TEST_CASE("a removal that does not become durable keeps the snapshots") {
     CHECK_FALSE(host.remove(1, hang_timeout));
     site.stop(1);
     CHECK(site.snapshot_directories(1).size() == 1);
+}
+
+TEST_CASE("a repeated removal deletes the snapshots that the first one could not") {
+    hosts site(1);
+    group_host& host = site.start(1);
+    for (const u64 id : {u64{1}, u64{2}}) {
+        replicas<> group = site.create(id, {1});
+        group.add("word");
+        must(group[1].snapshot(hang_timeout));
+    }
+    const std::string root = site.directory(1) + "/snap", moved = root + "-moved";
+    const std::string directory = root + "/" + *site.snapshot_directories(1).begin();
+    std::filesystem::rename(directory, moved);
+    std::filesystem::create_symlink(directory, directory);  // A loop, which cannot be listed.
+    CHECK_FALSE(host.remove(1, hang_timeout));
+    CHECK_FALSE(host.remove(1, hang_timeout));
+
+    std::filesystem::remove(directory);
+    std::filesystem::rename(moved, directory);
+    must(host.remove(1, hang_timeout));
+    CHECK_FALSE(std::filesystem::exists(directory));
+    CHECK(site.snapshot_directories(1).size() == 1);
+}
+
+TEST_CASE("a host whose log is in memory does not collect the snapshots of earlier runs") {
+    hosts site(1);
+    for (int run = 0; run < 3; ++run) {
+        site.put(1, open_host(site.options(1), memory_storage()));
+        replicas<> group = site.create(1, {1});
+        group.add("word");
+        must(group[1].snapshot(hang_timeout));
+        group.clear();
+        site.stop(1);
+        CHECK(site.snapshot_directories(1).size() == 1);
+    }
+}
+
+#ifdef __linux__
+std::set<int> epoll_descriptors() {
+    std::set<int> found;
+    for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
+        std::error_code closed;
+        if (std::filesystem::read_symlink(entry, closed) == "anon_inode:[eventpoll]")
+            found.insert(std::stoi(entry.path().filename()));
+    }
+    return found;
+}
+
+TEST_CASE("a host whose poller fails stops, and reports the error") {
+    const std::set<int> others = epoll_descriptors();
+    hosts site(1);
+    group_host& host = site.start(1);
+    replicas<> group = site.create(1, {1});
+    group.add("word");
+    // An application has closed a descriptor that it does not own, and has reused the number.
+    for (const int descriptor : epoll_descriptors()) {
+        if (!others.contains(descriptor)) REQUIRE(::dup2(STDERR_FILENO, descriptor) == descriptor);
+    }
+    REQUIRE(eventually([&] { return group[1].status().phase == node_phase::stopped; }));
+    CHECK(host.failure().code == errc::io);
+}
+#endif
+
+TEST_CASE("a host logs that a group lists another host at a different address") {
+    const testing_support::stderr_capture log;
+    hosts site(2);
+    site.common.log = true;
+    site.start(1);
+    replicas<> group = site.create(1, {1});
+    const std::string wrong = testing_support::reserve_address();
+    group.on_leader([&](auto& leader) { return leader.add_learner({2}, wrong, hang_timeout); });
+    const std::string expected = "host 2 has two addresses: group 1 lists " + wrong +
+                                 ", but this host keeps dialling the configured address " +
+                                 site.address(2);
+    std::string text;
+    CHECK(eventually([&] { return (text += log.text()).find(expected) != std::string::npos; }));
 }
 
 TEST_CASE("one log line says why many groups have no leader") {

@@ -114,7 +114,7 @@ public:
     bool here() const noexcept;
     /// Returns whether the host has stopped. Thread-safe.
     bool ended() const noexcept;
-    /// Returns the error of the log that has stopped the host, if any. Thread-safe.
+    /// Returns the error of the log or the poller that has stopped the host, if any. Thread-safe.
     error failure() const noexcept;
 
     /// Returns the open and the stored groups, ordered by id. Thread-safe.

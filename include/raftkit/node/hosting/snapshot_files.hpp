@@ -30,6 +30,18 @@ inline std::optional<identity> replica_of_directory(const std::string& name) {
     return replica;
 }
 
+// Returns the replicas that have a directory in `root`. A missing `root` is not an error.
+template <class Files>
+result<std::vector<identity>> replicas_with_snapshots(Files& files, const std::string& root) {
+    const result<std::vector<std::string>> names = files.list(root);
+    if (!names && names.why().code != errc::not_found) return names.why();
+    std::vector<identity> replicas;
+    for (const std::string& name : names ? *names : std::vector<std::string>()) {
+        if (const auto replica = replica_of_directory(name)) replicas.push_back(*replica);
+    }
+    return replicas;
+}
+
 }  // namespace detail
 
 namespace hosting {
@@ -48,6 +60,27 @@ result<void> delete_snapshots(Files files, const std::string& root, const identi
     return snapshot_disk::remove_tree(files, directory);
 }
 
+/// Deletes the snapshots of each replica of `group` that `log` durably records as removed or
+/// replaced. If `group` is 0, it does so for all groups. Blocks. Continues after a failure, and
+/// returns the first one.
+template <class Files>
+result<void> delete_obsolete_snapshots(const shared_log& log, Files files, const std::string& root,
+                                       u64 group = 0) {
+    const result<std::vector<identity>> replicas = detail::replicas_with_snapshots(files, root);
+    if (!replicas) return replicas.why();
+    error first_failure;
+    for (const identity& replica : *replicas) {
+        if (group != 0 && replica.group != group) continue;
+        const std::optional<stored_group> stored = log.find(replica.group);
+        const bool is_gone = stored ? !same_directory(stored->self.incarnation, replica.incarnation)
+                                    : log.was_removed(replica.group);
+        if (!is_gone || !log.is_durable(replica.group)) continue;
+        const error why = delete_snapshots(files, root, replica).why();
+        if (!first_failure) first_failure = why;
+    }
+    return first_failure;
+}
+
 /// Opens `host`, whose groups keep their snapshots in `root`. Creates that directory, and deletes
 /// the snapshots of replicas that were removed. Blocks.
 ///
@@ -56,13 +89,9 @@ result<void> delete_snapshots(Files files, const std::string& root, const identi
 template <class Files>
 result<void> open_with_snapshots(scheduler& host, Files files, const std::string& root) {
     if (const error why = check_host_options(host.options())) return why;
-    const result<std::vector<std::string>> names = files.list(root);
-    if (!names && names.why().code != errc::not_found) return names.why();
-    std::vector<identity> replicas;
-    for (const std::string& name : names ? *names : std::vector<std::string>()) {
-        if (const auto replica = detail::replica_of_directory(name)) replicas.push_back(*replica);
-    }
-    if (!replicas.empty()) {
+    const result<std::vector<identity>> replicas = detail::replicas_with_snapshots(files, root);
+    if (!replicas) return replicas.why();
+    if (!replicas->empty()) {
         const result<bool> has_log = host.log().exists();
         if (!has_log) return has_log.why();
         if (!*has_log)
@@ -72,13 +101,8 @@ result<void> open_with_snapshots(scheduler& host, Files files, const std::string
 
     if (const error why = host.open().why()) return why;
     if (const error why = snapshot_disk::make_durable_directory(files, root).why()) return why;
-    for (const identity& replica : replicas) {
-        const std::optional<stored_group> stored = host.log().find(replica.group);
-        const bool is_gone = stored ? !same_directory(stored->self.incarnation, replica.incarnation)
-                                    : host.log().was_removed(replica.group);
-        // No replica will read these files, so a failure costs only space until the next start.
-        if (is_gone) (void)delete_snapshots(files, root, replica);
-    }
+    // No replica will read these files, so a failure costs only space.
+    (void)delete_obsolete_snapshots(host.log(), files, root);
     return {};
 }
 

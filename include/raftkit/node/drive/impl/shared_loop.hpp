@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/thread.hpp>
@@ -68,6 +69,10 @@ public:
             hosting::log_scrub_task scrub(scheduler_, monitor_, executors_[0], monotonic_now());
             for (instant deadline{}; !scheduler_.stopped();) deadline = iterate(deadline, scrub);
         }
+        // A Storage such as memory_storage forgets its groups, so no start could tell that the
+        // snapshots of their earlier replicas are obsolete.
+        if (has_custom_log_)
+            (void)hosting::delete_obsolete_snapshots(*log_, posix_files{}, snapshot_root_);
         scheduler_.shut_down();
         running_here = outer;
     }
@@ -100,8 +105,7 @@ private:
         static void delete_files(operation& step, error why, byte_span) noexcept {
             auto& self = static_cast<removal&>(step);
             if (why) return self.complete(why);
-            const std::string& root = self.host.snapshot_root_;
-            self.complete(hosting::delete_snapshots(posix_files{}, root, self.replica).why());
+            self.complete(self.host.delete_snapshots_of(self.replica).why());
         }
         void complete(error why) noexcept {
             operation& done = request;
@@ -137,6 +141,14 @@ private:
         return network_->attach(poller_).why();
     }
 
+    // The incarnation is 0 if the group was removed before. That removal may have left files.
+    result<void> delete_snapshots_of(const identity& replica) const {
+        if (replica.incarnation != 0)
+            return hosting::delete_snapshots(posix_files{}, snapshot_root_, replica);
+        return hosting::delete_obsolete_snapshots(*log_, posix_files{}, snapshot_root_,
+                                                  replica.group);
+    }
+
     // An executor runs its jobs in order, and a node relies on that, so a group uses only one.
     hosting::shared_executor& executor_of(u64 group) noexcept {
         return executors_[group % executors_.size()];
@@ -146,10 +158,12 @@ private:
         mailbox& inbox = scheduler_.inbox();
         instant now = monotonic_now();
         const bool sleeps = deadline > now && inbox.may_sleep();
-        if (!poller_.wait(now, sleeps ? deadline : now) && sleeps) scheduler_.stop({});
+        if (const error why = poller_.wait(now, sleeps ? deadline : now).why()) fail(why);
         inbox.woke(std::exchange(wakes_.signalled, false));
         now = monotonic_now();
         deadline = scheduler_.poll(now);
+        for (const hosting::address_conflict& each : network_->take_address_conflicts())
+            log_conflict(each);
         if (turn_end_ != nullptr) turn_end_(turn_end_context_);
         {
             const std::lock_guard hold(mutex_);
@@ -158,6 +172,25 @@ private:
         if (std::exchange(closed_count_, scheduler_.closed_count()) != scheduler_.closed_count())
             group_closed_.notify_all();
         return std::min({deadline, scrub.advance(now), monitor_.advance(now, scheduler_)});
+    }
+
+    // Stops the host, which can neither sleep nor receive without its poller.
+    void fail(const error& why) noexcept {
+        if (poller_failure_) return;
+        {
+            const std::lock_guard hold(mutex_);
+            poller_failure_ = why;
+        }
+        monitor_.log("the host stops, because its event loop has failed: " + to_string(why));
+        scheduler_.stop({});
+    }
+
+    void log_conflict(const hosting::address_conflict& conflict) noexcept {
+        monitor_.log("host " + std::to_string(conflict.host.value) + " has two addresses: group " +
+                     std::to_string(conflict.group) + " lists " + conflict.listed +
+                     (conflict.pinned ? ", but this host keeps dialling the configured address "
+                                      : ", which this host now dials instead of another group's ") +
+                     conflict.expected + ". Set the correct one with add_peer()");
     }
 
     static inline thread_local const impl* running_here = nullptr;
@@ -177,9 +210,11 @@ private:
     void* turn_end_context_ = nullptr;
     u64 closed_count_ = 0;
 
-    mutable std::mutex mutex_;  // Protects `network_counters_`, and the wait for `group_closed_`.
+    // Protects `network_counters_`, `poller_failure_`, and the wait for `group_closed_`.
+    mutable std::mutex mutex_;
     std::condition_variable group_closed_;
     hosting::router_counters network_counters_;
+    error poller_failure_;
     std::mutex joining_;
     thread thread_;
     // Their destructors wait for removals that use the other members, so they come last.
@@ -260,7 +295,11 @@ RAFTKIT_INLINE void shared_loop::join() noexcept {
 }
 RAFTKIT_INLINE bool shared_loop::here() const noexcept { return impl::running_here == impl_.get(); }
 RAFTKIT_INLINE bool shared_loop::ended() const noexcept { return impl_->scheduler_.stopped(); }
-RAFTKIT_INLINE error shared_loop::failure() const noexcept { return impl_->scheduler_.failure(); }
+RAFTKIT_INLINE error shared_loop::failure() const noexcept {
+    if (const error why = impl_->scheduler_.failure()) return why;
+    const std::lock_guard hold(impl_->mutex_);
+    return impl_->poller_failure_;
+}
 
 RAFTKIT_INLINE std::vector<hosting::group_info> shared_loop::groups() const {
     return impl_->scheduler_.groups();
