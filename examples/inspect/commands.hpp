@@ -12,13 +12,14 @@
 namespace inspect {
 
 struct request {
-    std::vector<std::string> words;     // behind the command
-    bool entries = false;               // --entries
-    bool yes = false;                   // --yes
-    std::vector<std::string> learners;  // --learner ID=ADDRESS
-    bool durable_machine = false;       // --durable-machine
-    bool level_1 = false;               // --level 1
-    std::string key_file;               // --key-file FILE
+    std::vector<std::string> words;      // behind the command
+    bool entries = false;                // --entries
+    bool yes = false;                    // --yes
+    std::vector<std::string> learners;   // --learner ID=ADDRESS
+    bool durable_machine = false;        // --durable-machine
+    bool level_1 = false;                // --level 1
+    std::string key_file;                // --key-file FILE
+    std::vector<std::string> survivors;  // --survivor DIR
 };
 
 // The snapshot in that directory; a store's newest; or a node's state: as it is now if a server
@@ -41,6 +42,8 @@ error take_out(const request& asked);  // backup.cpp: export
 error take_in(const request& asked);   // backup.cpp: import
 error recover(const request& asked);   // recover.cpp
 
+// Adds the learners of --learner to `members`, and validates the result.
+error add_learners(configuration& members, const request& asked);  // recover.cpp
 void print_manifest(posix_files& files, const std::string& path);  // snapshots.cpp
 // Reads every byte of the snapshot in the directory `place`, and prints the result.
 void verify_snapshot(posix_files& files, const std::string& place);  // verify.cpp

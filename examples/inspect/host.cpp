@@ -11,63 +11,20 @@
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/identity.hpp>
-#include <raftkit/storage/shared/offline.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <serving/size_text.hpp>
 
+#include "host_log.hpp"
 #include "log_state.hpp"
 
 namespace inspect {
 
 namespace {
 
-using host_log = hosting::offline_log<posix_files>;
-
 std::optional<identity> owner_of(const std::string& directory) {
     const auto stored = identity_store<posix_files>({}, directory, 0).read();
     return stored && *stored ? std::optional((*stored)->self) : std::nullopt;
-}
-
-// Reads the host's log and reports its corruption. Returns null if the host would not open.
-std::unique_ptr<host_log> read_host_log(const std::string& directory) {
-    // A running host changes its files during the scan, which can look like corruption. A problem
-    // is therefore reported only if three scans in a row fail.
-    for (int scans = 1;; ++scans) {
-        auto log = std::make_unique<host_log>(posix_files(), directory);
-        const error why = log->read().why();
-        if (!why && !log->found()) return log;
-        if (scans < 3) continue;
-        if (const auto& found = log->found()) complain(found->file, found->offset, found->where);
-        if (!why) {
-            std::printf(
-                "    every term and vote is intact, and the host salvages the log when it "
-                "starts\n");
-            return log;
-        }
-        if (log->found()) {
-            std::printf("    %s\n", to_string(why).c_str());
-        } else if (why.code == errc::corrupt) {
-            complain_in_words(log->directory(), to_string(why));
-        } else {
-            complain(log->directory(), why);
-        }
-        return nullptr;
-    }
-}
-
-std::string snapshots_of(const std::string& directory, const identity& replica) {
-    return directory + "/snap/" + hosting::snapshot_directory_name(replica);
-}
-
-// Returns whether the group has lost entries.
-bool report_lost_entries(const recovered_log& log) {
-    if (!log.found) return false;
-    const std::string lost =
-        "group " + std::to_string(log.self.group) + " has lost entries from index " +
-        std::to_string(log.found->first.value) + " to " + std::to_string(log.found->last.value);
-    complain_in_words(log.found->file, lost);
-    return true;
 }
 
 void verify_group(posix_files& files, const recovered_log& log, const request& req) {
@@ -144,7 +101,14 @@ error summarize_host(const request& req) {
         if (each.lost_entries) (void)report_lost_entries(*log->log_of(each.self.group));
     }
     std::printf("host       %llu\n", n(log->host().self.value));
-    std::printf("cluster    %016llx\n", n(log->host().cluster));
+    const auto differs = [&](const hosting::stored_group& each) {
+        return each.self.cluster != groups.front().self.cluster;
+    };
+    if (std::any_of(groups.begin(), groups.end(), differs)) {
+        std::printf("cluster    the groups have different ids\n");
+    } else if (!groups.empty()) {
+        std::printf("cluster    %016llx\n", n(groups.front().self.cluster));
+    }
     std::printf("groups     %zu stored, %zu removed. Run inspect list for one line per group\n",
                 groups.size(), log->removed_groups().size());
     std::printf("log        %s of live entries\n", serving::size_text(bytes).c_str());
@@ -178,15 +142,12 @@ error list_groups(const request& req) {
         const recovered_log group = *log->log_of(each.self.group);
         core::recovered state = gather(group, {}, {});
         state.snapshot = find_newest_snapshot(files, snapshots_of(req.words[0], each.self));
-        std::string members;
-        for (const member& one : newest_configuration(state).members)
-            members += (members.empty() ? "" : ",") + std::to_string(one.id.value);
         std::printf("%8llu %016llx %6llu %5llu %10llu %10llu %10llu %12llu  %s\n",
                     n(each.self.group), n(each.self.cluster), n(each.hard.term.value),
                     n(each.hard.voted_for.value), n(each.base.index.next().value),
                     n(each.last.index.value),
                     n(state.snapshot ? state.snapshot->id.at.index.value : 0), n(each.live_bytes),
-                    members.empty() ? "-" : members.c_str());
+                    member_ids(newest_configuration(state)).c_str());
         (void)report_lost_entries(group);
     }
     for (const u64 id : log->removed_groups()) std::printf("%8llu removed\n", n(id));
@@ -222,20 +183,14 @@ error unpack_group(const request& req) {
 
     const std::unique_ptr<host_log> host = read_host_log(directory);
     if (!host) return {};
-    std::optional<recovered_log> log = host->log_of(group);
-    if (!log) {
+    if (!host->log_of(group)) {
         return refuse(directory + " does not store a group '" + printable(word) +
                       "': inspect list " + directory + " prints its groups");
     }
-    const std::string store = snapshots_of(directory, log->self);
-    if (report_lost_entries(*log)) {
-        const std::optional<snapshot_meta> newest = find_newest_snapshot(files, store);
-        const log_base snapshot = newest ? log_base{newest->id.at, newest->members} : log_base{};
-        log = host->repaired_log_of(group, newest ? &snapshot : nullptr);
-        if (log->found) return refuse("no usable part of the group's log remains");
-    }
+    const std::optional<recovered_log> log = usable_log_of(*host, directory, group);
+    if (!log) return refuse("no usable part of the group's log remains");
     if (const auto made = files.make_directory(out); !made) return made.why();
-    const path_list snapshots = list_snapshots(files, store);
+    const path_list snapshots = list_snapshots(files, snapshots_of(directory, log->self));
     if (const error why = write_node_directory(*host, *log, snapshots, out)) {
         std::filesystem::remove_all(out, ignored);
         return why;

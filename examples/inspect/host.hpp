@@ -18,5 +18,6 @@ error show_host(const request& req);
 error list_groups(const request& req);
 error verify_host(const request& req);
 error unpack_group(const request& req);
+error recover_host(const request& req);  // recover_host.cpp
 
 }  // namespace inspect

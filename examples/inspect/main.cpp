@@ -47,7 +47,8 @@ constexpr command_row commands[] = {
      "import FILE STORE       add an exported file to the directory STORE (FILE - is standard "
      "input)"},
     {"recover", 2, recover,
-     "recover DIR NEW         create a new cluster in NEW from one member's data directory"},
+     "recover DIR NEW         create a new cluster in NEW from one member's data directory",
+     recover_host},
     {"unpack", 3, reject_unpack,
      "unpack DIR GROUP NEW    write one group of a stopped host to NEW, as a single node's "
      "directory",
@@ -65,7 +66,7 @@ Commands:
 
 constexpr const char* usage_after_commands = R"(
 DIR is a node's data directory. show, list and verify also accept a directory of snapshots.
-The summary, show, list and verify also accept the directory of a host with many groups.
+The summary, show, list, verify and recover also accept the directory of a host with many groups.
 SNAPSHOT is a snapshot's directory, a directory of snapshots (the newest is used), or a data
 directory. For a data directory, a running kvd or sqlited takes a new snapshot.
 
@@ -83,6 +84,8 @@ Option of export:
 Options of recover:
   --yes                   create the new cluster (default: only report what would be recovered)
   --learner ID=ADDRESS    add a learner to the new cluster; repeatable (default: no learners)
+  --survivor DIR          also read the surviving host DIR, and give each group the newest log
+                          that any survivor has; repeatable (default: no other survivors)
 
 Option of the summary, verify and recover:
   --durable-machine       the state machine stores its state in its own files, so a compacted
@@ -119,6 +122,8 @@ bool take_word(request& into, int count, char** words, int& at) {
         ++at;
     } else if (std::strcmp(word, "--learner") == 0 && at + 1 < count) {
         into.learners.push_back(words[++at]);
+    } else if (std::strcmp(word, "--survivor") == 0 && at + 1 < count) {
+        into.survivors.push_back(words[++at]);
     } else if (std::strcmp(word, "--key-file") == 0 && at + 1 < count && *words[at + 1] != '\0') {
         into.key_file = words[++at];
     } else if (const std::string_view joined = "--key-file=";
@@ -162,6 +167,8 @@ int exit_code_of(const command_row& command, const request& asked) {
 int run_command(const command_row& command, const request& asked) {
     if (asked.level_1 && command.run != take_out)
         return bad_arguments("--level applies only to export");
+    if (!asked.survivors.empty() && command.run != recover)
+        return bad_arguments("--survivor applies only to recover");
     if (asked.words.size() == command.words) return exit_code_of(command, asked);
     remark(std::string(command.name) + " takes " + std::to_string(command.words) +
            (command.words == 1 ? " argument" : " arguments") + ", not " +
@@ -188,7 +195,7 @@ int run_summary(const request& asked) {
     if (asked.level_1) return bad_arguments("--level applies only to export");
     if (asked.yes || !asked.learners.empty())
         return bad_arguments("--yes and --learner apply only to recover");
-    return exit_code_of({"", 1, summary, "", summarize_host}, asked);
+    return run_command({"", 1, summary, "", summarize_host}, asked);
 }
 
 }  // namespace
@@ -201,6 +208,8 @@ int main(int count, char** words) {
         if (take_word(asked, count, words, at)) continue;
         if (word == "--key-file" || word == "--key-file=")
             return bad_arguments("--key-file needs a value: the name of a key file");
+        if (word == "--survivor")
+            return bad_arguments("--survivor needs a value: the directory of a host");
         if (word == "--level")
             return bad_arguments(
                 "--level needs the value 1, which is the only older feature level");

@@ -52,7 +52,19 @@ void print(const offline_findings& seen) {
 
 }  // namespace
 
+error add_learners(configuration& members, const request& asked) {
+    for (const std::string& each : asked.learners) members.members.push_back(learner_of(each));
+    std::sort(members.members.begin(), members.members.end(),
+              [](const member& a, const member& b) { return a.id < b.id; });
+    return check_configuration(members);
+}
+
 error recover(const request& asked) {
+    if (!asked.survivors.empty()) {
+        return refuse(
+            "--survivor applies only to hosts with many groups: run inspect recover on each "
+            "surviving node, and choose the one with the newest entry");
+    }
     offline_recovery order;
     order.directory = asked.words[0];
     order.into = asked.words[1];
@@ -67,12 +79,7 @@ error recover(const request& asked) {
     if (!seen) return seen.why();
     print(*seen);
     order.members = seen->members_become;
-    for (const std::string& each : asked.learners) {
-        order.members.members.push_back(learner_of(each));
-    }
-    std::sort(order.members.members.begin(), order.members.members.end(),
-              [](const member& a, const member& b) { return a.id < b.id; });
-    if (const error why = check_configuration(order.members)) return why;
+    if (const error why = add_learners(order.members, asked)) return why;
     if (!asked.yes) {
         std::printf("nothing was done: add --yes to create the new cluster\n");
         return {};

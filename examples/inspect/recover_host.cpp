@@ -1,0 +1,356 @@
+// Implements recover for a host's directory. Each group follows the rules of recover_offline(): it
+// keeps its newest readable snapshot and its whole log, gets a new cluster id, and ends with a
+// configuration in which this host is the only voter.
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <tuple>
+
+#include <raftkit/io/clock.hpp>
+#include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/snapshot/copy.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/storage/shared/log.hpp>
+#include <raftkit/storage/wal/runner.hpp>
+
+#include "chain_reader.hpp"
+#include "host.hpp"
+#include "host_log.hpp"
+#include "log_state.hpp"
+
+namespace inspect {
+
+namespace {
+
+struct survivor {
+    std::string directory;
+    posix_files::handle lock;
+    std::unique_ptr<host_log> log;
+};
+
+// The data that one survivor has for one group.
+struct group_data {
+    const survivor* source = nullptr;
+    recovered_log log;
+    path_list snapshot;  // The links of the snapshot's chain, starting with the full one.
+    snapshot_meta snapshot_info;
+    bool replaces_log = false;  // The log ends before the snapshot, whose install was interrupted.
+    configuration members;
+
+    log_base base() const {
+        return replaces_log ? log_base{snapshot_info.id.at, snapshot_info.members} : log.base;
+    }
+    log_id last() const { return replaces_log ? snapshot_info.id.at : log.last; }
+    index_t committed() const {
+        const index_t known =
+            std::max({log.hard.commit_hint, log.base.at.index, snapshot_info.id.at.index});
+        return std::min(known, last().index);
+    }
+};
+
+struct recovered_group {
+    identity self;  // with the new cluster id
+    group_data data;
+    configuration members;  // the new configuration
+};
+
+// Returns the manifests of the snapshots whose every byte is readable, newest first.
+std::vector<snapshot_manifest> readable_snapshots(const std::string& store) {
+    posix_files files;
+    std::vector<snapshot_manifest> readable;
+    for (const std::string& path : list_snapshots(files, store)) {
+        result<snapshot_reader_t> opened = open_directory(path);
+        error why = opened.why();
+        for (read_place at; !why && !at.ended;)
+            why = read_on(*opened, at, opened->manifest().chunk_bytes).why();
+        if (why) {
+            complain(path, why);
+        } else if (opened->manifest().codec != stateless_codec) {  // A witness has no state.
+            readable.push_back(opened->manifest());
+        }
+    }
+    return readable;
+}
+
+// Returns nothing, and reports the reason, if `host` has no usable state of the group.
+std::optional<group_data> examine_group(const survivor& host, u64 group, const request& req) {
+    std::optional<recovered_log> log = usable_log_of(*host.log, host.directory, group);
+    if (!log) return std::nullopt;
+    const std::string store = snapshots_of(host.directory, log->self);
+    log_state state{{}, log->self, true, gather(*log, {}, {}), {}};
+    group_data data{&host, std::move(*log), {}, {}, false, {}};
+
+    const std::vector<snapshot_manifest> readable = readable_snapshots(store);
+    for (const snapshot_manifest& each : readable) {
+        const snapshot_chain links = chain_of(readable, each.meta.id);
+        if (links.empty()) continue;
+        state.log.snapshot = resolve(links).meta;
+        const core::start_action action = core::reconcile(state.log).action;
+        if (action == core::start_action::damaged) continue;
+        for (const snapshot_manifest* link : links)
+            data.snapshot.push_back(store + "/snap-" + snapshot_disk::name_of(link->meta.id));
+        data.snapshot_info = *state.log.snapshot;
+        data.replaces_log = action == core::start_action::reset_to_snapshot;
+        data.members = data.replaces_log ? each.meta.members : newest_configuration(state.log);
+        return data;
+    }
+
+    state.log.snapshot.reset();
+    const core::start_plan plan = core::reconcile(state.log);
+    if (plan.action == core::start_action::damaged) {
+        state.corruption = damage_of(plan);
+        state.corruption->file = store;
+    }
+    if (!report_startup_problems(state, req)) return std::nullopt;
+    data.members = newest_configuration(state.log);
+    return data;
+}
+
+// Returns the most up-to-date log of the group, which contains every committed entry that any of
+// the `survivors` has.
+result<group_data> choose_data(const std::vector<survivor>& survivors, const identity& group,
+                               const request& req) {
+    const auto rank = [](const group_data& data) {
+        return std::tuple(data.last().term, data.last().index, !data.snapshot.empty(),
+                          !data.members.members.empty());
+    };
+    const std::string name = "group " + std::to_string(group.group);
+    std::optional<group_data> best;
+    for (const survivor& each : survivors) {
+        const std::optional<recovered_log> log = each.log->log_of(group.group);
+        if (!log) continue;
+        if (log->self.cluster != group.cluster) {
+            return refuse(name + " belongs to different clusters in " + survivors[0].directory +
+                          " and " + each.directory + ": name only survivors of one cluster");
+        }
+        std::optional<group_data> data = examine_group(each, group.group, req);
+        if (data && (!best || rank(*data) > rank(*best))) best = std::move(data);
+    }
+    if (best) return std::move(*best);
+    (void)std::fflush(stdout);  // The reasons come first.
+    return refuse("nothing was done, because " + name +
+                  " has no usable state: add another --survivor, or restore a backup");
+}
+
+result<std::vector<recovered_group>> plan_groups(const std::vector<survivor>& survivors,
+                                                 const request& req) {
+    // The upper half of a cluster id comes from the cluster's name. Groups that had one id get one
+    // id again, because kvd has a single --join for all groups.
+    constexpr u64 low_half = 0xffff'ffff;
+    const u64 step = 1 + os_random() % low_half;
+    std::vector<recovered_group> groups;
+    for (const hosting::stored_group& stored : survivors[0].log->groups()) {
+        result<group_data> data = choose_data(survivors, stored.self, req);
+        if (!data) return data.why();
+        identity self = stored.self;
+        self.cluster = (self.cluster & ~low_half) | ((self.cluster + step) & low_half);
+
+        const member* const known = data->members.find(self.self);
+        configuration members;
+        members.members = {{self.self, member_role::voter, member_role::none, 0,
+                            known != nullptr ? known->address : std::string()}};
+        core::copy_level(data->members, members);
+        members.index = data->last().index.next();
+        if (const error why = add_learners(members, req)) return why;
+        groups.push_back({self, std::move(*data), std::move(members)});
+    }
+    return groups;
+}
+
+void print_plan(const std::vector<recovered_group>& groups) {
+    std::printf("%8s %6s %10s %10s %10s %6s  %s\n", "group", "host", "snapshot", "committed",
+                "last", "term", "old members");
+    for (const recovered_group& each : groups) {
+        const group_data& data = each.data;
+        const char* const note = data.log.fence ? " (fenced: this replica has lost log entries)"
+                                 : data.members.members.empty()
+                                     ? " (this replica has no data, so the group starts empty)"
+                                     : "";
+        std::printf("%8llu %6llu %10llu %10llu %10llu %6llu  %s%s\n", n(each.self.group),
+                    n(data.log.self.self.value), n(data.snapshot_info.id.at.index.value),
+                    n(data.committed().value), n(data.last().index.value),
+                    n(data.last().term.value), member_ids(data.members).c_str(), note);
+    }
+    std::printf(
+        "Recovery commits each group's entries up to the last one, even unacknowledged ones.\n"
+        "Entries that only other hosts stored are lost. If other hosts have survived, name each\n"
+        "with --survivor DIR, and every group gets the newest log that any of them has.\n");
+}
+
+// Copies the group's snapshot into `root`. A chain becomes one snapshot, as it does on a follower.
+error write_snapshot(const recovered_group& group, const std::string& root, auto&& on_progress) {
+    if (group.data.snapshot.empty()) return {};
+    std::vector<snapshot_reader_t> links;
+    for (const std::string& path : group.data.snapshot) {
+        result<snapshot_reader_t> link = open_directory(path);
+        if (!link) return link.why();
+        links.push_back(std::move(*link));
+    }
+    result<snapshot_reader_t> from =
+        snapshot_reader_t::wrap(result<chain_reader>(chain_reader(std::move(links))));
+    file_snapshots store = file_snapshots::for_group(root);
+    if (const error why = store.recover(group.self).why()) return why;
+    auto into = store.create(to_import(from->manifest()));
+    if (!into) return into.why();
+    return copy_snapshot(*from, std::move(*into), on_progress).why();
+}
+
+// Writes the shared log of the new directory. Each function blocks until its writes are durable.
+class log_writer {
+public:
+    explicit log_writer(const std::string& directory)
+        : log_(options_for(directory), posix_files{}, inline_runner{}, {}) {}
+
+    error open(identity host) {
+        host.incarnation = 0;
+        return log_.open(host, {&unread_}).why();
+    }
+
+    error write_group(const recovered_group& group) {
+        const group_data& data = group.data;
+        std::vector<run> entries;
+        if (data.last().index > data.base().at.index) {
+            result<std::vector<run>> read = data.source->log->entries_of(data.log);
+            if (!read) return read.why();
+            entries = std::move(*read);
+        }
+        std::vector<run_view> views;
+        views.reserve(entries.size() + 1);
+        for (const run& each : entries) views.push_back(each.view());
+
+        // The host appears to have led a term of its own, in which it changed the configuration.
+        const hard_state hard{std::max(data.log.hard.term, data.last().term).next(),
+                              group.self.self, data.committed()};
+        std::vector<std::byte> encoded;
+        encode(group.members, encoded);
+        block_pool blocks;
+        run_builder builder(blocks);
+        views.push_back(
+            builder.append({group.members.index, hard.term}, entry_kind::membership, encoded, 0));
+        if (views.back().empty()) return refuse("out of memory");
+        const log_base base = data.base();
+        return create(group.self, {{1}, &hard, nullptr, nullptr, &base, views});
+    }
+
+    // A tombstone keeps the application from creating a removed group a second time.
+    error write_tombstone(u64 group, node_id self) {
+        if (const error why = create({1, group, self, 0}, {})) return why;
+        if (const error why = log_.remove(group, removal_).why()) return why;
+        return commit(group);
+    }
+
+    error close() {
+        log_.close();
+        return log_.failure();
+    }
+
+private:
+    static wal_options options_for(const std::string& directory) {
+        wal_options options;
+        options.directory = directory;
+        return options;
+    }
+
+    error create(const identity& self, const persist_batch& batch) {
+        hosting::group_log handle = log_.log_of(self.group);
+        if (const error why = handle.open(self, {&unread_}).why()) return why;
+        log_.adopt(self.group);
+        if (const error why = handle.persist(batch).status) return why;
+        return commit(self.group);
+    }
+
+    error commit(u64 group) {
+        (void)log_.advance(monotonic_now());
+        if (const error why = log_.failure()) return why;
+        return log_.is_durable(group) ? error{} : refuse("the disk has no space for the new log");
+    }
+
+    mailbox unread_;
+    operation removal_{[](operation&, error, byte_span) noexcept {}};
+    hosting::shared_log log_;
+};
+
+error write_host(const host_log& old, const std::vector<recovered_group>& groups,
+                 const std::string& directory) {
+    posix_files files;
+    log_writer log(directory);
+    if (const error why = log.open(old.host())) return why;
+    if (const error why = files.make_directory(directory + "/snap").why()) return why;
+    u64 bytes = 0, bytes_total = 0;
+    for (const recovered_group& each : groups) bytes_total += each.data.snapshot_info.bytes;
+    progress bar("recovering");
+    const auto on_progress = [&](u64 copied, u64) { return bar(bytes + copied, bytes_total); };
+    for (const recovered_group& each : groups) {
+        if (const error why = write_snapshot(each, directory + "/snap", on_progress)) return why;
+        if (const error why = log.write_group(each)) return why;
+        bytes += each.data.snapshot_info.bytes;
+    }
+    for (const u64 group : old.removed_groups()) {
+        if (const error why = log.write_tombstone(group, old.host().self)) return why;
+    }
+    if (const error why = log.close()) return why;
+    return files.sync_directory(directory).why();
+}
+
+// The directory gets its name only when it is complete and durable.
+error create_host(const host_log& old, const std::vector<recovered_group>& groups,
+                  const std::string& directory) {
+    posix_files files;
+    const std::string draft = directory + ".unfinished";
+    std::error_code failed;
+    std::filesystem::remove_all(draft, failed);
+    if (failed) return refuse("cannot remove " + draft + ": " + failed.message());
+    error why = write_host(old, groups, draft);
+    if (!why) why = files.rename(draft, directory).why();
+    if (!why) why = files.sync_directory(identity_store<posix_files>::parent_of(directory)).why();
+    if (why) std::filesystem::remove_all(draft, failed);
+    return why;
+}
+
+result<survivor> open_survivor(const std::string& directory) {
+    if (kind_of_directory(directory) != directory_kind::host)
+        return refuse(directory + " is not the directory of a host with many groups");
+    auto lock = identity_store<posix_files>({}, directory, 0).lock();
+    if (lock.why().code == errc::busy)
+        return refuse(directory + " is in use, or is named twice: stop the host before recovery");
+    if (!lock) return lock.why();
+    std::unique_ptr<host_log> log = read_host_log(directory);
+    (void)std::fflush(stdout);
+    if (!log) return refuse("nothing was done, because the log in " + directory + " is unusable");
+    return survivor{directory, std::move(*lock), std::move(log)};
+}
+
+}  // namespace
+
+error recover_host(const request& req) {
+    std::string target = req.words[1];
+    while (target.size() > 1 && target.back() == '/') target.pop_back();
+    std::error_code ignored;
+    if (target.empty() || std::filesystem::exists(target, ignored))
+        return refuse("'" + target + "' cannot be created: name a directory that does not exist");
+    path_list paths = req.survivors;
+    paths.insert(paths.begin(), req.words[0]);
+    std::vector<survivor> survivors;
+    for (const std::string& directory : paths) {
+        result<survivor> opened = open_survivor(directory);
+        if (!opened) return opened.why();
+        survivors.push_back(std::move(*opened));
+    }
+
+    const result<std::vector<recovered_group>> groups = plan_groups(survivors, req);
+    if (!groups) return groups.why();
+    if (groups->empty()) return refuse(req.words[0] + " stores no group");
+    print_plan(*groups);
+    if (!req.yes) {
+        std::printf("nothing was done: add --yes to create the new cluster\n");
+        return {};
+    }
+    if (const error why = create_host(*survivors[0].log, *groups, target)) return why;
+    std::printf("%s: host %llu is the only voter of %zu group%s. inspect list prints the new ids\n",
+                target.c_str(), n(groups->front().self.self.value), groups->size(),
+                groups->size() == 1 ? "" : "s");
+    return {};
+}
+
+}  // namespace inspect
