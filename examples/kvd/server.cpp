@@ -1,9 +1,12 @@
 #include "server.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 
 #include <raftkit/io/thread.hpp>
+#include <raftkit/storage/shared/offline.hpp>
+#include <serving/data_directory.hpp>
 #include <serving/frontend.hpp>
 #include <serving/library_options.hpp>
 #include <serving/member_changes.hpp>
@@ -27,6 +30,27 @@ std::string check_group_count(const options& opts) {
            groups_option_text(*groups);
 }
 
+// Returns why --data or --join cannot be used with this node's --groups, or "". The library's own
+// errors for these cases recommend calls instead of flags.
+std::string check_directory(const options& opts) {
+    const auto stored = raftkit::identity_store<raftkit::posix_files>({}, opts.data, 0).read();
+    if (!stored || !*stored) return check_group_count(opts);
+    const bool has_groups = raftkit::hosting::is_host((*stored)->self);
+    if (has_groups && serving::log_file_bytes(opts.data) != 0) {
+        std::error_code ignored;
+        return "--data " + opts.data +
+               ": this is only the log of a node with --groups. Give --data " +
+               std::filesystem::canonical(opts.data, ignored).parent_path().string() +
+               " to start that node";
+    }
+    std::string why = check_group_count(opts);
+    if (!why.empty() || has_groups == (opts.groups != 0)) return why;
+    return "--data " + opts.data + ": the directory was created " +
+           (has_groups ? "with" : "without") +
+           " --groups, and with a different --cluster-name. Start this node with its original "
+           "flags, or choose a new directory";
+}
+
 }  // namespace
 
 keyspace make_keyspace(const options& opts) {
@@ -40,7 +64,7 @@ server::server(options values)
 server::~server() = default;
 
 int server::open() {
-    if (const std::string why = check_group_count(options_); !why.empty()) {
+    if (const std::string why = check_directory(options_); !why.empty()) {
         serving::say("%s: %s\n", program.name, why.c_str());
         return 3;
     }

@@ -30,16 +30,34 @@ namespace {
 namespace hosting = raftkit::hosting;
 using raftkit::u64;
 
+// Logs a group's events. It replaces the library's advice where that names calls instead of flags.
+struct group_log_lines : hosting::group_observer {
+    using group_observer::on;
+    void on(const raftkit::rejected& original) noexcept {
+        raftkit::rejected event = original;
+        const std::string_view where = event.why.where;
+        if (where.starts_with("transport/router.") && where.ends_with("_cluster")) {
+            event.text =
+                "that node belongs to another cluster: it was created with a different --cluster "
+                "or --begin-with, or one of the two directories comes from inspect recover. Keep "
+                "both directories. To add a node, start it with a new --data and --join, and add "
+                "it to every group";
+        }
+        group_observer::on(event);
+    }
+};
+
 struct group_policies : hosting::policies {
     group_policies(hosting::policies defaults, const options& opts)
-        : hosting::policies(std::move(defaults)), observer{{hosting::policies::observer, {}, {}}} {
+        : hosting::policies(std::move(defaults)),
+          observer{{group_log_lines{hosting::policies::observer}, {}, {}}} {
         serving::apply_snapshot_options(opts, *this);
         std::get<serving::cluster_view>(observer.observers).election_timeout = opts.election_max;
     }
 
     serving::snapshot_trigger trigger{};
     raftkit::compaction::trailing compaction{};
-    raftkit::tee<hosting::group_observer, serving::cluster_view, serving::snapshot_sends> observer;
+    raftkit::tee<group_log_lines, serving::cluster_view, serving::snapshot_sends> observer;
 };
 
 // One group's node, together with the objects that refer to it.
@@ -62,10 +80,11 @@ struct replica {
     node_type node;
     hosting::hosted_node hosted;
     group_on_node<node_type> group;
+    bool is_healing = false;  // The replica was wiped, and has not been ready since.
 };
 
 // The advice of serving::say_damaged() does not work with --groups: the node has to leave every
-// group, and kvd cannot open the directory that inspect recover writes for one group.
+// group, and each group's newest log can be on a different survivor.
 int say_corrupt(const char* prefix, const options& opts, const std::string& file, u64 offset,
                 const char* what) {
     const std::string place =
@@ -74,15 +93,23 @@ int say_corrupt(const char* prefix, const options& opts, const std::string& file
         "%s: data directory damaged: %s: %s. Keep the directory, and check the disk. Start the "
         "other members, and send each group's leader RAFT <group> REMOVE %s. Only after every "
         "removal has succeeded, start this node with a new --data and --join, and add it to every "
-        "group again. If half or more of the voters are permanently lost, send SNAPSHOT to a "
-        "surviving node, and restore its snapshots or a backup with --begin-with. Both methods can "
-        "lose the latest writes\n",
+        "group again. If half or more of the voters are permanently lost, run inspect recover on "
+        "one survivor and name the others with --survivor, or restore a backup with --begin-with. "
+        "Both methods can lose the latest writes\n",
         prefix, place.c_str(), raftkit::server_tools::corruption_text(what).c_str(),
         std::to_string(opts.id.value).c_str());
     return 3;
 }
 
 int say_open_failed(const char* prefix, const options& opts, const raftkit::error& why) {
+    if (opts.join != 0 &&
+        std::string_view(why.where).ends_with("group belongs to another cluster")) {
+        serving::say(
+            "%s: --data %s: the directory belongs to another cluster. --join needs a new data "
+            "directory: omit --join to restart the node that already uses this directory\n",
+            prefix, opts.data.c_str());
+        return 3;
+    }
     if (why.code != raftkit::errc::corrupt) return serving::say_not_opened(prefix, opts, why);
     return say_corrupt(prefix, opts, {}, raftkit::server_tools::number_in(why), why.where);
 }
@@ -143,6 +170,7 @@ private:
     int open_groups();
     int open_group(u64 number, const std::optional<raftkit::digest128>& backup);
     int say_group_failed(replica& failed, const raftkit::error& why);
+    void warn_if_cluster_option_differs();
     void after_iteration();
     void check_groups(raftkit::instant now);
     void warn_once(const std::string& text);
@@ -181,6 +209,7 @@ int sharded_backend::open() {
     }
     int exit_code = open_groups();
     if (exit_code != 0) return exit_code;
+    warn_if_cluster_option_differs();
     exit_code = start(
         loop_, loop_.log_lines(), [this] { return metrics(); }, [this] { return readiness(); });
     if (exit_code != 0) return exit_code;
@@ -246,6 +275,24 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
         [](void* owner) noexcept { static_cast<server*>(owner)->groups_polled(); }, server_);
     const raftkit::result<void> added = loop_.add(opened.hosted);
     return added ? 0 : say_group_failed(opened, added.why());
+}
+
+// Service files keep the options of the first start, but the stored membership overrides them.
+void sharded_backend::warn_if_cluster_option_differs() {
+    std::string listed;
+    for (const auto& [id, address] : options_->cluster)
+        listed += (listed.empty() ? "" : ",") + std::to_string(id.value);
+    for (replica& each : replicas_) {
+        const std::string members = each.group.member_ids();
+        if (members.empty() || members == listed) continue;
+        loop_.log_lines().line(
+            "--cluster lists nodes=%s, but the members of group %s are nodes=%s. --cluster defines "
+            "the membership only at the first start; later it only supplies addresses. To add a "
+            "member, start it with --join %s and add it to every group",
+            listed.c_str(), std::to_string(each.group.number).c_str(), members.c_str(),
+            serving::cluster_id_text(each.group.status().cluster).c_str());
+        return;
+    }
 }
 
 int sharded_backend::say_group_failed(replica& failed, const raftkit::error& why) {
@@ -353,7 +400,11 @@ void sharded_backend::check_groups(raftkit::instant now) {
         const bool leads_itself = wiped == options_->id && each.group.leading;
         if (wiped && !leads_itself && !options_->heal)
             warn_once(server_->way_back_of(wiped, each.group));
-        const bool removed = each.view().is_removed(each.node.members(), status, now);
+        // The autopilot removes a wiped member before it adds that member again.
+        each.is_healing |= status.care.waits_for == raftkit::member_care::wait::taken_back;
+        each.is_healing &= !status.ready();
+        const bool removed =
+            each.view().is_removed(each.node.members(), status, now) && !each.is_healing;
         if (std::exchange(each.group.removed, removed) != removed && removed)
             calls().warn(server_->removal_text(each.group));
         if (serving::needs_operator(status.care)) warn_once(serving::autopilot_text(status));

@@ -142,13 +142,15 @@ def test_kvd_page():
 
 
 def test_sharding_page():
-    """the commands of the sharding page start a cluster, add a node, and restore a backup that can be joined"""
+    """the commands of the sharding page start a cluster, add a node, restore a backup, and recover a lost quorum"""
     ports = {"610": port_prefix(), "710": port_prefix()}
-    sections = sections_of("../servers/kvd-sharding.md", ["Starting a cluster", "Adding a node", "Backup and restore"])
-    start, add, restore = (re.sub("[67]10", lambda found: ports[found[0]], text) for text in sections.values()
-                           if text)
+    sections = sections_of("../servers/kvd-sharding.md", ["Starting a cluster", "Adding a node", "Backup and restore",
+                                                          "Recovering from a lost quorum"])
+    start, add, restore, recover = (re.sub("[67]10", lambda found: ports[found[0]], text)
+                                    for text in sections.values() if text)
     check = '\n[ "$(redis-cli -c -p %s1 GET greeting)" = hello ]\n' % ports["610"]
-    follow(BEFORE + start + add + check + restore + check + "rm -r data4\n" + add + "kill $(jobs -p); wait", SHORT)
+    follow(BEFORE + start + add + check + restore + check + "rm -r data4\n" + add + recover + check +
+           "kill $(jobs -p); wait", SHORT)
 
 
 if __name__ == "__main__":

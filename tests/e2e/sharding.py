@@ -4,6 +4,7 @@ while a node is killed."""
 import binascii
 import collections
 import json
+import os
 import shutil
 import subprocess
 import time
@@ -13,7 +14,7 @@ from pathlib import Path
 
 from clients import Writers, need_libraries
 from protection import Authority, Guarded, need_tls, new_user
-from support import (DEADLINE, SHORT, Cluster, Error, Load, Node, NotRun, encode, info, run, tests_of,
+from support import (DEADLINE, SHORT, Cluster, Error, Load, Node, NotRun, encode, info, run, spawn, tests_of,
                      wait_until)
 
 GROUPS = 6
@@ -73,6 +74,8 @@ class Sharding:
             replies.append(reply)
             if isinstance(reply, Error) and reply.startswith("MOVED"):
                 target[0] = next((node for node in self.alive() if reply.endswith(":%d" % node.client)), target[0])
+            elif isinstance(reply, Error) and reply.startswith("CLUSTERDOWN"):  # The node may have left the group.
+                target[0] = self.alive()[len(replies) % len(self.alive())]
             return not (isinstance(reply, Error) and reply.startswith(("MOVED", "CLUSTERDOWN", "LOADING")))
         wait_until(answered, "a reply to %r" % (words,))
         return replies[-1]
@@ -334,10 +337,41 @@ def test_failover():
         assert [node.stop() for node in cluster.nodes] == [0, 0, 0]
 
 
+def test_planned_failover():
+    """one run of redis-benchmark --cluster reloads its slot table after a transfer of leadership, and keeps writing"""
+    need_tools()
+    with Sharded() as cluster:
+        cluster.wait_until_balanced()
+        output = Path(cluster.folder, "benchmark.log")
+        with open(output, "wb") as log:
+            benchmark = spawn(["redis-benchmark", "-p", str(cluster.nodes[0].client), "--cluster", "-t", "set", "-c",
+                               "3", "-r", "1000000000", "-n", "1000000000", "-q"], stdout=log, stderr=log)
+
+        def key_counts():
+            assert benchmark.poll() is None, "redis-benchmark has exited"
+            return {number: int(group["keys"]) for number, group in groups_of(cluster.nodes[0]).items()}
+
+        def written_groups():
+            """Waits until three groups get writes. redis-benchmark may use only one slot of each node."""
+            before = key_counts()
+            return wait_until(lambda: len(groups := [number for number, count in key_counts().items()
+                                                     if count > before[number] + 20]) >= 3 and groups, "writes")
+
+        group = written_groups()[0]
+        wait_until(lambda: cluster.ask("RAFT", group, "TRANSFER") == "OK", "the transfer")
+        wait_until(lambda: key_counts() and b"slots configuration changed" in output.read_bytes(), "the reload")
+        written_groups()
+        benchmark.kill()
+
+
 def test_libraries():
     """ioredis and node-redis write to all slots again while the killed node stays down, and lose no write"""
     need_libraries()
-    modes = ["ioredis-cluster", "redis-cluster"]
+    modes = ["ioredis-cluster", "redis-cluster"]  # Only node-redis 5 gets the workaround of KVD_REFRESH_SLOTS.
+    if int(subprocess.check_output(["node", "--version"])[1:].split(b".")[0]) >= 20:
+        modes.append("redis6-cluster")
+    else:
+        print("raftkit: not run: node-redis 6 needs Node.js 20")
     with Sharded() as cluster:
         cluster.wait_until_balanced()
         with Writers(cluster, [node.client for node in cluster.nodes], 0, modes, KVD_REFRESH_SLOTS="1") as writers:
@@ -352,7 +386,7 @@ def test_libraries():
             for mode in modes:
                 before = len(written(mode))
                 wait_until(lambda: {group_of(key) for key, _ in written(mode)[before:]} == set(KEY), mode)
-            pairs = written(modes[0]) + written(modes[1])
+            pairs = [pair for mode in modes for pair in written(mode)]
             errors = writers.stop()
         assert not any("stale read" in kinds for kinds in errors.values()), errors
         for group in KEY:
@@ -378,6 +412,13 @@ def test_number_of_groups():
         assert code == 3 and line.endswith("Start this node with --groups 6"), line
         code, line = failed_start(first, **{"--data": single.nodes[0].data})
         assert code == 3 and line.endswith("Start this node without --groups"), line
+        for node in (first, single.nodes[0]):
+            code, line = failed_start(node, **{"--data": first.data + "/log"})
+            assert code == 3 and line.endswith("Give --data %s to start that node" % Path(first.data).resolve()), line
+            node.options = ["--cluster-name", "other"]
+        for node, other, created in ((first, single.nodes[0], "without"), (single.nodes[0], first, "with")):
+            code, line = failed_start(node, **{"--data": other.data})
+            assert code == 3 and "created %s --groups, and with a different --cluster-name" % created in line, line
 
 
 def test_adding_and_removing():
@@ -418,25 +459,61 @@ def test_wrong_backup():
             assert code == 3 and reason in line, line
 
 
+def inspect(*words):
+    done = subprocess.run([os.environ["KVD_INSPECT"], *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=DEADLINE)
+    return done.returncode, done.stdout
+
+
 def test_lost_quorum():
-    """a node without its log advises steps that work with --groups, and a survivor's snapshots start a new cluster"""
-    with Sharded(2) as cluster, Sharded(1, start=False) as restored:
-        survivor, lost = cluster.nodes
-        for key in KEY.values():
-            cluster.put(key, key)
-        wait_until(lambda: all(group["keys"] == "1" for group in groups_of(survivor).values()), "the keys on node 1")
-        lost.kill()
+    """inspect recover keeps the acknowledged writes of all survivors, and the new cluster accepts only new nodes"""
+    with Sharded(options=["--incremental-snapshots", "yes"]) as cluster:
+        first, second, lost = cluster.nodes
+        keys = {group: keys_in(group, 8) for group in KEY}
+        for at in range(8):
+            if at in (5, 6):  # The second snapshot is incremental, and the last two keys are only in the log.
+                for node in cluster.nodes:
+                    wait_until(lambda: all(group["keys"] == str(at) for group in groups_of(node).values()), "the keys")
+                    wait_until(lambda: isinstance(node.ask("SNAPSHOT"), list), "snapshots")
+            if at == 7:  # Each survivor lacks the last write of one group.
+                for number in (1, 2):
+                    wait_until(lambda: cluster.ask("RAFT", number, "REMOVE", number) and
+                               str(number) not in groups_of(lost)[number]["members"], "the removal")
+            for group in KEY:
+                cluster.put(keys[group][at], keys[group][at] * (1000 if at < 5 else 1))
+        recovered, old_id = first.data + "-recovered", info(first)["cluster_id"]
+        code, text = inspect("recover", first.data, recovered, "--yes")
+        assert code == 3 and "is in use" in text, text
+        for node in cluster.nodes:
+            node.kill()
         shutil.rmtree(Path(lost.data, "log"))
         code, line = failed_start(lost)
-        assert code == 3 and "RAFT <group> REMOVE 2" in line and "send SNAPSHOT to a surviving node" in line, line
+        assert code == 3 and "RAFT <group> REMOVE 3" in line and "inspect recover" in line, line
 
-        wait_until(lambda: all(group["leader"] == "0" for group in groups_of(survivor).values()), "no leaders")
-        assert len(survivor.ask("SNAPSHOT")) == GROUPS and survivor.stop() == 0
-        backup = Path(cluster.folder, "backup")
+        code, text = inspect("recover", first.data, recovered, "--survivor", second.data, "--yes")
+        assert code == 0 and [line.split()[:2] for line in text.splitlines()[1:3]] == [["1", "2"], ["2", "1"]], text
+        assert "section changes" in inspect("show", first.data)[1]  # A snapshot is incremental.
+        first.data = recovered
+        first.start()
+        first.wait_for_log("--cluster lists nodes=1,2,3, but the members of group 1 are nodes=1.")
+        new_id = info(first)["cluster_id"]
+        assert new_id != old_id and "cluster    %s\n" % new_id in inspect(recovered)[1]
+        second.start()
+        second.wait_for_log("one of the two directories comes from inspect recover")
+        second.kill()
+        assert "join()" not in first.log_text() + second.log_text()
+        second.options = ["--join", new_id]
+        code, line = failed_start(second)
+        assert code == 3 and "--join needs a new data directory" in line, line
+
+        second.data += "-new"
+        second.start()
         for group in KEY:
-            shutil.copytree(max(Path(survivor.data).glob("snap/%d-*/snap-*" % group)), backup / str(group))
-        restored.nodes[0].start("--begin-with", str(backup))
-        assert [restored.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
+            assert cluster.ask("RAFT", group, "ADD", 2, "127.0.0.1:%d" % second.peer, "VOTER") == "OK"
+        cluster.wait_until_ready()
+        for group, names in keys.items():
+            assert cluster.ask("MGET", *names) == [key.encode() * (1000 if key in names[:5] else 1) for key in names]
+        wait_until(lambda: all(group["keys"] == "8" for group in groups_of(second).values()), "the keys on node 2")
 
 
 def test_wiped_node():
@@ -450,6 +527,7 @@ def test_wiped_node():
         wiped.start()
         cluster.wait_until_ready()
         assert [group["keys"] for group in groups_of(wiped).values()] == ["1"] * GROUPS
+        assert "was removed" not in wiped.log_text()
 
 
 def test_tls_and_users():

@@ -5,7 +5,7 @@
 //
 // With KVD_LOGIN=USER:PASSWORD it logs in, and with KVD_CA=FILE it speaks TLS. KVD_NAME is the
 // cluster's name, for sentinels. KVD_ANSWER_MS is the time after which a request is given up (3000).
-// With KVD_REFRESH_SLOTS=1, node-redis in cluster mode is made to reload its slot table after an error.
+// With KVD_REFRESH_SLOTS=1, node-redis 5 in cluster mode is made to reload its slot table after an error.
 //
 // The last line of its output is JSON: the errors by kind.
 // What a library repeats by itself is switched off: a write that was repeated unasked could be
@@ -46,8 +46,8 @@ function ioredis(how) {
   return new Redis({ ...steady, ...leader, ...login, tls });
 }
 
-async function nodeRedis(how) {
-  const redis = require('redis');
+async function nodeRedis(library, how) {
+  const redis = require(library);
   const secured = tls && { tls: true, ...tls };
   const socket = { reconnectStrategy: () => 100, ...secured };
   // node-redis 5.8 ignores all errors of the CLIENT SETINFO commands in its handshake. If the
@@ -72,13 +72,13 @@ const within = (promise, milliseconds) =>
 
 async function main() {
   const [library, how] = mode.split('-');
-  const client = library === 'ioredis' ? ioredis(how) : await nodeRedis(how);
+  const client = library === 'ioredis' ? ioredis(how) : await nodeRedis(library, how);
   client.on('error', count);
   // After losing its connection to the leader, ioredis in cluster mode sends reads to any node, on a
   // connection that it has made READONLY. A follower may not have applied the write yet.
   let lostConnection = false;
   client.on('-node', () => { lostConnection = true; });
-  if (library === 'redis') await within(client.connect(), connectMs);
+  if (library !== 'ioredis') await within(client.connect(), connectMs);
   const book = fs.createWriteStream(file);
   let told = false;
   process.on('SIGTERM', () => { told = true; });
@@ -98,7 +98,7 @@ async function main() {
         await new Promise((go) => setTimeout(go, 40));  // Leaves CPU time for other tests.
       } catch (error) {
         count(error);
-        // node-redis reloads its table only after MOVED, which a dead node cannot send. A request
+        // node-redis 5 reloads its table only after MOVED, which a dead node cannot send. A request
         // without a routing key goes to another node.
         if (mode === 'redis-cluster' && process.env.KVD_REFRESH_SLOTS)
           client.sendCommand(undefined, false, ['EXISTS', key]).catch(() => {});
