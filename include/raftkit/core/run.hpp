@@ -184,7 +184,7 @@ public:
         const u32 stamp = unix_ns != 0 ? record_stamp_bytes : 0;
         const u32 payload = static_cast<u32>(frame.size() + body.size()) + stamp;
         const u32 bytes = record_bytes(payload);
-        if (end_ - used_ < bytes && !begin_block(bytes)) return {};
+        if ((open_ == nullptr || end_ - used_ < bytes) && !begin_block(bytes)) return {};
         std::byte* start = open_->bytes() + used_;
         if (stamp != 0) store_le(start + record_header_bytes, unix_ns);
         std::byte* const behind_stamp = start + record_header_bytes + stamp;
