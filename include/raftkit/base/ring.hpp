@@ -101,7 +101,7 @@ public:
     }
 
 private:
-    static constexpr u64 slots_min = 8;
+    static constexpr u64 slots_min = 4;
 
     // The first or the last.
     T& held(u64 position) const noexcept {

@@ -15,7 +15,7 @@ namespace core {
 
 template <class T>
 [[gnu::cold, gnu::noinline]] void make_room(std::vector<T>& in) {
-    in.reserve(in.empty() ? 8 : in.size() * 2);
+    in.reserve(in.empty() ? 1 : in.size() * 2);
 }
 // Like emplace_back, but what happens when it must grow stays out of the hot code.
 template <class T, class... Fields>

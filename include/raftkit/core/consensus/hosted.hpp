@@ -97,6 +97,8 @@ inline void basic_consensus<Unused>::release_memory() noexcept {
     if (shared_ == nullptr || !running()) return;
     builder_.end_batch();
     (filling_ == turns_ ? turns_[1] : turns_[0]).loads.clear();
+    // Messages are held back mainly during elections, so this capacity is seldom needed again.
+    if (held_.empty() && held_.capacity() != 0) held_ = {};
     if (log_.tail().empty()) return;
     index_t unneeded = std::min(stable_.stable(), applied_);
     const leader_state* office = leading();

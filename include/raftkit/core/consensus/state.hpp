@@ -28,7 +28,12 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
       newest_(std::move(found.snapshot)) {
     // The rare turn that has more to say than all before it must not allocate either.
     // A hosted group saves the memory instead.
-    for (turn& each : turns_) each.out.send.reserve(shared == nullptr ? peers_max * 2 : 0);
+    for (turn& each : turns_) {
+        if (shared != nullptr) break;
+        each.out.send.reserve(peers_max * 2);
+        each.out.apply.reserve(8);
+        each.append.reserve(8);
+    }
     log_.tail().count_in(shared);
     for (const auto& [id, incarnation] : book_.incarnations) book_order_.push_back(id);
     for (configuration& each : found.members) members_.append(std::move(each));
