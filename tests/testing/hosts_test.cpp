@@ -51,7 +51,7 @@ TEST_CASE("hosts survive the rare combinations of faults that longer sweeps have
               large_batch_beyond_budget = 1003496;
     for (const u64 seed :
          {uncommitted_entries_corrupt, new_replica_on_bad_sector, large_batch_beyond_budget})
-        (void)host_runs::run_or_explain(draw_hosts_plan(seed));
+        CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);
 }
 
 TEST_CASE("a seed gives the same run of hosts with and without a trace") {  // I-15

@@ -74,6 +74,7 @@ private:
     void under_faults();
     sim_host* running_host(hosted_group& group, aim whom);
     bool may_lose_data(node_id host);
+    void suspend(sim_host& target, duration how_long);
     void replace_broken_hosts();
     void pause_clients(duration how_long);
     void perform(hosted_group& group, const host_fault& what);

@@ -1,6 +1,7 @@
 #pragma once
 // The clock and the ways to crash of a simulated process, which runs one node or a host of groups.
 
+#include <raftkit/io/clock.hpp>
 #include <raftkit/testing/crash_points/cuts.hpp>
 #include <raftkit/testing/sim/swarm.hpp>
 
@@ -25,6 +26,10 @@ inline power_cut_odds draw_power_cut(prng dice) noexcept {
 /// The wall-clock time of the process that is being polled, in nanoseconds since 1970.
 inline thread_local i64 sim_time_of_day;
 inline i64 sim_unix_ns() noexcept { return sim_time_of_day; }
+
+/// The total time for which the host of the process that is being polled has been suspended.
+inline thread_local duration sim_slept;
+inline suspension::reading sim_sleep() noexcept { return {sim_slept, sim_slept}; }
 
 /// The monotonic clock of a simulated host. The clock can drift, and it stops while the host is
 /// suspended. The parameter `now` is always the simulation's time.

@@ -24,10 +24,6 @@ namespace testing {
 using sim_node =
     node<observed_wal, sim_transport, sim_keyed_machine, observed_snapshots, sim_policies>;
 
-// What a node reads that asks how long its machine has slept: that of the seat which polls.
-inline thread_local duration sim_slept;
-inline suspension::reading sim_sleep() noexcept { return {sim_slept, sim_slept}; }
-
 class sim_seat : public observed_member<sim_node> {
 public:
     sim_seat(world& in, node_id id, seat_plan plan)

@@ -30,6 +30,7 @@
     X(hosts_open_failed)        \
     X(hosts_log_failed)         \
     X(hosts_stopped)            \
+    X(hosts_suspended)          \
     X(hosts_wiped)              \
     X(hosts_group_closed)       \
     X(hosts_group_removed)      \

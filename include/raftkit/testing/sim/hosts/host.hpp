@@ -145,8 +145,16 @@ public:
     }
     void pause(duration how_long) {
         paused_until_ = in_->time.now() + how_long;
+        clock_.resume_by(paused_until_);
         scheduled_ = never;
         nudge();
+    }
+    /// Pauses the host and stops its clock. The caller must cut the host's links.
+    void suspend(duration how_long) {
+        if (!clock_.suspend(in_->time.now(), how_long)) return;
+        RAFTKIT_MARK(hosts_suspended);
+        slept_ = slept_ + how_long;
+        pause(how_long);
     }
     void set_clock(i64 ppm) {
         if (clock_.set_drift(in_->time.now(), ppm)) nudge();
@@ -199,6 +207,7 @@ private:
     u64 life_ = 0, polls_ = 0;
     prng dice_{0};
     host_clock clock_;
+    duration slept_;
     scheduler::alarm wake_;
     instant scheduled_ = never, paused_until_;
     death dies_by_ = death::process;
@@ -242,6 +251,7 @@ void basic_sim_host<Replica>::make_process() {
     options.spread_leaders = plan.spread_leaders;
     hosting::scheduler_options limits = plan.scheduler;
     limits.clocks.unix_ns = &sim_unix_ns;
+    if (plan.common.sleeps) limits.clocks.slept = &sim_sleep;
     running_ = std::make_unique<process>(plan, disk, disk_.files(), workshop_, in_->links,
                                          std::move(options), limits);
     running_->groups.inbox().on_wake(
@@ -326,6 +336,7 @@ void basic_sim_host<Replica>::poll() {
     if (disk_.crashed()) return kill(dies_by_, down_for_);
     // The wall clocks of the hosts differ by seconds, and one is a day ahead.
     sim_time_of_day = (clock() + minutes(id_.value == 2 ? 24 * 60 : 1)).ns;
+    sim_slept = slept_;
     hosting::scheduler& groups = running_->groups;
     const u64 polls_before = polls_;
     groups.inbox().woke(false);

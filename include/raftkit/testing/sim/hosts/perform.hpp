@@ -40,6 +40,16 @@ inline void host_cluster::wipe(sim_host& target, u64 repeats_members) {
     target.start();
 }
 
+// The links stay cut until the network heals, as they do in the cluster simulator.
+inline void host_cluster::suspend(sim_host& target, duration how_long) {
+    target.suspend(how_long);
+    for (const auto& other : hosts_) {
+        if (other->id() == target.id()) continue;
+        world_.net.cut(other->id(), target.id());
+        world_.net.cut(target.id(), other->id());
+    }
+}
+
 inline void host_cluster::replace_broken_hosts() {
     for (const auto& each : hosts_) {
         if (each->is_broken()) wipe(*each, world_.plan.common.seed);
@@ -113,7 +123,9 @@ inline void host_cluster::perform(hosted_group& group, const fault_kind& what) {
         [](sim_host& at, const fault::restart& restart) {
             restart.close_within ? at.stop(*restart.close_within) : at.kill(death::process, {});
         },
-        [](sim_host& at, const fault::pause& pause) { at.pause(pause.how_long); },
+        [&](sim_host& at, const fault::pause& pause) {
+            pause.asleep ? suspend(at, pause.how_long) : at.pause(pause.how_long);
+        },
         [](sim_host& at, const fault::clock& clock) { at.set_clock(clock.ppm); },
         [](sim_host& at, const fault::slow_disk& slow) { at.slow_disk(slow.by, slow.how_long); }};
     const auto dispatch = [&]<class Fault>(const Fault& action) {

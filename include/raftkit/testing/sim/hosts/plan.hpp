@@ -204,6 +204,7 @@ inline hosts_plan draw_hosts_plan(u64 seed) {
         made.groups.push_back(draw_group(dice, made.common, groups));
         made.groups.back().id = ++id;
     }
+    made.common.sleeps = dice.below(4) == 0;
     return made;
 }
 
