@@ -219,6 +219,7 @@ int sharded_backend::open() {
     serving::say_ready(options_->id, bound_client_address(), loop_.listening_at());
     first_start_.to = &loop_.log_lines();
     first_start_.how = serving::join_steps_of(*options_);
+    loop_.set_join_steps(first_start_.how);
     // A new directory is no warning, so the status page does not get that line.
     const auto keep = std::exchange(loop_.log_lines().keep, nullptr);
     (void)first_start_.begin(replicas_.front().group.status(), options_->data);

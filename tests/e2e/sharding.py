@@ -433,6 +433,8 @@ def test_adding_and_removing():
         cluster.nodes.append(second)
         second.start("--join", info(first)["cluster_id"])
         second.wait_for_log("RAFT <group> ADD 2 127.0.0.1:%d VOTER, for every group" % second.peer)
+        second.wait_for_log("open groups have no leader")
+        assert "change_members()" not in second.log_text()
         for group in KEY:
             assert cluster.ask("RAFT", group, "ADD", 2, "127.0.0.1:%d" % second.peer, "VOTER") == "OK"
         cluster.wait_until_ready()

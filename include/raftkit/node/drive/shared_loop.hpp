@@ -21,6 +21,7 @@
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/io/watcher.hpp>
+#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/hosting/hosted_node.hpp>
 #include <raftkit/node/hosting/options.hpp>
 #include <raftkit/node/hosting/policies.hpp>
@@ -129,6 +130,9 @@ public:
     /// Returns the logger of the host and its groups. Use it on the event loop or before it starts,
     /// and not while another thread is opening a group.
     presets::log_lines& log_lines() noexcept;
+    /// Makes the log name a server's own flags and commands, instead of the library's calls, when
+    /// it explains how to add a replica. Thread-safe.
+    void set_join_steps(const detail::join_steps& steps);
     /// Returns the router, which also carries the hosts' metadata. Use it on the event loop, or
     /// before it starts.
     hosting::router& network() noexcept;

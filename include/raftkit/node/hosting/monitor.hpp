@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/hosting/metric_table.hpp>
 #include <raftkit/node/hosting/policies.hpp>
 #include <raftkit/node/hosting/scheduler.hpp>
@@ -58,6 +59,10 @@ public:
         const std::lock_guard hold(mutex_);
         lines_.line("%s", text.c_str());
     }
+    void set_join_steps(const detail::join_steps& steps) {
+        const std::lock_guard hold(mutex_);
+        join_steps_ = steps;
+    }
     /// Writes the log lines that are due, and returns when to call it again.
     instant advance(instant now, const scheduler& host);
 
@@ -90,6 +95,7 @@ private:
     std::mutex mutex_;  // Protects the remaining members. Reading `counters_` needs no lock.
     counters counters_;
     presets::log_lines lines_;
+    detail::join_steps join_steps_;
     logger_settings application_settings_{};  // Valid while a group's event is being logged.
     u32 lines_allowed_ = burst_lines;
     u64 lines_omitted_ = 0;

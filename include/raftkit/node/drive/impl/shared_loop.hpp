@@ -321,6 +321,9 @@ RAFTKIT_INLINE const node_options& shared_loop::node_defaults() const noexcept {
 RAFTKIT_INLINE presets::log_lines& shared_loop::log_lines() noexcept {
     return impl_->monitor_.lines();
 }
+RAFTKIT_INLINE void shared_loop::set_join_steps(const detail::join_steps& steps) {
+    impl_->monitor_.set_join_steps(steps);
+}
 RAFTKIT_INLINE hosting::router& shared_loop::network() noexcept { return *impl_->network_; }
 
 }  // namespace drive

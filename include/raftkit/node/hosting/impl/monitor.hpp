@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/hosting/metric_table.hpp>
 #include <raftkit/node/hosting/monitor.hpp>
 
@@ -98,7 +97,7 @@ RAFTKIT_INLINE instant monitor::advance(instant now, const scheduler& host) {
 RAFTKIT_INLINE void monitor::log_leaderless_groups(const scheduler& host) {
     const std::optional<node_status> example = host.first_leaderless();
     if (!example) return;
-    std::string reason = detail::first_start_text(*example);
+    std::string reason = detail::first_start_text(*example, join_steps_);
     if (example->care.waits_for == member_care::wait::taken_back)
         reason =
             "this replica was wiped and asks to be taken back, and its leader will add it again";
