@@ -215,7 +215,9 @@ private:
         for (const std::int64_t began = now_ns();; sleep_seconds(0.25)) {
             const census now = take_census();
             if (is_reached(now)) return;
-            if (seconds_since(began) < 150) continue;
+            // A leadership transfer that fails on a busy machine is retried after one minute, and
+            // then after two more.
+            if (seconds_since(began) < 300) continue;
             fail(shape_.name + ": the groups did not " + goal + " in time; " +
                  std::to_string(now.leading) + " have a leader, " + std::to_string(now.misplaced) +
                  " prefer another leader, and " + std::to_string(now.idle) + " are idle");
