@@ -192,14 +192,14 @@ private:
     void prefetch_if_cold([[maybe_unused]] instant now) const noexcept {
         if constexpr (need::transport_shared<typename types::transport>) {
             if (now - parts_.now < milliseconds(500)) return;
-            const auto prefetch = [](const auto& object) {
-                const auto* const bytes = reinterpret_cast<const char*>(&object);
-                for (std::size_t at = 0; at < sizeof object; at += 64)
-                    __builtin_prefetch(bytes + at, 0, 2);
+            const auto prefetch = [](const void* begin, const void* end) {
+                for (const auto* at = static_cast<const char*>(begin); at < end; at += 64)
+                    __builtin_prefetch(at, 0, 2);
             };
-            prefetch(*this);
-            prefetch(parts_);
-            if (snapshots_) prefetch(*snapshots_);
+            prefetch(&parts_, &parts_ + 1);
+            // The members outside these ranges are large, and an idle poll reads little of them.
+            prefetch(&log_, &status_);
+            prefetch(&shutdown_, this + 1);
         }
     }
 

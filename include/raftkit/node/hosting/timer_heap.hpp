@@ -26,17 +26,14 @@ public:
         }
         const u32 position = positions_[node.timer_slot_];
         if (at != never) return sift({at, &node, node.timer_slot_}, position);
-        free_slots_.push_back(std::exchange(node.timer_slot_, hosted_node::no_timer));
-        const timer last = timers_.back();
-        timers_.pop_back();
-        if (last.node != &node) sift(last, position);
+        erase(position);
     }
 
     /// Removes and returns a node whose deadline is not after `now`, or returns null.
     hosted_node* take_due(instant now) {
         if (timers_.empty() || timers_.front().at > now) return nullptr;
         hosted_node* const node = timers_.front().node;
-        set(*node, never);
+        erase(0);
         return node;
     }
 
@@ -55,6 +52,15 @@ private:
         const u32 slot = free_slots_.back();
         free_slots_.pop_back();
         return slot;
+    }
+
+    // The node has probably left the CPU's caches, so nothing here waits to read from it.
+    void erase(std::size_t position) {
+        timers_[position].node->timer_slot_ = hosted_node::no_timer;
+        free_slots_.push_back(timers_[position].slot);
+        const timer last = timers_.back();
+        timers_.pop_back();
+        if (position != timers_.size()) sift(last, position);
     }
 
     // Stores `moved` in the heap, starting from the unused slot `hole`.

@@ -34,15 +34,12 @@ struct router_counters {
     u64 connected_peers = 0;  ///< The hosts that are connected.
     u64 queued_bytes = 0;     ///< The size of the messages that wait for their groups.
     u64 frames_sent = 0, frames_received = 0;
-    u64 frames_dropped = 0;       ///< Outgoing frames without a connection or queue space.
-    u64 frames_rejected = 0;      ///< Incoming frames that failed an identity check.
-    u64 frames_unroutable = 0;    ///< Incoming frames for a group that is not open.
-    u64 heartbeats_sent = 0;      ///< Heartbeats that were sent in batches.
-    u64 heartbeats_accepted = 0;  ///< Batched heartbeats that this host answered with "yes".
-    u64 heartbeats_rejected = 0;  ///< Batched heartbeats that this host answered with "no".
-    u64 congestions = 0;          ///< How often a peer has become congested.
-    u64 backlogs = 0;             ///< How often a peer's bytes counted in place of its heartbeats.
-    u64 receive_pauses = 0;       ///< How often receive() left the link unread.
+    u64 frames_dropped = 0;     ///< Outgoing frames without a connection or queue space.
+    u64 frames_rejected = 0;    ///< Incoming frames that failed an identity check.
+    u64 frames_unroutable = 0;  ///< Incoming frames for a group that is not open.
+    u64 heartbeats_sent = 0;    ///< Heartbeats that were sent in batches.
+    u64 congestions = 0;        ///< How often a peer has become congested.
+    u64 receive_pauses = 0;     ///< How often receive() left the link unread.
 };
 
 /// Reports that the configuration of `group` lists `host` at an unexpected address.

@@ -53,7 +53,7 @@ public:
 private:
     struct slot {
         u64 id = 0;
-        Value value{};
+        [[no_unique_address]] Value value{};  // `is_used` may occupy its padding.
         bool is_used = false;
     };
 

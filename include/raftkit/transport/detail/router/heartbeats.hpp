@@ -22,27 +22,27 @@ inline void router_state::set_heartbeat_state(routed_group& group,
 // Adds, updates or removes the group's entry in the heartbeat table of the peer's host. It must be
 // called after every change of the state that it reads.
 inline void router_state::update_heartbeat_entry(routed_group& group, group_peer& peer) noexcept {
+    using kind = core::heartbeat_state::kind;
     const core::heartbeat_state& state = group.heartbeat;
     const bool leads = group.is_idle_leader() && peer.listed;
-    const bool follows =
-        state.role == core::heartbeat_state::kind::follower && state.leader == peer.id;
-    const bool is_needed = peer.reachable && (leads || follows);
+    const bool follows = state.role == kind::follower && state.leader == peer.id;
+    const kind role = peer.reachable && (leads || follows) ? state.role : kind::none;
     collect_heartbeat(group, peer);
-    if (is_needed) {
-        hosts_.at(peer.id).heartbeats.insert_or_assign(
-            group.self.group,
-            {state.term, state.commit, never, digest_of_incarnation(group.self.incarnation),
-             digest_of_incarnation(peer.incarnation), leads});
-    } else if (peer.has_heartbeat_entry) {
-        hosts_.at(peer.id).heartbeats.erase(group.self.group);
-    }
-    peer.has_heartbeat_entry = is_needed;
+    const kind before = std::exchange(peer.heartbeat_role, role);
+    if (before != kind::none && before != role)
+        hosts_.at(peer.id).heartbeats_of(before).erase(group.self.group);
+    if (role == kind::none) return;
+    hosts_.at(peer.id).heartbeats_of(role).insert_or_assign(
+        group.self.group,
+        {state.term, state.commit, never, digest_of_incarnation(group.self.incarnation),
+         digest_of_incarnation(peer.incarnation)});
 }
 
 // Moves the time of the last heartbeat from the host's table to the peer, and allows another "no".
 inline void router_state::collect_heartbeat(const routed_group& group, group_peer& peer) noexcept {
-    if (!peer.has_heartbeat_entry) return;
-    heartbeat_entry& entry = *hosts_.at(peer.id).heartbeats.find(group.self.group);
+    if (peer.heartbeat_role == core::heartbeat_state::kind::none) return;
+    heartbeat_entry& entry =
+        *hosts_.at(peer.id).heartbeats_of(peer.heartbeat_role).find(group.self.group);
     entry.rejected = false;
     if (entry.heard_at == never) return;
     peer.heard_at = std::exchange(entry.heard_at, never);
@@ -53,8 +53,7 @@ inline void router_state::collect_heartbeat(const routed_group& group, group_pee
 // detects a backlog by the absence of batches.
 inline void router_state::send_heartbeats(node_id to, const peer_host& host) noexcept {
     batch_.clear();
-    host.heartbeats.for_each([&](u64 group, const heartbeat_entry& entry) {
-        if (!entry.leads) return;
+    host.led.for_each([&](u64 group, const heartbeat_entry& entry) {
         if (batch_.count() == options_.batch_items_max) send_batch(to, false);
         batch_.add({group, entry.term, entry.commit.value, entry.own_digest});
         ++counters_.heartbeats_sent;
@@ -93,21 +92,17 @@ inline bool router_state::on_batch(node_id from, peer_host& host,
 
 inline heartbeat_item router_state::answer_heartbeat(peer_host& host,
                                                      const heartbeat_item& item) noexcept {
-    heartbeat_entry* const entry = host.heartbeats.find(item.group);
-    if (entry == nullptr || entry->leads || !entry->matches(item) ||
-        entry->commit.value != item.value) {
-        ++counters_.heartbeats_rejected;
+    heartbeat_entry* const entry = host.followed.find(item.group);
+    if (entry == nullptr || !entry->matches(item) || entry->commit.value != item.value)
         return {item.group, item.term, 0, 0};
-    }
-    ++counters_.heartbeats_accepted;
     entry->heard_at = now_;
     return {item.group, item.term, 1, entry->own_digest};
 }
 
 inline void router_state::on_heartbeat_reply(node_id from, peer_host& host,
                                              const heartbeat_item& item) noexcept {
-    heartbeat_entry* const entry = host.heartbeats.find(item.group);
-    if (entry == nullptr || !entry->leads || entry->term != item.term) return;
+    heartbeat_entry* const entry = host.led.find(item.group);
+    if (entry == nullptr || entry->term != item.term) return;
     if (item.value == 1 && entry->matches(item)) {
         entry->heard_at = now_;
     } else if (!std::exchange(entry->rejected, true)) {  // A frame can repeat an item many times.
@@ -138,7 +133,6 @@ inline void router_state::report_backlogs() noexcept {
         if (!std::exchange(host.overdue, false) || !is_overdue(host)) continue;
         host.alive_at = now_;
         const peer_backlogged backlog{id, std::exchange(host.bytes_since_alive, 0)};
-        ++counters_.backlogs;
         for_each_group_of(id, [&](routed_group& group, const group_peer& peer) {
             const bool follows_another =
                 group.heartbeat.role == core::heartbeat_state::kind::follower &&

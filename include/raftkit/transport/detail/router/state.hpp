@@ -46,7 +46,8 @@ struct group_peer {
     bool listed = false;             // The peer is in the configuration.
     bool announced = false;          // The node has the peer's current announcement.
     bool announcement_owed = false;  // The group is in the host's `owed_announcements`.
-    bool has_heartbeat_entry = false;
+    // The peer's host has an entry for this group in the table of this role, unless it is `none`.
+    core::heartbeat_state::kind heartbeat_role = core::heartbeat_state::kind::none;
     flow_state flow = flow_state::open;
     bool has_turn = false;  // The group has resumed after a congestion, and has sent no entry yet.
     u32 sequence = 0;       // The sequence number of the peer's last announcement.
@@ -98,12 +99,15 @@ struct heartbeat_entry {
     index_t commit;
     instant heard_at = never;  // The last heartbeat or "yes" that the group has not collected.
     u32 own_digest = 0, peer_digest = 0;
-    bool leads = false;     // The group is an idle leader. Otherwise it follows the peer.
     bool rejected = false;  // A "no" has been queued since the group's last poll.
 };
 
 // The state that the router keeps for another host.
 struct peer_host {
+    group_table<heartbeat_entry>& heartbeats_of(core::heartbeat_state::kind role) noexcept {
+        return role == core::heartbeat_state::kind::idle_leader ? led : followed;
+    }
+
     bool connected = false;
     u64 process = 0;             // The id of the process that is connected, or was connected last.
     u64 listed_by = 0;           // The number of groups whose configuration has this host.
@@ -116,7 +120,9 @@ struct peer_host {
     ring<u64> overtaken, waiting;
     // The ids of the groups whose announcement did not fit into the connection's queue.
     lean_vector<u64> owed_announcements;
-    group_table<heartbeat_entry> heartbeats;
+    // The groups that are idle leaders on this host, and those that follow the other host. Each
+    // batch and each reply then scans only one table.
+    group_table<heartbeat_entry> led, followed;
     // The last batch or backlog report, and the number of bytes that have arrived since then.
     instant alive_at;
     u64 bytes_since_alive = 0;
