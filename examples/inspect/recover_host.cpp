@@ -55,8 +55,9 @@ struct recovered_group {
     configuration members;  // the new configuration
 };
 
-// Returns the manifests of the snapshots whose every byte is readable, newest first.
-std::vector<snapshot_manifest> readable_snapshots(const std::string& store) {
+// Returns the manifests of the snapshots whose every byte is readable, newest first. Sets
+// `is_witness` instead if a snapshot has no state.
+std::vector<snapshot_manifest> readable_snapshots(const std::string& store, bool& is_witness) {
     posix_files files;
     std::vector<snapshot_manifest> readable;
     for (const std::string& path : list_snapshots(files, store)) {
@@ -66,7 +67,9 @@ std::vector<snapshot_manifest> readable_snapshots(const std::string& store) {
             why = read_on(*opened, at, opened->manifest().chunk_bytes).why();
         if (why) {
             complain(path, why);
-        } else if (opened->manifest().codec != stateless_codec) {  // A witness has no state.
+        } else if (opened->manifest().codec == stateless_codec) {
+            is_witness = true;
+        } else {
             readable.push_back(opened->manifest());
         }
     }
@@ -81,7 +84,8 @@ std::optional<group_data> examine_group(const survivor& host, u64 group, const r
     log_state state{{}, log->self, true, gather(*log, {}, {}), {}};
     group_data data{&host, std::move(*log), {}, {}, false, {}};
 
-    const std::vector<snapshot_manifest> readable = readable_snapshots(store);
+    bool is_witness = false;
+    const std::vector<snapshot_manifest> readable = readable_snapshots(store, is_witness);
     for (const snapshot_manifest& each : readable) {
         const snapshot_chain links = chain_of(readable, each.meta.id);
         if (links.empty()) continue;
@@ -99,6 +103,11 @@ std::optional<group_data> examine_group(const survivor& host, u64 group, const r
     state.log.snapshot.reset();
     const core::start_plan plan = core::reconcile(state.log);
     if (plan.action == core::start_action::damaged) {
+        if (is_witness) {
+            std::printf("  group %llu: %s is a witness, which stores no state\n", n(group),
+                        host.directory.c_str());
+            return std::nullopt;
+        }
         state.corruption = damage_of(plan);
         state.corruption->file = store;
     }
@@ -107,8 +116,33 @@ std::optional<group_data> examine_group(const survivor& host, u64 group, const r
     return data;
 }
 
-// Returns the most up-to-date log of the group, which contains every committed entry that any of
-// the `survivors` has.
+// Reports each survivor whose log of the group is newer than `chosen`, but was unusable.
+void report_newer_logs(const std::vector<survivor>& survivors, u64 group, log_id chosen) {
+    for (const survivor& each : survivors) {
+        const std::optional<recovered_log> log = each.log->log_of(group);
+        if (!log ||
+            std::tie(log->last.term, log->last.index) <= std::tie(chosen.term, chosen.index))
+            continue;
+        std::printf(
+            "  group %llu: %s has newer entries, up to index %llu, but no usable state. They are "
+            "not recovered, even if they were acknowledged\n",
+            n(group), each.directory.c_str(), n(log->last.index.value));
+    }
+}
+
+// Reports the groups that other survivors store, but the first one does not.
+void report_other_groups(const std::vector<survivor>& survivors) {
+    for (const survivor& other : survivors) {
+        for (const hosting::stored_group& each : other.log->groups()) {
+            if (survivors[0].log->log_of(each.self.group)) continue;
+            std::printf("  group %llu is not recovered, because %s does not store it: keep %s\n",
+                        n(each.self.group), survivors[0].directory.c_str(),
+                        other.directory.c_str());
+        }
+    }
+}
+
+// Returns the most up-to-date usable log of the group among the `survivors`.
 result<group_data> choose_data(const std::vector<survivor>& survivors, const identity& group,
                                const request& req) {
     const auto rank = [](const group_data& data) {
@@ -127,7 +161,10 @@ result<group_data> choose_data(const std::vector<survivor>& survivors, const ide
         std::optional<group_data> data = examine_group(each, group.group, req);
         if (data && (!best || rank(*data) > rank(*best))) best = std::move(data);
     }
-    if (best) return std::move(*best);
+    if (best) {
+        report_newer_logs(survivors, group.group, best->last());
+        return std::move(*best);
+    }
     (void)std::fflush(stdout);  // The reasons come first.
     return refuse("nothing was done, because " + name +
                   " has no usable state: add another --survivor, or restore a backup");
@@ -341,6 +378,7 @@ error recover_host(const request& req) {
     const result<std::vector<recovered_group>> groups = plan_groups(survivors, req);
     if (!groups) return groups.why();
     if (groups->empty()) return refuse(req.words[0] + " stores no group");
+    report_other_groups(survivors);
     print_plan(*groups);
     if (!req.yes) {
         std::printf("nothing was done: add --yes to create the new cluster\n");

@@ -86,7 +86,8 @@ void make_data(const std::string& directory, u64 term) {
 
 // Host 2 with three groups. Group 7 has the entries 3 to 8, whose first ones reclaim has moved, and
 // a snapshot at 4. Group 8 has compacted everything without a snapshot. Group 9 is removed.
-void make_host(const std::string& directory) {
+// As a witness, the host also has entry 9 of group 7, and group 10.
+void make_host(const std::string& directory, bool is_witness = false) {
     using namespace shared_log_fixture;
     sim_disk disk(1);
     identity replica;
@@ -107,6 +108,12 @@ void make_host(const std::string& directory) {
         kept.append(7, 2, 2, 'z');
         write_garbage(host, compacted, 6);
         REQUIRE(host.log.counters().copied_records > 0);
+        test_group extra(host, 10);
+        if (is_witness) {
+            REQUIRE(extra.open());
+            kept.append(9, 2, 1, 'w');
+            host.settle();
+        }
     }
     fs::create_directories(directory + "/log");
     for (const std::string& path : disk.paths()) {
@@ -118,6 +125,7 @@ void make_host(const std::string& directory) {
     REQUIRE(store.recover({}));
     auto manifest = conform::captured_manifest(4, 1, 4, 64);
     manifest.meta.members = base_at(0, 0).members;
+    if (is_witness) manifest.codec = stateless_codec;
     REQUIRE(
         conform::save(store, manifest, conform::some_contents(std::array<u64, 2>{10, 300}, 5), 64));
 }
@@ -146,6 +154,7 @@ TEST_CASE("every command of inspect prints what it always printed") {
     make_data((place / "data").string(), 1);
     make_data((place / "conflict").string(), 2);
     make_host((place / "host").string());
+    make_host((place / "witness-host").string(), true);
     const std::string golden = read(golden_path);
     std::string now;
     u64 commands = 0;
