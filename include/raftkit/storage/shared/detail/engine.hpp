@@ -207,7 +207,7 @@ inline void engine::start_read(instant now) {
     if (reading_ != reader::none || log.failure || now < next_read_at_) return;
     const u64 wanted = sweep.next_read(now);
     load_request next;
-    if (wanted == 0 || last_reader_ == reader::sweep) next = reclaim.next_read();
+    if (wanted == 0 || last_reader_ == reader::sweep) next = reclaim.next_read(now);
     if (next.first) {
         reading_ = reader::reclaim;
         ++log.counters.reclaim_reads;

@@ -57,7 +57,7 @@ public:
     }
 
     // Returns the records that reclaim must read next. `first` is 0 if there are none.
-    load_request next_read();
+    load_request next_read(instant now);
     // Copies the live data of `records`, the result of next_read().
     void on_read(const std::vector<run>& records);
     // Handles a read from `sequence` on that failed with `why`. Returns true if the live data of
@@ -76,7 +76,7 @@ private:
         return corrupt_through_ != 0 && extents().base() >= corrupt_through_;
     }
     bool is_needed(const extent& oldest, u64 log_bytes) noexcept;
-    bool has_space_for_copies(const extent& oldest) noexcept;
+    bool has_space_for_copies(const extent& oldest, instant now) noexcept;
     void copy_if_live(u64 sequence, byte_span bytes);
     void rewrite_state(group_state& group);
     void write(const group_record& record, group_state& group);
@@ -89,6 +89,7 @@ private:
     u64 group_writes_through_ = 0;
     u64 corrupt_through_ = 0;
     u64 has_space_through_ = 0;
+    instant check_space_at_;
     u64 full_through_ = 0;    // The last record when the disk was last full.
     u64 rejected_bytes_ = 0;  // Not 0 while the disk is full.
     u64 dropped_bytes_ = 0;   // The size of the extents that the inner storage still keeps.
@@ -108,20 +109,27 @@ inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
 // The copies free no space until the whole oldest segment is dead. If they used up the wal's
 // reserve before that, no group could vote or compact its log. Reclaim therefore starts on a
 // segment's worth of records only if all of their copies fit, with a margin for votes.
-inline bool reclaimer::has_space_for_copies(const extent& oldest) noexcept {
+inline bool reclaimer::has_space_for_copies(const extent& oldest, instant now) noexcept {
     if (oldest.first <= has_space_through_) return true;
+    if (now < check_space_at_) return false;
     const extent next = extents().covering(oldest.first, segment_bytes_);
-    if (!inner_->fits_with_reserve(next.live_bytes + next.live_bytes / 32)) return false;
+    if (!inner_->fits_with_reserve(next.live_bytes + next.live_bytes / 32)) {
+        check_space_at_ = now + milliseconds(100);  // Each check queries the file system.
+        return false;
+    }
     has_space_through_ = next.last;
     return true;
 }
 
-inline load_request reclaimer::next_read() {
+inline load_request reclaimer::next_read(instant now) {
     while (!log_->failure) {
         u64 dead_bytes = 0;
         extent* const oldest = extents().oldest_live(dead_bytes);
-        if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) break;
-        if (!has_space_for_copies(*oldest)) break;
+        if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) {
+            has_space_through_ = 0;  // The disk may fill up before reclaim continues.
+            break;
+        }
+        if (!has_space_for_copies(*oldest, now)) break;
         oldest->full = true;
         if (oldest->last > log_->durable) break;
         next_ = std::max(next_, oldest->first);
