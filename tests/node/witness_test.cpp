@@ -120,6 +120,29 @@ TEST_CASE("a witness that alone has the last entries gives them to the survivor,
     c.write(8, 10);
 }
 
+TEST_CASE("a witness transfers leadership to the other voter if its first choice has failed") {
+    pair_and_witness c;
+    c.start_three();
+    const u64 old = c.leader(), first_choice = 3 - old;
+    const auto isolate = [&](u64 id, bool is_cut) {
+        c.cut_off(id, is_cut);
+        c.hub.cut({id}, {4}, is_cut);
+        c.hub.cut({4}, {id}, is_cut);
+    };
+    isolate(first_choice, true);
+    c.write(0, 8);
+    isolate(first_choice, false);
+    isolate(old, true);
+    REQUIRE(c.run_until([&] { return c.up->status().transfer_target == node_id{first_choice}; }));
+    c.crash(first_choice);
+    isolate(old, false);
+
+    const term_t witness_term = c.up->status().term;
+    REQUIRE(c.run_until(
+        [&] { return c.status(old).serving_reads && c.status(old).term > witness_term; }));
+    c.write(8, 10);
+}
+
 TEST_CASE("a leader that closes is not handed the lead again by the witness") {
     pair_and_witness c;
     c.start_three();

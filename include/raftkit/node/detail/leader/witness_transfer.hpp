@@ -32,7 +32,8 @@ public:
         node_id target;
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
-            const bool current = peer.role == member_role::voter && peer.match == now.last;
+            const bool current = peer.role == member_role::voter && peer.reachable && peer.active &&
+                                 peer.match == now.last;
             if (current && peer.id != previous_leader_) target = peer.id;
         }
         // The call fails harmlessly if a transfer is already running.
