@@ -370,6 +370,7 @@ private:
     progress* peer(node_id id) noexcept;
 
     // consensus/hosted.hpp
+    void yield_to_pre_candidate(node_id from, log_id last) noexcept;
     bool has_nothing_to_do(leader_state& office) const noexcept;
     void send_idle_heartbeats(leader_state& office) noexcept;
     bool is_congested(node_id id) const noexcept {

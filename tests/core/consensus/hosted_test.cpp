@@ -328,6 +328,25 @@ TEST_CASE("the host may not answer for a follower that could not reply itself") 
     CHECK(role_of(wiped) == kind::none);
 }
 
+TEST_CASE("when two PreVotes cross, only one hosted node starts an election") {
+    const auto role_after_prevote = [](u64 self, u64 from, log_id last) {
+        core::shared_blocks blocks;
+        core::consensus node({1, 0, {self}, 1}, {}, joined(3), 1, &blocks);
+        node.advance({});
+        node.advance(node.deadline());
+        REQUIRE(node.status().role == role_kind::pre_candidate);
+        vote_request request;
+        request.term = node.term().next();
+        request.last = last;
+        request.pre = true;
+        node.receive({{from}, 0, request});
+        return node.status().role;
+    };
+    CHECK(role_after_prevote(2, 1, {}) == role_kind::follower);
+    CHECK(role_after_prevote(2, 3, {}) == role_kind::pre_candidate);
+    CHECK(role_after_prevote(2, 3, {{1}, {1}}) == role_kind::follower);
+}
+
 TEST_CASE("a hosted founder backs off while a voter is missing, until a peer connects") {
     core::recovered empty_disk = joined(3);
     empty_disk.peers.joined = false;

@@ -85,10 +85,11 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
     const bool forced = asked.forced && members_.latest().votes(from);
     const bool kept_by_leader = sticky() && !forced;
     if (asked.pre) {
-        // Free of side effects for the voter (known bug 4).
+        // A PreVote changes neither the term, the vote nor the timer (known bug 4).
         reply.granted = asked.term > hard_.term && !kept_by_leader && may_vote() &&
                         at_least_as_new_as_ours(asked.last);
         if (reply.granted) reply.term = asked.term;
+        if (reply.granted && shared_ != nullptr) yield_to_pre_candidate(from, asked.last);
         return send_held(from, now_stamp(), reply);
     }
     if (asked.term < hard_.term || kept_by_leader) return send_held(from, now_stamp(), reply);
