@@ -101,6 +101,7 @@ struct world {
     std::string failure;
     index_t raised_at = index_max;  // somebody has called level 2 agreed with so much committed
     u32 late_transfers = 0;         // since the faults ended
+    u64 largest_batch_bytes = 0;    // the most entry bytes that one write of a hosted group has had
     coverage::feature_set exercised;
     node_id second_founder;  // the first node to found a second cluster; 0: none has
     // For each node, one bit for each wiped founder that has answered its introduction.

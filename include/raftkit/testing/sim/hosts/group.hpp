@@ -48,6 +48,12 @@ public:
                    return each.up() && each.has_joined() && counts(each.id());
                });
     }
+    /// Returns whether a member's host has yet to open its replica.
+    bool awaits_replica() {
+        return raftkit::detail::some_of(
+            world_.check.members_now().members,
+            [&](const member& each) { return !seat(each.id).up() && !seat(each.id).lost(); });
+    }
     /// Returns whether the group would lose its quorum of intact voters without `host`.
     bool depends_on(node_id host) { return !may_wipe_disk(host, false); }
     bool is_idle() {
@@ -149,6 +155,7 @@ inline std::string hosted_group::why_not_converged() {
     std::vector<node_status> kept;
     std::string why = liveness().unrest(observed(kept));
     if (!why.empty()) return why;
+    if (awaits_replica()) return "a member's host does not open its replica";
     if (!tasks_.empty())
         return "the operator cannot make node " + words(tasks_.front().who) + " a voter";
     return has_converged() ? "" : "the autopilot does not add a pending voter";

@@ -33,7 +33,7 @@ public:
     persisted persist(const persist_batch& batch) noexcept {
         u64 bytes = 0;
         for (const run_view& entries : batch.append) bytes += entries.bytes;
-        by_->largest_batch_bytes = std::max(by_->largest_batch_bytes, bytes);
+        by_->in->largest_batch_bytes = std::max(by_->in->largest_batch_bytes, bytes);
         return observed_log::persist(batch);
     }
     instant tick(instant now) noexcept { return log_.tick(now); }

@@ -99,20 +99,23 @@ void basic_sim_host<Replica>::check_bounds() {
     const hosting::shared_log_counters log = running_->log.counters();
     const u64 groups = replicas_.size(), budget = plan.log.live_bytes_max;
     // The budget admits or rejects a batch as a whole, and a leader that was paused can form a
-    // larger batch than `bytes_beyond_limits` expects.
-    u64 batches = 0;
-    for (const auto& [group, replica] : replicas_) batches += replica->largest_batch_bytes();
-    const u64 slack = std::max(in_->bytes_beyond_limits, batches);
+    // larger batch than `bytes_beyond_limits` expects. Its followers must then accept those entries
+    // too.
+    const auto exceeds = [this](u64 bytes, u64 limit) {
+        if (bytes <= limit + in_->bytes_beyond_limits) return false;
+        for (const auto& [group, replica] : replicas_) limit += replica->largest_batch_bytes();
+        return bytes > limit;
+    };
     u64& peak = running_->peak_live_bytes;
     peak = std::max({peak, log.live_bytes, budget});
-    if (log.live_bytes > 3 * budget + slack)
+    if (exceeds(log.live_bytes, 3 * budget))
         fail("I-12 its log has " + std::to_string(log.live_bytes) + " live bytes");
-    if (log.log_bytes > std::max(plan.log.reclaim_bytes_min, 3 * peak) + budget + slack)
+    if (exceeds(log.log_bytes, std::max(plan.log.reclaim_bytes_min, 3 * peak) + budget))
         fail("I-12 its log has grown to " + std::to_string(log.log_bytes) + " bytes");
     if (running_->resources == nullptr) return;
     const core::shared_blocks& blocks = running_->resources->blocks;
     if (blocks.is_full()) RAFTKIT_MARK(hosts_memory_full);
-    if (blocks.bytes() > plan.scheduler.memory.bytes_max + groups * 2 * block_bytes + slack)
+    if (exceeds(blocks.bytes(), plan.scheduler.memory.bytes_max + groups * 2 * block_bytes))
         fail("I-12 its groups hold " + std::to_string(blocks.bytes()) + " bytes of entries");
 }
 

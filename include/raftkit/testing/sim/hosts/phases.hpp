@@ -42,7 +42,7 @@ inline void host_cluster::converge() {
             if (!each->runs()) return true;
             // A replica may still be waiting for a hung write, or may be repairing its log.
             if (!each->is_available()) return now() >= quorum_due;
-            const bool converged = each->has_converged();
+            const bool converged = each->has_converged() && !each->awaits_replica();
             if (!(converged || attends) || !each->attend_to_reports()) return converged;
             deadline = now() + bound;
             return false;

@@ -36,9 +36,8 @@ public:
     bool owns_file(const std::string& path) const {
         return witness_ && path.starts_with(witness_->snapshot_directory + "/");
     }
-    u64 largest_batch_bytes() const noexcept {
-        return witness_ ? witness_->largest_batch_bytes : 0;
-    }
+    /// Returns the size of the largest batch that any replica of the group has written.
+    u64 largest_batch_bytes() const noexcept { return in_->largest_batch_bytes; }
     /// Call it after submitting a request to the node.
     void nudge() noexcept { handle_->reject_if_stopped(); }
 
@@ -140,9 +139,7 @@ inline result<node_options> sim_replica::prepare(const seat_plan& drawn) {
 }
 
 inline void sim_replica::make_node(const life_numbers& numbers) {
-    const u64 largest_batch = largest_batch_bytes();
     witness_ = std::make_shared<sim_witness>();
-    witness_->largest_batch_bytes = largest_batch;
     witness_->in = in_;
     witness_->id = id_;
     witness_->disk = &disk();
@@ -249,8 +246,9 @@ inline void sim_replica::on_failure(error why, bool at_open) {
     if (disk().crashed() || host_stops) return;
     const bool corrupt = damaged_ && (why.code == errc::corrupt || why.code == errc::io);
     const bool superseded = why.code == errc::foreign && directory_.renewed;
-    if (must_remove_ || host_->excuses(why) ||
-        (corrupt && !at_open && !std::exchange(retried_, true)))
+    // Once the faults have ended, only corruption can explain an error that keeps recurring.
+    const bool is_transient = host_->excuses(why) && (host_->run().faults || !corrupt);
+    if (must_remove_ || is_transient || (corrupt && !at_open && !std::exchange(retried_, true)))
         return host_->after(milliseconds(100), [this] { start(); });
     if (!corrupt && !superseded) in_->fail(id_, "fails: " + to_string(why));
     lost_ = true;

@@ -48,7 +48,6 @@ struct sim_witness {
     bool rejected_a_directory = false;
     u64 contacted = 0;  // one bit for each peer contacted since the faults ended
     std::string snapshot_directory = "snap";
-    u64 largest_batch_bytes = 0;  // the most entry bytes that one write of a hosted group has had
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 
