@@ -260,13 +260,14 @@ TEST_CASE_FIXTURE(small_disk, "discarding entries frees a full disk before a wri
 }
 
 TEST_CASE_FIXTURE(reclaiming_host,
-                  "an open group keeps its share of a budget that a closed group exceeds") {
+                  "a group keeps its share of a budget that a closed or stuck group exceeds") {
     shared_log_options options = small_limits();
     options.live_bytes_max = 10'000;
     start(options);
-    test_group &closed = open(1), &group = open(2);
-    closed.append(1, 1, 30, 1, 1000);
-    closed.log.close();
+    test_group &largest = open(1), &group = open(2);
+    largest.append(1, 1, 30, 1, 1000);
+    SUBCASE("closed") { largest.log.close(); }
+    SUBCASE("open, but unable to compact") {}
     for (u64 last = 0, round = 1; round <= 3; ++round) {
         while (last < 100 && group.log.ready_for(1000)) group.append(++last, 1, 1, 1, 1000);
         CHECK(last == 5 * round);

@@ -2,7 +2,8 @@
 // Enforces shared_log_options::live_bytes_max, the budget for the live bytes of all groups.
 //
 //   live bytes above the budget        the groups with the largest logs are asked to compact
-//   live bytes above twice the budget  groups with more than an equal share reject entries
+//   live bytes above twice the budget  groups with more than an equal share reject entries, and are
+//                                      asked to compact
 //   reclaim is one budget behind       all groups reject entries
 
 #include <raftkit/storage/shared/detail/reclaim.hpp>
@@ -19,7 +20,7 @@ public:
     bool admits(const group_state& group) const noexcept {
         const extent_table& extents = log_->contents.extents;
         const u64 live = extents.live_bytes();
-        if (live / 2 > limit() && group.index.live_bytes() > equal_share()) return false;
+        if (exceeds_share(group)) return false;
         // The target is at least that of a full budget, because the live bytes drop abruptly when a
         // large group compacts.
         const u64 target =
@@ -49,7 +50,8 @@ public:
                    std::pair(b->wants_compaction, size_of(b));
         });
         for (open_group* const group : large) {
-            if (live <= limit() - limit() / 4) break;
+            // The largest groups may be unable to compact, so a blocked group cannot wait for them.
+            if (live <= limit() - limit() / 4 && !exceeds_share(*group->state)) continue;
             live -= size_of(group);
             if (std::exchange(group->wants_compaction, true)) continue;
             ++log_->counters.snapshots_requested;
@@ -63,6 +65,10 @@ private:
 
     static u64 size_of(const open_group* group) noexcept {
         return group->state->index.live_bytes();
+    }
+    bool exceeds_share(const group_state& group) const noexcept {
+        const u64 live = log_->contents.extents.live_bytes();
+        return live / 2 > limit() && group.index.live_bytes() > equal_share();
     }
     // The upper bound keeps the arithmetic from overflowing.
     u64 limit() const noexcept { return std::min(log_->options.live_bytes_max, u64{1} << 60); }
