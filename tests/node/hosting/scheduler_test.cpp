@@ -215,29 +215,6 @@ TEST_CASE("a group is polled exactly when its latest deadline has passed") {
     }
 }
 
-TEST_CASE("a host with many timers wakes once for distant deadlines that are close together") {
-    for (const u64 groups : {999U, 1001U}) {
-        CAPTURE(groups);
-        test_disk disk;
-        test_host host(disk);
-        REQUIRE(host->open());
-        for (u64 group = 1; group < groups; ++group) host.add(group).due = instant{} + seconds(9);
-        fake_node& node = host.add(groups);
-        host.settle();
-        i64 now_ms = 0;
-        const auto polled_at = [&](i64 due_ms) {
-            node.due = instant{} + milliseconds(due_ms);
-            node.box.wake();
-            host.poll(instant{} + milliseconds(now_ms));
-            while (host.poll(instant{} + milliseconds(now_ms)).empty()) ++now_ms;
-            return now_ms;
-        };
-        CHECK(polled_at(101) == 101);
-        CHECK(polled_at(900) == 900);
-        CHECK(polled_at(1901) == (groups < 1000 ? 1901 : 1905));
-    }
-}
-
 TEST_CASE("the apply slice shrinks so that all ready groups fit into a heartbeat interval") {
     test_disk disk;
     test_host host(disk);

@@ -123,7 +123,6 @@ private:
     void take_requests() noexcept;
     void poll_ready_groups() noexcept;
     void poll_group(hosted_node& node, duration apply_slice) noexcept;
-    instant coalesce(instant deadline) const noexcept;
     void override_options(hosted_node& node, duration apply_slice) noexcept;
     void update_info(hosted_node& node, const group_info& next) noexcept;
     void count(const group_info& group, bool added) noexcept;

@@ -14,8 +14,6 @@ class timer_heap {
 public:
     instant earliest() const noexcept { return timers_.empty() ? never : timers_.front().at; }
 
-    std::size_t size() const noexcept { return timers_.size(); }
-
     /// Sets the deadline of `node`. The value `never` removes the node from the heap.
     void set(hosted_node& node, instant at) {
         if (node.timer_slot_ == hosted_node::no_timer) {

@@ -332,20 +332,10 @@ RAFTKIT_INLINE void scheduler::poll_group(hosted_node& node, duration apply_slic
     if (status.phase == node_phase::stopped) return stop_polling(node);
     if (deadline > now_ && node.inbox_->may_sleep()) {
         calls.before_sleep(node.node_);
-        return timers_.set(node, coalesce(deadline));
+        return timers_.set(node, deadline);
     }
     const std::lock_guard hold(mutex_);
     enqueue(node);
-}
-
-// The timers of thousands of idle groups would wake the thread in every millisecond. A crowded host
-// therefore delays distant deadlines to the next multiple of 0.5% of the election timeout.
-RAFTKIT_INLINE instant scheduler::coalesce(instant deadline) const noexcept {
-    const i64 timeout = options_.node.election_timeout_min.ns;
-    if (timers_.size() < 1000 || deadline == never || (deadline - now_).ns < timeout / 2)
-        return deadline;
-    const i64 step = std::max<i64>(timeout / 200, 1);
-    return deadline + duration{(step - deadline.ns % step) % step};
 }
 
 RAFTKIT_INLINE void scheduler::override_options(hosted_node& node, duration apply_slice) noexcept {
