@@ -69,11 +69,13 @@ public:
         }
         return nullptr;
     }
-    // Returns the union of the extents that cover `bytes` bytes from the record `first` on.
-    extent covering(u64 first, u64 bytes) const noexcept {
+    // Returns the union of the extents that cover `bytes` bytes from the record `first` on, without
+    // those that start after the record `last`.
+    extent covering(u64 first, u64 last, u64 bytes) const noexcept {
         extent all{first};
         for (u64 at = extents_.first(); at != extents_.end() && all.bytes < bytes; ++at) {
             if (extents_[at].last < first) continue;
+            if (extents_[at].first > last) break;
             all.last = extents_[at].last;
             all.bytes += extents_[at].bytes;
             all.live_bytes += extents_[at].live_bytes;

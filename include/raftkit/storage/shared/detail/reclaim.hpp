@@ -30,6 +30,7 @@ public:
     // Notes that a group has discarded entries. On a full disk their space is freed at once,
     // without waiting for the next write to be rejected.
     void on_entries_discarded() noexcept {
+        check_space_at_ = {};
         if (rejected_bytes_ == 0 && !inner_->ready_for(segment_bytes_ / 2))
             on_disk_full(segment_bytes_ / 2);
     }
@@ -89,6 +90,7 @@ private:
     u64 group_writes_through_ = 0;
     u64 corrupt_through_ = 0;
     u64 has_space_through_ = 0;
+    bool has_paused_ = false;  // The disk may have filled up since the last check of its space.
     instant check_space_at_;
     u64 full_through_ = 0;    // The last record when the disk was last full.
     u64 rejected_bytes_ = 0;  // Not 0 while the disk is full.
@@ -110,14 +112,17 @@ inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
 // reserve before that, no group could vote or compact its log. Reclaim therefore starts on a
 // segment's worth of records only if all of their copies fit, with a margin for votes.
 inline bool reclaimer::has_space_for_copies(const extent& oldest, instant now) noexcept {
-    if (oldest.first <= has_space_through_) return true;
+    const bool has_started = oldest.first <= has_space_through_;
+    if (has_started && !has_paused_) return true;
     if (now < check_space_at_) return false;
-    const extent next = extents().covering(oldest.first, segment_bytes_);
+    const u64 last = has_started ? has_space_through_ : log_->last();
+    const extent next = extents().covering(oldest.first, last, segment_bytes_);
     if (!inner_->fits_with_reserve(next.live_bytes + next.live_bytes / 32)) {
         check_space_at_ = now + milliseconds(100);  // Each check queries the file system.
         return false;
     }
     has_space_through_ = next.last;
+    has_paused_ = false;
     return true;
 }
 
@@ -126,7 +131,7 @@ inline load_request reclaimer::next_read(instant now) {
         u64 dead_bytes = 0;
         extent* const oldest = extents().oldest_live(dead_bytes);
         if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) {
-            has_space_through_ = 0;  // The disk may fill up before reclaim continues.
+            has_paused_ = true;
             break;
         }
         if (!has_space_for_copies(*oldest, now)) break;
