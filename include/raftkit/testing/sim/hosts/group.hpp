@@ -54,6 +54,12 @@ public:
             world_.check.members_now().members,
             [&](const member& each) { return !seat(each.id).up() && !seat(each.id).lost(); });
     }
+    /// Returns whether a member is not open although its data is intact.
+    bool has_closed_member() {
+        return raftkit::detail::some_of(
+            world_.check.members_now().members,
+            [&](const member& each) { return !seat(each.id).up() && has_directory_of(each); });
+    }
     /// Returns whether the group would lose its quorum of intact voters without `host`.
     bool depends_on(node_id host) { return !may_wipe_disk(host, false); }
     bool is_idle() {

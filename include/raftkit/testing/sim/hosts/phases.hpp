@@ -41,7 +41,7 @@ inline void host_cluster::converge() {
         std::erase_if(pending, [&](hosted_group* each) {
             if (!each->runs()) return true;
             // A replica may still be waiting for a hung write, or may be repairing its log.
-            if (!each->is_available()) return now() >= quorum_due;
+            if (!each->is_available()) return now() >= quorum_due && !each->has_closed_member();
             const bool converged = each->has_converged() && !each->awaits_replica();
             if (!(converged || attends) || !each->attend_to_reports()) return converged;
             deadline = now() + bound;

@@ -110,6 +110,7 @@ private:
     u64* cluster_;
     bool wanted_ = false;   // The application keeps the replica open.
     bool retried_ = false;  // The replica was opened again after corruption had stopped it.
+    bool retried_after_faults_ = false;
     bool must_remove_ = false, removal_running_ = false, has_tombstone_ = false;
     duration closed_for_;
     std::optional<renewal> renewal_;
@@ -247,7 +248,8 @@ inline void sim_replica::on_failure(error why, bool at_open) {
     const bool corrupt = damaged_ && (why.code == errc::corrupt || why.code == errc::io);
     const bool superseded = why.code == errc::foreign && directory_.renewed;
     // Once the faults have ended, only corruption can explain an error that keeps recurring.
-    const bool is_transient = host_->excuses(why) && (host_->run().faults || !corrupt);
+    const bool is_transient = host_->excuses(why) && (host_->run().faults || !corrupt ||
+                                                      !std::exchange(retried_after_faults_, true));
     if (must_remove_ || is_transient || (corrupt && !at_open && !std::exchange(retried_, true)))
         return host_->after(milliseconds(100), [this] { start(); });
     if (!corrupt && !superseded) in_->fail(id_, "fails: " + to_string(why));
@@ -308,7 +310,7 @@ inline void sim_replica::renew(bool from_list, start_rule rule) {
         return;
     }
     say("starts over without data");
-    lost_ = damaged_ = retried_ = false;
+    lost_ = damaged_ = retried_ = retried_after_faults_ = false;
     wanted_ = from_list;
     directory_ = {.renewed = true, .has_list = from_list && in_->founds(id_), .rule = rule};
     if (witness_) witness_->incarnation = 0;
