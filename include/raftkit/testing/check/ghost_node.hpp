@@ -110,6 +110,8 @@ struct ghost_node {
     u64 inherited_bytes = 0;           // uncommitted ones that it had when it came to lead
     ticket last_ticket;                // that it asked for in this life
     std::size_t replaced_disks = 0;    // So many logs at the front of `former` are of other disks.
+    // The disk before a repair that is not durable yet, which a crash may bring back.
+    std::optional<ghost_disk> unrepaired;
 
     index_t newest_snapshot() const noexcept {
         index_t newest;

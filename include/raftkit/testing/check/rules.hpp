@@ -106,6 +106,10 @@ public:
     /// fenced: its voting is restricted until it has caught up (rule R1 in core/README.md). During
     /// that time, the entries that it acknowledged and then lost still count as durable.
     void repaired(node_id who, const hard_state& hard, log_id base, log_id last);
+    /// Declares that a crash may undo a repair until repair_became_durable() is called, as it may
+    /// in a shared log.
+    void expect_deferred_repairs() noexcept { defers_repairs_ = true; }
+    void repair_became_durable(node_id who) { nodes_[who].unrepaired.reset(); }
     /// Records the recovered peer book, which lists the data directories of the peers that the node
     /// has met. If a batch changed nothing but the peer book, only recovery shows whether that
     /// batch was durable.
@@ -281,6 +285,7 @@ private:
     std::map<std::pair<term_t, node_id>, node_id> grants_;
     std::set<std::tuple<term_t, node_id, node_id>> durable_votes_;
     std::map<node_id, ghost_node> previous_disks_;
+    bool defers_repairs_ = false;
     std::map<term_t, ghost_log> leader_logs_;  // the final log of each former leader
     std::map<place, configuration> configurations_;
     std::vector<term_t> commit_terms_;  // the term in which each entry was committed; ascending

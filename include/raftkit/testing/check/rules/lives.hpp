@@ -89,9 +89,11 @@ inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id bas
     }
     const auto known = chains_.find({last.index, last.term});
     const bool is_empty_log = base == last && known != chains_.end();
-    std::optional<ghost_disk> found = node.front_that([&](const ghost_disk& disk) {
+    const auto fits = [&](const ghost_disk& disk) {
         return same_vote(disk.hard, hard) && (is_empty_log || disk.once(base, last) != nullptr);
-    });
+    };
+    std::optional<ghost_disk> found = node.front_that(fits);
+    if (!found && node.unrepaired && fits(*node.unrepaired)) found = node.unrepaired;
     if (!found) {
         return broken(raft_rule::durable, who,
                       "a repair produced a state that the node never had: term " +
@@ -100,6 +102,7 @@ inline void raft_rules::repaired(node_id who, const hard_state& hard, log_id bas
     }
     node.held = std::max(node.held, found->log.last_index());
     node.former.push_back(found->log);
+    if (defers_repairs_ && !node.unrepaired) node.unrepaired = found;
     found->go_on_from(base, last, is_empty_log ? known->second : 0);
     restart_from(who, std::move(*found), hard, base.index);
 }

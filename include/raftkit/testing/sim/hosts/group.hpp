@@ -18,6 +18,7 @@ public:
                  const std::vector<std::unique_ptr<sim_host>>& hosts)
         : sim_group(plan.features, bootstrap_of(plan), in.shared), plan_(&plan) {
         world_.label = "g" + std::to_string(plan.id) + " ";
+        world_.check.expect_deferred_repairs();
         world_.watcher = this;
         world_.closed = [](void* self, node_id who) {
             static_cast<hosted_group*>(self)->closed(who);

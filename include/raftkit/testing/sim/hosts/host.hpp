@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include <raftkit/node/hosting/snapshot_files.hpp>
@@ -199,6 +200,7 @@ private:
     void scrub();
     void mark_damaged();
     void check_bounds();
+    void note_interrupted_imports();
 
     hosts_world* in_;
     node_id id_;
@@ -214,6 +216,7 @@ private:
     duration down_for_;  // After a crash in a file operation, or after an error of the disk.
     bool stopping_ = false, disturbed_ = false, damaged_ = false, broken_ = false;
     bool bad_spare_ = false;
+    std::set<std::string> interrupted_imports_;
     std::shared_ptr<sim_workshop> workshop_;
     std::unique_ptr<process> running_;
 };
@@ -278,6 +281,7 @@ void basic_sim_host<Replica>::start() {
     if (!opened) return on_failure(opened.why());
     if (running_->log.found() != nullptr && !damaged_ && !disturbed_)
         return fail("I-13 salvages a log that was not corrupted");
+    note_interrupted_imports();
     for (const auto& [group, replica] : replicas_) replica->reopen();
     nudge();
 }

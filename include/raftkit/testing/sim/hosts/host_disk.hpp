@@ -119,6 +119,20 @@ void basic_sim_host<Replica>::check_bounds() {
         fail("I-12 its groups hold " + std::to_string(blocks.bytes()) + " bytes of entries");
 }
 
+// A start deletes only the snapshots that the log proves to be obsolete. If the log has no record
+// of a group, the files of its interrupted import therefore remain until a later start.
+template <class Replica>
+void basic_sim_host<Replica>::note_interrupted_imports() {
+    interrupted_imports_.clear();
+    const std::string root = std::string(snapshot_root) + "/";
+    for (const std::string& path : disk_.paths()) {
+        if (!path.starts_with(root)) continue;
+        const u64 group = std::stoull(path.substr(root.size()));
+        if (!running_->log.find(group) && !running_->log.was_removed(group))
+            interrupted_imports_.insert(path);
+    }
+}
+
 template <class Replica>
 void basic_sim_host<Replica>::check_idle_disk() {
     // Corruption and errors may leave files behind until the next start.
@@ -132,7 +146,7 @@ void basic_sim_host<Replica>::check_idle_disk() {
         fail("I-12 its idle log has " + std::to_string(log.log_bytes) + " bytes, of which " +
              std::to_string(log.live_bytes) + " are live");
     for (const std::string& path : disk_.paths()) {
-        if (!path.starts_with(snapshot_root)) continue;
+        if (!path.starts_with(snapshot_root) || interrupted_imports_.contains(path)) continue;
         const auto owns = [&](const auto& each) { return each.second->owns_file(path); };
         if (!raftkit::detail::some_of(replicas_, owns)) fail("I-12 has not deleted " + path);
     }

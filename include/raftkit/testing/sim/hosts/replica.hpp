@@ -208,6 +208,8 @@ inline void sim_replica::start() {
 
 inline instant sim_replica::poll(instant now) noexcept {
     host_->count_poll();
+    if (damaged_ && host_->running().log.is_durable(plan_->id))
+        in_->check.repair_became_durable(id_);
     witness_->now = now;
     const instant next = node_->poll_unchecked(now);
     settled_ = next > now;
@@ -260,7 +262,6 @@ inline void sim_replica::on_failure(error why, bool at_open) {
 inline void sim_replica::lose() {
     if (must_remove_) return;
     must_remove_ = lost_ = true;
-    directory_.founder = false;
     renewal_.reset();
     ++wipes_;
     close({}, {});
@@ -270,6 +271,7 @@ inline void sim_replica::lose() {
 inline void sim_replica::start_removal() {
     if (removal_running_) return;
     say("is being removed");
+    directory_.founder = false;  // Until it closed, the replica could still join as a founder.
     removal_.home = this;
     removal_.finish = [](operation& done, error why, byte_span) noexcept {
         sim_replica& self = *static_cast<removal&>(done).home;
