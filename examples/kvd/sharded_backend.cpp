@@ -17,6 +17,7 @@
 #include <serving/data_directory.hpp>
 #include <serving/frontend.hpp>
 #include <serving/library_options.hpp>
+#include <serving/member_changes.hpp>
 #include <serving/snapshot_trigger.hpp>
 
 #include "group_backup.hpp"
