@@ -286,6 +286,9 @@ TEST_CASE("a scheduler after the timeout of async_change_members() does not forc
     }));
     configuration next = leader.members(20s).value();
     std::erase_if(next.members, [](const member& each) { return each.id.value == 2; });
+    // During its first election timeout, a leader rejects this change with `busy` instead.
+    REQUIRE(loop_cluster::eventually(
+        [&] { return leader.change_members(next, 20s).why().code == errc::invalid_change; }));
     // The event loop awaits the call, so the coroutine suspends before the result arrives.
     counting_scheduler scheduler;
     std::promise<result<void>> promise;
