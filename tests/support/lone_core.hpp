@@ -57,7 +57,7 @@ struct lone {
     std::vector<envelope> sent;
     std::vector<load_request> loads;
     std::vector<error> transfers;
-    index_t handed;
+    index_t handed, shipped_at_least;
     u32 restores = 0, accepts = 0, ships = 0, cancelled_ships = 0;
     std::size_t reads_ready = 0;
 
@@ -80,7 +80,10 @@ struct lone {
                 for (const snapshot_effect& each : out.rare.snapshots) {
                     restores += std::holds_alternative<restore_snapshot>(each);
                     accepts += std::holds_alternative<accept_snapshot>(each);
-                    ships += std::holds_alternative<ship_snapshot>(each);
+                    if (const auto* ship = std::get_if<ship_snapshot>(&each)) {
+                        ++ships;
+                        shipped_at_least = ship->at_least;
+                    }
                     cancelled_ships += std::holds_alternative<cancel_ship>(each);
                 }
                 if (out.rare.transfer) transfers.push_back(*out.rare.transfer);

@@ -386,7 +386,7 @@ private:
     result<log_id> propose_members(configuration next, bool forced) noexcept;
     bool can_read(const progress& peer) const noexcept;
     void cancel_shipment(progress& each) noexcept;
-    void count_failed_loads(progress& each, bool failed) noexcept;
+    void count_failed_loads(progress& each, error status) noexcept;
     void reset_progress(progress& each) noexcept;
     bool answers(const progress& peer) const noexcept;
     error stops_cluster(const configuration& joint) noexcept;

@@ -124,3 +124,47 @@ TEST_CASE("a peer gets a snapshot if the leader keeps failing to read entries fr
     CHECK(leader.cancelled_ships == 1);
     CHECK(leader.ships == 1);
 }
+
+TEST_CASE("a leader that keeps failing to read uncommitted entries stops") {
+    core::recovered found = joined(3);
+    found.hard = {{1}, {}, {15}};
+    found.last = {{20}, {1}};
+    found.term_runs = {{{1}, {1}}};
+    found.restore_skipped = true;
+    found.machine_applied = {15};
+    lone leader(std::move(found));
+    win_with_one_vote(leader);
+    // Node 3 responds to heartbeats, so the leader keeps its quorum.
+    const auto fail_ten_loads = [&](u64 peer_last, error status) {
+        append_reply behind;
+        behind.term = leader.node.term();
+        behind.rejected = {20};
+        behind.conflict = {{peer_last}, {1}};
+        for (int attempt = 0; attempt < 10; ++attempt) {
+            REQUIRE_FALSE(leader.node.status().stopped);
+            while (leader.loads.empty()) {
+                leader.node.advance(leader.node.deadline());
+                leader.hear(3, behind);
+                REQUIRE(leader.node.status().role == role_kind::leader);
+            }
+            REQUIRE(leader.loads.back().first == index_t{peer_last + 1});
+            leader.node.loaded(std::exchange(leader.loads, {}).back().id, status, {});
+            leader.turn();
+        }
+    };
+    SUBCASE("if the peer has all committed entries") {
+        fail_ten_loads(15, {errc::corrupt, 0, "read"});
+        CHECK(leader.node.status().stopped);
+        CHECK(leader.ships == 0);
+    }
+    SUBCASE("but first sends a snapshot of the committed entries that the peer lacks") {
+        fail_ten_loads(14, {errc::corrupt, 0, "read"});
+        CHECK_FALSE(leader.node.status().stopped);
+        CHECK(leader.ships == 1);
+        CHECK(leader.shipped_at_least == index_t{15});
+    }
+    SUBCASE("but not if the error is temporary") {
+        fail_ten_loads(15, {errc::busy, 0, "read"});
+        CHECK_FALSE(leader.node.status().stopped);
+    }
+}

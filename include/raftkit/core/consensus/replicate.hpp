@@ -336,16 +336,20 @@ template <class Unused>
 }
 
 // A sector of the log may stay unreadable. After several attempts the peer therefore gets a
-// snapshot of everything that is no longer in memory, unless a later attempt succeeds first.
+// snapshot of the committed entries that are no longer in memory, unless a later attempt succeeds
+// first. No snapshot can replace uncommitted entries. The leader could neither send nor apply them,
+// so it stops, and the other voters elect a new leader.
 template <class Unused>
-inline void basic_consensus<Unused>::count_failed_loads(progress& each, bool failed) noexcept {
+inline void basic_consensus<Unused>::count_failed_loads(progress& each, error status) noexcept {
     constexpr u32 attempts = 10;
-    if (failed) {
-        if (++each.failed_loads >= attempts) each.lack(log_.tail().first().previous());
-    } else if (std::exchange(each.failed_loads, 0) >= attempts) {
+    if (!status) {
+        if (std::exchange(each.failed_loads, 0) < attempts) return;
         cancel_shipment(each);
-        each.lack({});
+        return each.lack({});
     }
+    if (++each.failed_loads < attempts) return;
+    if (each.next() <= commit_) return each.lack(std::min(commit_, log_.tail().first().previous()));
+    if (status.code == errc::corrupt || status.code == errc::io) stop(status);
 }
 
 // Entries read back from disk, for a laggard or for the machine. They may be stale by now:
@@ -380,7 +384,7 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
         if (status.code == errc::compacted && has_state_to_ship() && !each.is_snapshotting())
             each.become_snapshotting();
         each.load_paused = bool(status);  // asked again at the next heartbeat
-        count_failed_loads(each, bool(status));
+        count_failed_loads(each, status);
         if (status || !can_read(each)) return;
         if (is_congested(each.id)) return;  // The entries are read again when the congestion ends.
         if (each.next() <= log_.base().index)
