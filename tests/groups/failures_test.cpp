@@ -328,8 +328,9 @@ std::set<int> epoll_descriptors() {
 
 TEST_CASE("a host whose poller fails stops, and reports the error") {
     const std::set<int> others = epoll_descriptors();
+    recorder events;
     hosts site(1);
-    group_host& host = site.start(1);
+    group_host& host = site.put(1, open_host(site.options(1).observe(events)));
     replicas<> group = site.create(1, {1});
     group.add("word");
     // An application has closed a descriptor that it does not own, and has reused the number.
@@ -338,6 +339,7 @@ TEST_CASE("a host whose poller fails stops, and reports the error") {
     }
     REQUIRE(eventually([&] { return group[1].status().phase == node_phase::stopped; }));
     CHECK(host.failure().code == errc::io);
+    CHECK(eventually([&] { return events.stop_cause == errc::io; }));
 }
 #endif
 

@@ -91,14 +91,17 @@ public:
     instant poll(instant now) noexcept;
     /// Closes all groups in parallel. Thread-safe. Keep polling until stopped() returns true.
     void stop(duration timeout) noexcept;
+    /// Stops at once, because the event loop cannot continue. `why` becomes the result of
+    /// failure(). Only the event loop may call it, and later calls have no effect.
+    void fail(error why) noexcept;
     /// Closes the router and the log. Blocks. The scheduler must have stopped, or the nodes that
     /// were still open must have been destroyed. Idempotent.
     void shut_down() noexcept;
-    /// Returns whether all groups have closed, because of stop() or because the log has failed.
-    /// Thread-safe.
+    /// Returns whether all groups have closed, because of stop() or a failure. Thread-safe.
     bool stopped() const noexcept { return stopped_.load(); }
-    /// Returns the error of the log that has stopped the host, if any. Thread-safe.
-    error failure() const noexcept { return log_.failure(); }
+    /// Returns the error of the log or of the event loop that has stopped the host, if any.
+    /// Thread-safe.
+    error failure() const noexcept;
 
     /// Returns the open and the stored groups, ordered by id. Thread-safe.
     std::vector<group_info> groups() const;
@@ -137,7 +140,8 @@ private:
     router& network_;
     mailbox inbox_;
     mutable group_resources resources_;
-    std::atomic<bool> stopped_{false}, has_requests_{false};
+    std::atomic<bool> stopped_{false}, has_requests_{false}, has_loop_failed_{false};
+    error loop_failure_;  // Written once, before `has_loop_failed_` is set.
 
     mutable std::mutex mutex_;  // Protects the members of this paragraph.
     std::map<u64, hosted_node*> open_;

@@ -176,13 +176,9 @@ private:
 
     // Stops the host, which can neither sleep nor receive without its poller.
     void fail(const error& why) noexcept {
-        if (poller_failure_) return;
-        {
-            const std::lock_guard hold(mutex_);
-            poller_failure_ = why;
-        }
+        if (scheduler_.failure()) return;
         monitor_.log("the host stops, because its event loop has failed: " + to_string(why));
-        scheduler_.stop({});
+        scheduler_.fail(why);
     }
 
     void log_conflict(const hosting::address_conflict& conflict) noexcept {
@@ -210,11 +206,10 @@ private:
     void* turn_end_context_ = nullptr;
     u64 closed_count_ = 0;
 
-    // Protects `network_counters_`, `poller_failure_`, and the wait for `group_closed_`.
+    // Protects `network_counters_` and the wait for `group_closed_`.
     mutable std::mutex mutex_;
     std::condition_variable group_closed_;
     hosting::router_counters network_counters_;
-    error poller_failure_;
     std::mutex joining_;
     thread thread_;
     // Their destructors wait for removals that use the other members, so they come last.
@@ -295,11 +290,7 @@ RAFTKIT_INLINE void shared_loop::join() noexcept {
 }
 RAFTKIT_INLINE bool shared_loop::here() const noexcept { return impl::running_here == impl_.get(); }
 RAFTKIT_INLINE bool shared_loop::ended() const noexcept { return impl_->scheduler_.stopped(); }
-RAFTKIT_INLINE error shared_loop::failure() const noexcept {
-    if (const error why = impl_->scheduler_.failure()) return why;
-    const std::lock_guard hold(impl_->mutex_);
-    return impl_->poller_failure_;
-}
+RAFTKIT_INLINE error shared_loop::failure() const noexcept { return impl_->scheduler_.failure(); }
 
 RAFTKIT_INLINE std::vector<hosting::group_info> shared_loop::groups() const {
     return impl_->scheduler_.groups();

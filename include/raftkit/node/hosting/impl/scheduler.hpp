@@ -88,6 +88,18 @@ RAFTKIT_INLINE void scheduler::stop(duration timeout) noexcept {
     inbox_.wake();
 }
 
+RAFTKIT_INLINE void scheduler::fail(error why) noexcept {
+    if (has_loop_failed_.load()) return;
+    loop_failure_ = why;
+    has_loop_failed_.store(true);
+    stop({});
+}
+
+RAFTKIT_INLINE error scheduler::failure() const noexcept {
+    if (const error why = log_.failure()) return why;
+    return has_loop_failed_.load() ? loop_failure_ : error{};
+}
+
 RAFTKIT_INLINE void scheduler::shut_down() noexcept {
     if (!std::exchange(is_open_, false)) return;
     network_.close();
@@ -352,10 +364,10 @@ RAFTKIT_INLINE void scheduler::override_options(hosted_node& node, duration appl
 
 // Returns true if the next iteration must follow at once.
 RAFTKIT_INLINE bool scheduler::finish_iteration() noexcept {
-    const error log_failure = failure();
+    const error cause = failure();
     std::unique_lock hold(mutex_);
     is_polling_ = false;
-    if (log_failure && !is_stopping_) {
+    if (cause && !is_stopping_) {
         hold.unlock();
         stop({});
         return true;
@@ -364,7 +376,7 @@ RAFTKIT_INLINE bool scheduler::finish_iteration() noexcept {
     hold.unlock();
     stopped_.store(true);
     detail::reject_submitted(inbox_, detail::host_errors.stopped);
-    options_.observer.on(raftkit::stopped{log_failure});
+    options_.observer.on(raftkit::stopped{cause});
     return false;
 }
 
