@@ -176,10 +176,10 @@ TEST_CASE_FIXTURE(reclaiming_host, "on a full disk, groups can vote and reclaim 
 
 // Two groups on a disk with space for eight segments.
 struct small_disk : reclaiming_host {
-    small_disk() {
+    explicit small_disk(u64 reclaim_bytes_min = u64{1} << 30) {
         disk.set_capacity(8 * segment_bytes);
         shared_log_options options = small_limits();
-        options.reclaim_bytes_min = u64{1} << 30;
+        options.reclaim_bytes_min = reclaim_bytes_min;
         wal_options files = small_segments();
         files.segment_bytes = segment_bytes;
         REQUIRE(host.emplace(disk, options, files).open());
@@ -210,6 +210,19 @@ struct small_disk : reclaiming_host {
         }
         return last_of(*newer) - before;
     }
+    // Appends `count` entries, of which `newer` gets one in every `period` and `older` the others.
+    void interleave(u64 count, u64 period) {
+        for (u64 i = 1; i <= count; ++i) append(i % period == 0 ? *newer : *older, 1);
+    }
+    // Appends and discards entries of `newer` until reclaim has copied `count` entries and paused.
+    void pause_reclaim_after(u64 count) {
+        while (counters().copied_bytes < count * entry_bytes) {
+            REQUIRE(last_of(*newer) < 200);
+            append(*newer, 1);
+            compact(*newer);
+        }
+        wait();
+    }
     void leave_free(u64 bytes) { disk.set_capacity(disk.used_bytes() + bytes); }
 
     static constexpr u32 entry_bytes = 20'000, entries_per_segment = 12;
@@ -233,6 +246,31 @@ TEST_CASE_FIXTURE(small_disk, "reclaim leaves the reserve to votes if its copies
     leave_free(2 * segment_bytes);
     wait();
     CHECK(fill_log() > 4 * entries_per_segment);
+}
+
+TEST_CASE("reclaim leaves the reserve to votes if the disk has filled up during its pause") {
+    small_disk site(3 * small_disk::segment_bytes);
+    site.interleave(24, 2);
+    site.pause_reclaim_after(7);
+    site.fill_log();
+    site.leave_free(0);
+    site.compact(*site.newer);
+    site.wait();
+    site.older->vote(2, 3);
+    site.wait();
+    CHECK(site.older->is_acknowledged());
+}
+
+TEST_CASE("after a pause, reclaim frees its segment on a full disk if the remaining copies fit") {
+    small_disk site(6 * small_disk::segment_bytes);
+    site.interleave(22, 4);
+    site.pause_reclaim_after(12);
+    site.fill_log();
+    site.leave_free(0);
+    const u64 before = site.counters().file_bytes;
+    site.compact(*site.newer);
+    site.wait();
+    CHECK(site.counters().file_bytes < before);
 }
 
 TEST_CASE_FIXTURE(small_disk, "on a full disk, reclaim frees segments that are half live") {
