@@ -528,6 +528,7 @@ def test_failed_sync():  # scenario I128
         with Cluster(1, start=False) as cluster:
             node = cluster.nodes[0]
             switch = with_faults(node)
+            cluster.wait_for_agreement()  # Otherwise, the fault could hit an entry that raises the feature level.
             with node.connect() as one:
                 assert one.ask("SET", "before", "v") == "OK"
                 with open(switch, "w") as file:

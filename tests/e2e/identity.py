@@ -105,6 +105,7 @@ def test_second_cluster_adds_the_real_members():
             node.kill()
         wipe(founder)
         founder.start()
+        cluster.wait_for_agreement()
         cluster.write(40, "ghost")
         for node in cluster.nodes[1:]:
             assert founder.ask("RAFT", "ADD", node.id, "127.0.0.1:%d" % node.peer) == "OK"
@@ -123,6 +124,7 @@ def test_stray_learner():
         founder.kill()
         os.rename(founder.data, founder.data + "-unmounted")
         founder.start()
+        cluster.wait_for_agreement()
         cluster.write(40, "ghost")
         cluster.nodes.append(stray)
         stray.start("--join", info(founder, "cluster")["cluster_id"])
@@ -173,6 +175,7 @@ def test_founding_on_request():
         wait_for_instruction(founder)
         assert "RAFT FOUND" in founder.ask("SET", "a", "1")
         assert founder.ask("RAFT", "FOUND") == "OK"
+        cluster.wait_for_agreement()
         cluster.write(5)
         assert isinstance(founder.ask("RAFT", "FOUND"), Error)
         grow(cluster, 3)

@@ -66,7 +66,6 @@ def test_a_transaction_is_one_entry():
     """MULTI and EXEC are one entry of the log, all of it or nothing"""
     with Cluster(1) as cluster:
         node = cluster.leader()
-        cluster.wait_for_agreement()
         with node.connect() as one:
             before = node.raft()["last_log_index"]
             one.send(encode("MULTI") + encode("INCR", "n") * 50 + encode("EXEC"))
@@ -113,7 +112,6 @@ def test_snapshot_of_nothing():
     """SNAPSHOT before there is anything to save answers 0 or what is applied, never an error"""
     with Cluster(1) as cluster:
         node = cluster.leader()
-        cluster.wait_for_agreement()
         first = node.ask("SNAPSHOT")
         assert isinstance(first, int) and first == node.raft()["applied_index"], first
         assert node.ask("SNAPSHOT") == first
@@ -124,7 +122,6 @@ def test_snapshot_entries():  # scenario D41
     and the oldest snapshot that is kept say where the log begins"""
     with Cluster(1, ["--snapshot-entries", 100, "--trailing", 30, "--segment-bytes", 16384]) as cluster:
         node = cluster.leader()
-        cluster.wait_for_agreement()
         due = 100
         for count in range(1, 5):
             while (applied := node.raft()["applied_index"]) < due:

@@ -440,19 +440,22 @@ class Cluster:
         A new cluster does not wait for a long election timeout: its first node starts with a short one, wins,
         transfers leadership to the second node, and restarts with the cluster's timeout."""
         first, *others = self.nodes
-        quick = others and self.election in (TIMED, HELD, NEVER) and not os.path.exists(first.data)
+        is_new = not os.path.exists(first.data)
+        quick = others and self.election in (TIMED, HELD, NEVER) and is_new
         override = {"--election-ms": "500-550", "--heartbeat-ms": "100"} if quick else None
         first.start(*more, wait=False, override=override, **options)
         for node in others:
             node.start(*more, wait=False, **options)
         if quick:
             self.make_leader(others[0])
-            if all(node.program == KVD for node in self.nodes):
+            if all(node.program == self.node_type.program for node in self.nodes):
                 self.wait_for_agreement()
             self.caught_up(first)
             first.kill()
             first.start(*more, **options)
         self.leader()
+        if is_new and not others and first.program == KVD:
+            self.wait_for_agreement()
         if quick:
             self.wait_until_connected()
             for node in self.nodes:
