@@ -148,7 +148,11 @@ def test_sharding_page():
                                                           "Recovering from a lost quorum"])
     start, add, restore, recover = (re.sub("[67]10", lambda found: ports[found[0]], text)
                                     for text in sections.values() if text)
-    check = '\n[ "$(redis-cli -c -p %s1 GET greeting)" = hello ]\n' % ports["610"]
+    # A read fails while its group has no leader. The first read that succeeds must return the value.
+    check = """
+        until value=$(redis-cli -c -e -p %s1 GET greeting); do sleep 0.25; done
+        [ "$value" = hello ]
+        """ % ports["610"]
     follow(BEFORE + start + add + check + restore + check + "rm -r data4\n" + add + recover + check +
            "kill $(jobs -p); wait", SHORT)
 

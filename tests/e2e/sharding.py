@@ -5,6 +5,7 @@ import binascii
 import collections
 import json
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -60,6 +61,8 @@ class Sharding:
         self.wait_until_ready()
         for group in KEY:
             wait_until(lambda: self.ask("RAFT", group, "LEVEL", 2) == "OK", "feature level 2")
+            for node in self.nodes:  # A follower redirects this command until it has learned of the new level.
+                wait_until(lambda: node.ask("RAFT", group, "LEVEL", 2) == "OK", "feature level 2 on node %d" % node.id)
 
     def wait_until_ready(self):
         for node in self.alive():
@@ -83,6 +86,12 @@ class Sharding:
     def put(self, key, value):
         wait_until(lambda: self.ask("SET", key, value) == "OK", "SET " + key)
 
+    def add_voter(self, node):
+        """Adds `node` to every group. A leader rejects that until it has committed an entry and the feature level."""
+        for group in KEY:
+            wait_until(lambda: self.ask("RAFT", group, "ADD", node.id, "127.0.0.1:%d" % node.peer, "VOTER") == "OK",
+                       "node %d to be added to group %d" % (node.id, group))
+
     def leaders(self):
         """Returns each group's leader if all running nodes agree and the leaders are running, or else None."""
         views = [{number: int(group["leader"]) for number, group in groups_of(node).items()} for node in self.alive()]
@@ -96,14 +105,16 @@ class Sharding:
                           "evenly spread leaders", 4 * DEADLINE)
 
     def observe(self, look):
-        """Returns (leaders, look()) from a period in which the leaders were spread and no group changed its term."""
-        def terms():
-            return [[group["term"] for group in groups_of(node).values()] for node in self.alive()]
+        """Returns (leaders, look()) from a period in which the leaders were spread and every node knew them."""
+        def role_changes():
+            """Unlike the terms, this metric also changes when a leader steps down or a follower starts a PreVote."""
+            return [re.search(r"^raftkit_role_changes_total\S* (\d+)$", http_get(node, "/metrics")[1], re.M)[1]
+                    for node in self.alive()]
 
         def stable():
-            before, leaders = terms(), self.wait_until_balanced()
+            before, leaders = role_changes(), self.wait_until_balanced()
             seen = look()
-            return terms() == before and (leaders, seen)
+            return role_changes() == before and (leaders, seen)
         return wait_until(stable, "a period without elections")
 
 
@@ -435,8 +446,7 @@ def test_adding_and_removing():
         second.wait_for_log("RAFT <group> ADD 2 127.0.0.1:%d VOTER, for every group" % second.peer)
         second.wait_for_log("open groups have no leader")
         assert "change_members()" not in second.log_text()
-        for group in KEY:
-            assert cluster.ask("RAFT", group, "ADD", 2, "127.0.0.1:%d" % second.peer, "VOTER") == "OK"
+        cluster.add_voter(second)
         cluster.wait_until_ready()
         for group in KEY:
             wait_until(lambda: cluster.ask("RAFT", group, "REMOVE", 1) == "OK" or
@@ -510,8 +520,7 @@ def test_lost_quorum():
 
         second.data += "-new"
         second.start()
-        for group in KEY:
-            assert cluster.ask("RAFT", group, "ADD", 2, "127.0.0.1:%d" % second.peer, "VOTER") == "OK"
+        cluster.add_voter(second)
         cluster.wait_until_ready()
         for group, names in keys.items():
             assert cluster.ask("MGET", *names) == [key.encode() * (1000 if key in names[:5] else 1) for key in names]
