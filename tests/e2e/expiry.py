@@ -12,23 +12,37 @@ from support import SHORT, Closed, Cluster, Error, encode, info, run, tests_of, 
 LEASE_MS = 300
 
 
+def until_executed(attempt):
+    """Returns the reply of `attempt`. It is repeated while the reply shows that the command was not executed."""
+    def executed():
+        reply = attempt()
+        return not (isinstance(reply, Error) and reply.startswith(("MOVED", "CLUSTERDOWN"))) and [reply]
+    return wait_until(executed, "the command to be executed")[0]
+
+
+def on_leader(cluster, *words):
+    return until_executed(lambda: cluster.leader().ask(*words))
+
+
 def stale(node, *words):
-    with node.connect() as one:
-        one.ask("READONLY")
-        return one.ask(*words)
+    def attempt():
+        with node.connect() as one:
+            one.ask("READONLY")
+            return one.ask(*words)
+    return until_executed(attempt)
 
 
 def test_new_cluster():
     """a new cluster has the commands at once, and a key expires on every node without further requests"""
     with Cluster(election=SHORT) as cluster:
-        leader = cluster.leader()
-        assert leader.ask("SET", "lock", "me", "NX", "PX", 300) == "OK"
-        assert leader.ask("SET", "kept", "v", "EX", 1000) == "OK"
+        assert on_leader(cluster, "SET", "lock", "me", "NX", "PX", 300) == "OK"
+        assert on_leader(cluster, "SET", "kept", "v", "EX", 1000) == "OK"
         for node in cluster.nodes:
             wait_until(lambda: info(node, "stats")["expired_keys"] == "1", "the key to be freed")
+            cluster.caught_up(node)  # The expiry may precede the second write in the log.
             assert stale(node, "MGET", "lock", "kept") == [None, b"v"]
             assert info(node, "keyspace")["db0"].startswith("keys=1,expires=1,")
-        assert "DELIFEQ" in leader.ask("EVAL", "return 1", 0)
+        assert "DELIFEQ" in on_leader(cluster, "EVAL", "return 1", 0)
 
 
 def test_ttl_of_an_idle_leader():

@@ -976,8 +976,10 @@ def test_refused_changes_of_members():
 def test_replaced_and_promoted():
     """a dead member is replaced by one request, and at level 2 a learner is promoted without another"""
     with SqlCluster(election="1000-1500") as cluster:
-        leader, (dead, _) = cluster.leader(), cluster.followers()
-        leader.execute("CREATE TABLE t (n)", "INSERT INTO t VALUES (7)")
+        idempotent_write = ["CREATE TABLE IF NOT EXISTS t (n)", "DELETE FROM t", "INSERT INTO t VALUES (7)"]
+        wait_until(lambda: cluster.leader().post("/db/execute", idempotent_write)[0] == 200, what="the write")
+        leader = cluster.leader()
+        dead = next(node for node in cluster.nodes if node is not leader)
         def done(path, form):  # by whoever leads now; an attempt whose outcome was unknown may have done it
             named = leader.raft()["leader"]
             if named == 0 or cluster.nodes[named - 1] not in cluster.alive():

@@ -1,6 +1,6 @@
 """A rolling upgrade from the kvd of 0.2, under load that the linearizability checker validates."""
 
-from support import KVD, TIMED, Cluster, encode, run, tests_of, wait_until
+from support import KVD, Cluster, encode, run, tests_of, wait_until
 from upgrade import OLD, judged_load
 
 NEW_COMMANDS = (("SET", "lock", "me", "NX", "EX", 1000), ("SET", "lock", "you", "IFEQ", "me", "KEEPTTL"),
@@ -28,7 +28,7 @@ def replace_program(cluster, node, program):
 def test_new_commands_wait_for_the_level():
     """an upgraded cluster rejects the new commands until RAFT LEVEL 2, and until then 0.2 can install its snapshots"""
     options = ("--snapshot-entries", 300, "--trailing", 0, "--segment-bytes", 65536)
-    with Cluster(3, options, TIMED, start=False) as cluster:
+    with Cluster(3, options, start=False) as cluster:
         for node in cluster.nodes:
             node.program = OLD
         cluster.start()

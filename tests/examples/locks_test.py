@@ -1,12 +1,15 @@
 """Runs three `locks` processes as guides/services.md describes, and kills their leader while a lock is held."""
 
 import queue
+import re
 import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+
+NOT_EXECUTED = re.compile("is not the leader|nothing was executed|had no effect")
 
 
 class Member:
@@ -28,37 +31,52 @@ class Member:
         return self.replies.get(timeout=120)
 
 
-def leader_of(members):
+def poll(goal):
+    """Yields until the caller leaves the loop, or fails after two minutes."""
     deadline = time.monotonic() + 120
     while time.monotonic() < deadline:
-        for member in members:
-            if member.leads:
-                return member
+        yield
         time.sleep(0.01)
-    raise AssertionError("no member reported that it leads")
+    raise AssertionError(f"timed out waiting for {goal}")
+
+
+def execute(members, line):
+    """Returns the member that executed `line` as the leader, and its reply. The leader may change at any moment."""
+    for _ in poll(f"a leader to execute '{line}'"):
+        for member in members:
+            if member.leads and not NOT_EXECUTED.search(reply := member.ask(line)):
+                return member, reply
+
+
+def reply_to(members, line):
+    return execute(members, line)[1]
 
 
 def check(members):
-    leader = leader_of(members)
-    one, other = (member for member in members if member is not leader)
-    assert one.ask("acquire printer").startswith("usage:")
-    assert other.ask("watch printer") == "watching"
-    token = int(leader.ask("acquire printer 3600").removeprefix("token "))
-    assert leader.ask("acquire printer 1") == "taken"
-    assert "leader" in other.ask("acquire printer 1")
-    assert other.changes.get(timeout=120) == f"printer is held with token {token}"
-    assert leader.ask(f"release printer {token + 1}") == "not held"
+    assert members[0].ask("acquire printer").startswith("usage:")
+    for member in members:
+        assert member.ask("watch printer") == "watching"
+    token = int(reply_to(members, "acquire printer 3600").removeprefix("token "))
+    for _ in poll("a follower to reject a request"):
+        leader, reply = execute(members, "acquire printer 1")
+        assert reply == "taken"
+        if "leader" in next(member for member in members if member is not leader).ask("acquire printer 1"):
+            break
+    for member in members:
+        assert member.changes.get(timeout=120) == f"printer is held with token {token}"
+    assert reply_to(members, f"release printer {token + 1}") == "not held"
 
     began = time.monotonic()
-    assert leader.ask(f"renew printer {token} 2") == "renewed"
+    leader, reply = execute(members, f"renew printer {token} 2")
+    assert reply == "renewed"
     leader.process.kill()
-    assert other.changes.get(timeout=120) == "printer is free"
+    survivors = [member for member in members if member is not leader]
+    assert survivors[0].changes.get(timeout=120) == "printer is free"
     assert time.monotonic() - began >= 1.999, "the lease expired early"
-    leader = leader_of([one, other])
-    assert leader.ask(f"renew printer {token} 2") == "not held"
-    later = int(leader.ask("acquire printer 3600").removeprefix("token "))
+    assert reply_to(survivors, f"renew printer {token} 2") == "not held"
+    later = int(reply_to(survivors, "acquire printer 3600").removeprefix("token "))
     assert later > token
-    assert leader.ask(f"release printer {later}") == "released"
+    assert reply_to(survivors, f"release printer {later}") == "released"
 
 
 def main():
