@@ -58,6 +58,8 @@ def check_named(cluster, address, connect=Node.connect):
     cluster.wait_until_connected()
     others = sorted(address(node) for node in cluster.nodes if node is not leader)
     for node in cluster.nodes:
+        # A member announces its client address one round trip after it has become reachable.
+        wait_until(lambda: all(line.split()[3] != b"?" for line in node.ask("RAFT", "MEMBERS")), "the addresses")
         seen = named(node, connect)
         assert seen[0] == address(leader) and sorted(seen[1:]) == others, (node.id, seen)
     with connect(cluster.followers()[0]) as one:

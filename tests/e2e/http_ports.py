@@ -164,11 +164,12 @@ def test_download_timeout():
         node = cluster.leader()
         node.execute(*LARGE_TABLE)
         with Client(node.client) as client:
+            sent_at = time.monotonic()
             client.send(b"HEAD" + BACKUP + b"GET" + BACKUP)
             (_, announced), (status, headers) = client.read_head(), client.read_head()
             assert status == 200 and announced["Content-Length"] == headers["Content-Length"], headers
-            assert client.is_held_by_server()
             wait_until(lambda: not client.is_held_by_server(), "the server to close the connection")
+            assert time.monotonic() - sent_at >= 2, "the connection was closed before the timeout"
 
 
 def test_download_eviction():

@@ -69,8 +69,8 @@ def test_learner():
         assert page(learner)["state"] != "ok"
         leader.start()
         wait_until_ready(leader, learner)
-        # A restarted node is ready before it has committed an entry of its term, which a membership change needs.
-        assert cluster.leader().ask("RAFT", "REMOVE", 2) == "OK"
+        # The restarted leader may still be completing the change that records the learner's data directory.
+        wait_until(lambda: leader.ask("RAFT", "REMOVE", 2) == "OK", what="the removal")
         wait_until(lambda: "(not_member)" in get(learner, "/readyz")[1], what="the learner to see its removal")
 
 

@@ -16,8 +16,8 @@ import time
 from beside_redis import Redis
 from protection import (Guarded, Watched, basic, heard, http, new_password, new_token, new_user,
                         openssl, write)
-from support import (DEADLINE, KVD, SLOW, TIMED, Closed, Error, NotRun, encode, free_port, run, spawn, tests_of,
-                     wait_until)
+from support import (DEADLINE, KVD, SLOW, TIMED, Closed, Error, NotRun, encode, free_port, info, run, spawn,
+                     tests_of, wait_until)
 
 ROLES = (None, "read", "write", "admin")
 USERS = {"reader": "read", "app": "write", "root": "admin", "default": "write"}
@@ -206,6 +206,8 @@ def test_every_command_with_every_role():
         wrong = []
         for role, name in zip(ROLES, (None, "reader", "app", "root")):
             for least, words in rows:
+                # Closing a connection releases its watches, which appends an entry.
+                wait_until(lambda: info(node, "clients")["total_watched_keys"] == "0", "the watches to be released")
                 before = node.raft()["last_log_index"]
                 with logged_in(node, name) if name else Watched(node.client) as one:
                     said = one.ask(*words)

@@ -71,8 +71,8 @@ def check(hosts, addresses, folder):
     expect([one, two, three], f"move 1 1 4 {addresses[3]}", "ok")
     expect([four], "get ann", "1")
     assert list(four.leaders()) == [1]
-    assert one.ask("remove 1") == "ok"
-    assert "removed" in one.ask("create")
+    # The leader invites host 1 back until that host has acknowledged its removal, or for an election timeout.
+    wait_until("host 1 has deleted its replica", lambda: one.ask("remove 1") == "ok" and "removed" in one.ask("create"))
 
     two.kill()
     shutil.rmtree(os.path.join(folder, "shards-2"))
