@@ -174,7 +174,10 @@ inline void raft_rules::durable(node_id who, ticket upto) {
         const ghost_batch& batch = node.waiting.front();
         ++changes_;
         node.durable.keep(batch);
-        if (batch.hard) record_durable_vote(who, node.durable.hard);
+        if (batch.hard) {
+            record_durable_vote(who, node.durable.hard);
+            node.unrepaired.reset();  // A crash must not bring back an older vote.
+        }
         // A node that repaired its log is fenced (restricted in voting) until the log again has
         // every acknowledged entry that can still be committed. Once a batch lifts the fence, the
         // logs from before the repair therefore no longer count as durable copies.

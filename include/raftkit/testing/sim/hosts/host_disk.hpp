@@ -128,8 +128,8 @@ void basic_sim_host<Replica>::note_interrupted_imports() {
     for (const std::string& path : disk_.paths()) {
         if (!path.starts_with(root)) continue;
         const u64 group = std::stoull(path.substr(root.size()));
-        if (!running_->log.find(group) && !running_->log.was_removed(group))
-            interrupted_imports_.insert(path);
+        const bool is_unknown = !running_->log.find(group) && !running_->log.was_removed(group);
+        if (is_unknown && replicas_.at(group)->imports_backup()) interrupted_imports_.insert(path);
     }
 }
 

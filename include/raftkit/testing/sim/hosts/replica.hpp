@@ -33,6 +33,7 @@ public:
     sim_disk& disk() noexcept { return host_->disk(); }
     instant clock() const noexcept { return host_->clock(); }
     bool is_idle_leader() noexcept { return up() && node_->transport().is_idle_leader(); }
+    bool imports_backup() const noexcept { return in_->plan.from_backup; }
     bool owns_file(const std::string& path) const {
         return witness_ && path.starts_with(witness_->snapshot_directory + "/");
     }
