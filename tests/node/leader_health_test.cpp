@@ -1,4 +1,4 @@
-// Tests that another node takes over from a leader whose disk hangs, lags or is full.
+// Tests that another node takes over from a leader whose disk hangs, lags, is full or is corrupt.
 
 #include <doctest/doctest.h>
 
@@ -131,4 +131,30 @@ TEST_CASE(
     const u64 follower = c.follower();
     c.at(c.leader()).disk.full = c.at(follower).disk.full = false;
     CHECK(c.set(3, 3).code == errc::ok);  // A quorum has free space again.
+}
+
+TEST_CASE("a leader that cannot read its uncommitted entries stops, and the others take over") {
+    cluster c(3);
+    c.start_all();
+    const u64 corrupt = c.elect(), other = c.follower(), absent = 6 - corrupt - other;
+    REQUIRE(c.set(1, 1).code == errc::ok);
+    c.cut_off(corrupt);
+    set_command request(2, 2);
+    c.node(corrupt).propose(request);
+    c.run(milliseconds(10));
+    c.crash(absent);
+
+    // After a restart the entry is only on disk. The node has the longest log, so it is elected.
+    REQUIRE(c.start(corrupt));
+    REQUIRE(c.run_until([&] { return c.values(corrupt).size() == 1; }));
+    c.at(corrupt).disk.unreadable = {errc::corrupt, 0, "load"};
+    c.cut_off(corrupt, false);
+    REQUIRE(c.run_until([&] { return c.status(corrupt).role == role_kind::leader; }));
+    REQUIRE(c.run_until([&] { return c.node(corrupt).closed(); }));
+    CHECK(c.status(corrupt).stop_cause.code == errc::corrupt);
+    CHECK(c.at(corrupt).heard.roles.back().role == role_kind::follower);
+
+    REQUIRE(c.start(absent));
+    wait_for_other_leader(c, corrupt);
+    CHECK(c.set(3, 3).code == errc::ok);
 }

@@ -416,7 +416,7 @@ private:
         read.entries.clear();
         if (read.status.code == errc::corrupt || read.status.code == errc::io)
             background_.log_scrub.at_once();
-        // The core stops if it cannot read entries that it has to apply.
+        // The core stops if it cannot read entries that it has to apply, or that are uncommitted.
         if (read.status && parts_.core && parts_.core->status().stopped) fail(read.status);
     }
 
@@ -501,6 +501,7 @@ private:
     std::size_t next_event_ = 0;
     u32 event_budget_ = 0;
     bool poll_has_published_ = false;
+    bool has_stopped_core_ = false;
     bool more_work_ = false;  // True if poll() must run another round.
 };
 

@@ -152,18 +152,18 @@ TEST_CASE("a leader that keeps failing to read uncommitted entries stops") {
             leader.turn();
         }
     };
-    SUBCASE("if the peer has all committed entries") {
+    SUBCASE("the leader stops if the peer has all committed entries") {
         fail_ten_loads(15, {errc::corrupt, 0, "read"});
         CHECK(leader.node.status().stopped);
         CHECK(leader.ships == 0);
     }
-    SUBCASE("but first sends a snapshot of the committed entries that the peer lacks") {
+    SUBCASE("a peer that lacks committed entries first gets a snapshot of those") {
         fail_ten_loads(14, {errc::corrupt, 0, "read"});
         CHECK_FALSE(leader.node.status().stopped);
         CHECK(leader.ships == 1);
         CHECK(leader.shipped_at_least == index_t{15});
     }
-    SUBCASE("but not if the error is temporary") {
+    SUBCASE("a temporary error does not stop the leader") {
         fail_ten_loads(15, {errc::busy, 0, "read"});
         CHECK_FALSE(leader.node.status().stopped);
     }

@@ -30,6 +30,7 @@ struct plain_disk {
     // Set: nothing is durable before flush(), which waits for the disk, calls this, and answers.
     std::function<void()> at_sync;
     error broken;
+    error unreadable;  // If set, every load fails with this error.
     std::vector<ticket> waiting;
     u64 persists = 0, resets = 0, loads = 0, room_questions = 0;
     u32 batches_max = 0;    // as it was told
@@ -125,6 +126,7 @@ public:
         ++disk_->loads;
         loaded answer;
         answer.id = asked.id;
+        answer.status = disk_->unreadable;
         if (!disk_->entries.contains(asked.first.value))
             answer.status = {errc::compacted, 0, "plain_storage"};
         u64 bytes = 0;

@@ -129,10 +129,11 @@ void driver<Parts>::fail(error why) noexcept {
 }
 
 // Stops the core. If the node was the leader, the observer is notified that it is now a follower,
-// because the application may still be acting as the leader.
+// because the application may still be acting as the leader. The core may have stopped itself
+// already, after a failed read of the log.
 template <class Parts>
 void driver<Parts>::stop_core() noexcept {
-    if (!parts_.core || parts_.core->status().stopped) return;
+    if (!parts_.core || std::exchange(has_stopped_core_, true)) return;
     const bool led = parts_.leads();
     parts_.core->stop(parts_.failure);
     if (led) notify_(role_changed{role_kind::follower, parts_.core->status().term, {}});
