@@ -101,6 +101,12 @@ TEST_CASE("wiped hosts that repeat members() do not found the group again") {
     };
     // The wiped hosts are a majority, and register each other.
     for (const u64 host : {u64{2}, u64{3}}) site.wipe(host);
+    // Until host 1 notices that it has lost its quorum, a wiped replica would learn that it leads.
+    // As a candidate, host 1 could still win with a vote that was sent before the wipe.
+    REQUIRE(eventually([&] {
+        const role_kind role = group[1].status().role;
+        return role != role_kind::leader && role != role_kind::candidate;
+    }));
     for (const u64 host : {u64{2}, u64{3}}) {
         group.put(host, site.start(host).open<words>(group_options(1).members({1, 2, 3}).with(
                             rejection_counter{&rejections})));
@@ -261,7 +267,13 @@ TEST_CASE("a failed sync stops all groups and the host, and does not flood the l
     host.stop();
     const std::string text = log.text();
     CHECK(std::count(text.begin(), text.end(), '\n') < 50);
-    CHECK_MESSAGE(text.find("raftkit[1] group=1 stopped why=io") != std::string::npos, text);
+    // Only the first groups to stop are logged, and their order depends on their timers.
+    bool logs_group = false;
+    for (u64 id = 1; id <= 100; ++id) {
+        const std::string line = "raftkit[1] group=" + std::to_string(id) + " stopped why=io";
+        logs_group |= text.find(line) != std::string::npos;
+    }
+    CHECK_MESSAGE(logs_group, text);
     CHECK_MESSAGE(text.find("log lines about groups") != std::string::npos, text);
     CHECK_MESSAGE(text.find("raftkit[1] stopped why=io") != std::string::npos, text);
 }

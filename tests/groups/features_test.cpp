@@ -60,6 +60,8 @@ TEST_CASE("every member executes typed commands exactly once, reads, and sees ti
             replica.on_leadership([&](watch::leadership now) { gains += now.gained ? 1 : 0; }));
     const auto balance = [](const account& read) { return read.state.balance; };
 
+    // A request waits for only one election timeout until the new group has enabled request ids.
+    for (auto& each : group) REQUIRE(eventually([&] { return each.second.status().keyed; }));
     for (auto& [host, replica] : group) {
         const auto expected = static_cast<i64>(host) * 5;
         CHECK(must(node_tests::by_coroutine(replica.async_execute(deposit{5}, hang_timeout))) ==
@@ -67,8 +69,15 @@ TEST_CASE("every member executes typed commands exactly once, reads, and sees ti
         CHECK(must(group[host % 3 + 1].read(balance, hang_timeout)) == expected);
     }
     const once::request_key key{"client", 1, 0, group[1].latest_until()};
-    for (auto& [host, replica] : group)
-        CHECK(must(replica.execute_once(key, deposit{100}, hang_timeout)) == 115);
+    for (auto& each : group) {
+        // A leader rejects the request while it transfers leadership, and the client must retry.
+        result<i64> reply = i64{0};
+        CHECK(eventually([&] {
+            reply = each.second.execute_once(key, deposit{100}, hang_timeout);
+            return reply.why().code != errc::busy && reply.why().code != errc::outcome_unknown;
+        }));
+        CHECK(must(reply) == 115);
+    }
     CHECK(eventually([&] { return commands == 4 && timers == 1 && gains >= 1; }));
 }
 

@@ -39,6 +39,7 @@ TEST_CASE("groups with different members and state machines share three hosts") 
 
 TEST_CASE("a restarted host lists its groups, and reopens them from their snapshots and the log") {
     hosts site(1);
+    site.use_long_election_timeouts();
     site.common.node.close_timeout = {};
     site.start(1);
     u64 cluster = 0;
@@ -70,6 +71,7 @@ TEST_CASE("a restarted host lists its groups, and reopens them from their snapsh
 
 TEST_CASE("groups() describes an open group once, with its phase, role and leader") {
     hosts site(1);
+    site.use_long_election_timeouts();
     group_host& host = site.start(1);
     replicas<> closed = site.create(9, {1}), open = site.create(4, {1});
     closed.add("a");

@@ -94,10 +94,10 @@ TEST_CASE("reconfigure() changes a group's own options, but none that is fixed f
     rejects([](node_options& bad) { bad.message_bytes_max *= 2; }, "message_bytes_max");
     rejects([](node_options& bad) { bad.command_bytes_max *= 2; }, "command_bytes_max");
 
-    group.add("word");
     node_options next = host.node_defaults();
     next.snapshot_free_min = u64{1} << 62;
     must(group[1].reconfigure(next));
+    group.add("word");  // Committing it takes a new event-loop iteration, which applies `next`.
     CHECK(group[1].snapshot(hang_timeout).why().code == errc::no_space);
 }
 

@@ -106,6 +106,13 @@ public:
         std::filesystem::remove_all(root_);
     }
 
+    /// Keeps a sole voter in its first term, even if its vote takes long to become durable. A sole
+    /// voter still elects itself at once. Call it before a host starts.
+    void use_long_election_timeouts() {
+        common.node.election_timeout_min = seconds(10);
+        common.node.election_timeout_max = seconds(15);
+    }
+
     std::string directory(u64 id) const { return root_ + "/" + std::to_string(id); }
     const std::string& address(u64 id) const { return common.addresses.at(id - 1).second; }
     host_options options(u64 id) const {
