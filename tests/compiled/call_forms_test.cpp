@@ -144,6 +144,12 @@ TEST_CASE("a callback can start further calls, but cannot block") {
 
 TEST_CASE("the three forms of execute_once() share one request id, and copy it") {
     const group two(2);
+    {
+        // A new cluster fails the request unless it enables request ids within an election timeout.
+        auto leader = open<exactly_once<counter>>(two.options(1)).value();
+        const auto follower = open<exactly_once<counter>>(two.options(2)).value();
+        REQUIRE(loop_cluster::eventually([&] { return bool(leader.raise_level(20s)); }));
+    }
     auto node = open<exactly_once<counter>>(two.options(1)).value();
     std::string session(any_member::key_bytes_max, 's'), command(40, 'c');
     const once::request_key key{session, 1, 1, node.latest_until()};
@@ -175,7 +181,7 @@ TEST_CASE("a node joins, is promoted and is removed, and each call can be repeat
     CHECK(leader.add_learner({2}, free_address(), 20s));
     CHECK(leader.add_learner({2}, address, 20s));  // This corrects the address.
     CHECK(role_in(leader, 2) == member_role::learner);
-    const error absent = leader.promote_learner({2}, 1s).why();
+    const error absent = leader.promote_learner({2}, expiring_timeout).why();
     CHECK(absent.code == errc::busy);
     CHECK(mentions(absent, "node 2 cannot be promoted yet"));
 
@@ -325,6 +331,7 @@ TEST_CASE("a wiped voter must be removed before it is added or promoted again") 
     const std::string address = three.options(3).addresses[2].second;
     {
         auto third = open<counter>(three.options(3)).value();
+        keep_leadership(leader, three.options(1));
         REQUIRE(leader.execute("abc", 20s));
         REQUIRE(third.read(value_of, 20s));
     }

@@ -17,6 +17,7 @@ using namespace raftkit;
 using lease_tests::grant;
 using lease_tests::leases;
 using node_tests::group;
+using node_tests::keep_leadership;
 using testing_support::eventually;
 
 namespace {
@@ -135,11 +136,14 @@ TEST_CASE("a watch is told which entries a snapshot install has skipped") {
     };
     auto one = open<words>(compacting(1)).value(), two = open<words>(compacting(2)).value();
     std::optional three(open<words>(compacting(3)).value());
+    keep_leadership(one, compacting(1).options);
     REQUIRE(one.execute("a", timeout));
     REQUIRE(three->read([](const words&) {}, timeout));
     three.reset();
     REQUIRE(one.execute("b", timeout));
-    const index_t missed = one.status().last;
+    // Only on the event loop is the status certain to include the command already.
+    const index_t missed =
+        one.read_local([&](const words&) { return one.status().last; }, timeout).value();
     REQUIRE(eventually([&] {
         return one.execute("", timeout) && one.snapshot(timeout) && one.status().first > missed;
     }));
@@ -200,6 +204,7 @@ TEST_CASE("leadership is reported in order, after all entries of earlier terms a
     const group nodes(3);
     auto one = open<words>(nodes.options(1)).value(), two = open<words>(nodes.options(2)).value();
     const auto three = open<words>(nodes.options(3)).value();
+    keep_leadership(one, nodes.options(1));  // A transfer must finish within an election timeout.
     REQUIRE(one.execute("a", timeout));
 
     collected<watch::leadership> at_one, at_two;

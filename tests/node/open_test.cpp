@@ -88,8 +88,11 @@ TEST_CASE("the numbers of log, connections and node are set, and checked, throug
     REQUIRE(node);
     REQUIRE(node->call("word", seconds(20)));
     u64 bytes = 0;
-    for (const auto& each : std::filesystem::recursive_directory_iterator(files.path))
-        if (each.is_regular_file()) bytes += each.file_size();
+    for (const auto& each : std::filesystem::recursive_directory_iterator(files.path)) {
+        std::error_code no_file;  // The log renames each spare segment when it has filled it.
+        const u64 size = each.file_size(no_file);
+        if (!no_file) bytes += size;
+    }
     CHECK(bytes < 8u << 20);
     asked.node.snapshot_bytes_warn = 7;
     CHECK(node->reconfigure(asked.node));
@@ -412,7 +415,10 @@ TEST_CASE("with exactly_once a key has one reply, also behind a snapshot and a r
     directory files;
     once::request_key key{"client"};
     for (u32 life = 0; life < 3; ++life) {
-        auto opened = open<exactly_once<words>>(alone(files.path));
+        // A new node fails the request unless it enables request ids within an election timeout.
+        open_options options = alone(files.path);
+        use_long_election_timeouts(options.node);
+        auto opened = open<exactly_once<words>>(options);
         REQUIRE(opened.why().code == errc::ok);
         if (life == 0) key.until = opened->latest_until();
         CHECK(*opened->execute_once(key, "once", seconds(20)) == "once ");

@@ -23,6 +23,9 @@ public:
         open_options made = shared_;
         made.self(id).data_in(files_.path + "/" + std::to_string(id));
         prefer_node_1(made.node);
+        // A sole voter elects itself at once, but rejects a request id unless it can enable request
+        // ids within an election timeout.
+        if (made.addresses.size() == 1) use_long_election_timeouts(made.node);
         return made;
     }
     /// Returns the options of a further node, which joins `cluster` and listens on `address`.
@@ -37,6 +40,14 @@ private:
     wal_options small_;
     open_options shared_;
 };
+
+/// Waits until node 1 is the leader, and then gives it long election timeouts. With two followers,
+/// it would otherwise transfer leadership when its own disk is slow. `options` are its options.
+inline void keep_leadership(raftkit::detail::node_handle& first, open_options options) {
+    REQUIRE(first.wait_for_leader(hang_timeout).value() == node_id{1});
+    use_long_election_timeouts(options.node);
+    REQUIRE(first.reconfigure(options.node));
+}
 
 /// A coroutine that starts at once and that nothing waits for.
 struct detached {

@@ -159,7 +159,10 @@ TEST_CASE("log_bytes are the sizes of the log's files, from the start on and whe
     const auto on_disk = [&] {
         u64 bytes = 0;
         for (const auto& each : std::filesystem::directory_iterator(c.path(1))) {
-            if (each.path().filename().string().starts_with("wal-")) bytes += each.file_size();
+            if (!each.path().filename().string().starts_with("wal-")) continue;
+            std::error_code retired;  // The running log may have renamed or deleted the segment.
+            const u64 size = each.file_size(retired);
+            if (!retired) bytes += size;
         }
         return bytes;
     };
