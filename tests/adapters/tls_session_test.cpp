@@ -7,9 +7,11 @@
 #include <sys/socket.h>
 
 #include <chrono>
+#include <optional>
 #include <thread>
 
 #include <support/certificates.hpp>
+#include <support/waiting.hpp>
 
 using namespace tls_support;
 using doctest::Contains;
@@ -156,12 +158,16 @@ TEST_CASE("a client can resume its session until the TLS files change, but a nod
 TEST_CASE("a session ticket expires with the certificate that it was issued for") {
     certificate_files here;
     const tls::credentials keys = here.keys(true);
-    openssl_connection first(keys);  // validates certificates against the current time
-    REQUIRE(first.with_certificate(issue({.names = "DNS:app", .to = 1}, &here.ca)).handshake());
-    while (tls::seconds_now() <= first.ours.peer_not_after())
+    // The certificate expires when the next second begins, which can be before it is validated.
+    std::optional<openssl_connection> first;
+    REQUIRE(testing_support::eventually([&] {
+        first.emplace(keys);  // validates certificates against the current time
+        return first->with_certificate(issue({.names = "DNS:app", .to = 1}, &here.ca)).handshake();
+    }));
+    while (tls::seconds_now() <= first->ours.peer_not_after())
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
     openssl_connection second(keys);
-    SSL_set_session(second.theirs.get(), first.take_ticket().get());
+    SSL_set_session(second.theirs.get(), first->take_ticket().get());
     REQUIRE(second.with_certificate(issue({"DNS:app"}, &here.ca)).handshake());
     CHECK(SSL_session_reused(second.theirs.get()) == 0);
 }
