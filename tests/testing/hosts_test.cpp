@@ -52,12 +52,12 @@ TEST_CASE("hosts survive the rare combinations of faults that longer sweeps have
               broken_sector_after_io_error = 4002796, witness_with_wiped_successor = 4006795,
               large_batch_inherited = 4016293, largest_group_cannot_compact = 4018351,
               founder_joins_before_removal = 6026768, import_interrupted = 6031678,
-              repair_undone_by_crash = 6048960;
+              repair_undone_by_crash = 6048960, learner_with_newest_log = 7002569;
     for (const u64 seed :
          {uncommitted_entries_corrupt, new_replica_on_bad_sector, large_batch_beyond_budget,
           wiped_learner_opens_late, broken_sector_after_io_error, witness_with_wiped_successor,
           large_batch_inherited, largest_group_cannot_compact, founder_joins_before_removal,
-          import_interrupted, repair_undone_by_crash})
+          import_interrupted, repair_undone_by_crash, learner_with_newest_log})
         CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);
 }
 

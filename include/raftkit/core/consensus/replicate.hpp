@@ -254,6 +254,10 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
             sent = true;
             break;
         }
+        // A learner gets no entries before the barrier is committed, because it never campaigns and
+        // so must not have the newest log (README.md, "Membership changes").
+        if (commit_ < office.barrier && !members_.latest().votes(each.id)) [[unlikely]]
+            break;
         if (is_congested(each.id)) break;
         if (!log_.tail().resident(each.next())) {
             request_load(each);
