@@ -254,8 +254,8 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
             sent = true;
             break;
         }
-        // A learner gets no entries before the barrier is committed, because it never campaigns and
-        // so must not have the newest log (README.md, "Membership changes").
+        // A learner must not get an entry of this term before a quorum of voters has one. Its log
+        // could otherwise block every election (README.md, "Membership changes").
         if (commit_ < office.barrier && !members_.latest().votes(each.id)) [[unlikely]]
             break;
         if (is_congested(each.id)) break;
