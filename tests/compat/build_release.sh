@@ -12,17 +12,25 @@ fi
 mkdir -p "$into"
 cd "$into"
 git -C "$kit" archive "$commit" include examples/kvd examples/serving | tar -x
-rm -f examples/serving/{certificates,handshakes}.cpp # The kvd of 0.2 is built without TLS.
+rm -f examples/serving/{certificates,handshakes,http_beast_parser}.cpp # No test needs TLS or Boost in it.
 
-# One unoptimized translation unit builds in a fraction of the time. A few files are compiled separately,
-# because their file-local names clash with those of others.
-sources=(together.cpp examples/kvd/resp.cpp examples/kvd/local_commands.cpp)
-for source in examples/serving/{overview_page,users}.cpp; do
-    if [[ -e $source ]]; then sources+=("$source"); fi
-done
-for source in examples/kvd/*.cpp examples/serving/*.cpp; do
-    [[ " ${sources[*]} " == *" $source "* ]] || echo "#include \"$source\""
-done >together.cpp
+include() { printf '#include "%s"\n' "$@"; }
+
+# Large unoptimized translation units build in a fraction of the time. From 0.3 on, file-local names are
+# unique within a folder. Before 0.3, the names of a few files clash, so those are compiled separately.
+if [[ $commit == ac834ba || $commit == c5f929ca ]]; then
+    sources=(together.cpp examples/kvd/resp.cpp examples/kvd/local_commands.cpp)
+    for source in examples/serving/{overview_page,users}.cpp; do
+        if [[ -e $source ]]; then sources+=("$source"); fi
+    done
+    for source in examples/kvd/*.cpp examples/serving/*.cpp; do
+        [[ " ${sources[*]} " == *" $source "* ]] || include "$source"
+    done >together.cpp
+else
+    sources=(kvd.cpp serving.cpp)
+    include examples/kvd/*.cpp >kvd.cpp
+    include examples/serving/*.cpp >serving.cpp
+fi
 objects=()
 for source in "${sources[@]}"; do
     objects+=("${source//\//_}.o")
