@@ -137,13 +137,13 @@ TEST_CASE("two addresses for one host are reported once") {
         group.transport.members(members);
         std::string text;
         for (const hosting::address_conflict& each : net.routers.at(1).take_address_conflicts())
-            text += each.listed + (each.pinned ? " ignored for " : " replaces ") + each.expected;
+            text += each.listed + (each.pinned ? " ignored for " : " after ") + each.expected;
         return text;
     };
     CHECK(list_at(first, "old") == "");
     CHECK(list_at(first, "a") == "");
     CHECK(list_at(second, "a") == "");
-    CHECK(list_at(second, "b") == "b replaces a");
+    CHECK(list_at(second, "b") == "b after a");
     CHECK(list_at(first, "a") == "");
     CHECK(list_at(second, "b") == "");
 
@@ -151,6 +151,45 @@ TEST_CASE("two addresses for one host are reported once") {
     CHECK(list_at(second, "b") == "");
     CHECK(list_at(second, "d") == "d ignored for c");
     CHECK(list_at(first, "d") == "");
+}
+
+TEST_CASE("a wrong address in one group does not displace the address of the other groups") {
+    hosts net;
+    const auto open_with = [&](u64 group, const char* address) -> replica& {
+        configuration members = members_of({1, 3});
+        members.members[1].address = address;
+        replica& opened = net.open(1, group);
+        opened.transport.members(members);
+        return opened;
+    };
+    const std::string& dialled = net.links[1].addresses[{3}];
+    const auto wrong_beats_in_a_minute = [&] {
+        int count = 0;
+        for (int beat = 0; beat < 600; ++beat) {
+            net.links[1].peers_are_at_address = dialled == "right";
+            count += dialled == "right" ? 0 : 1;
+            net.beat();
+        }
+        return count;
+    };
+    SUBCASE("an address that answers stays in use") {
+        open_with(7, "right");
+        open_with(8, "wrong");
+        CHECK(wrong_beats_in_a_minute() == 0);
+    }
+    SUBCASE("an address that does not answer is used for two seconds") {
+        open_with(8, "wrong");
+        open_with(7, "right");
+        CHECK(wrong_beats_in_a_minute() == 20);
+    }
+    SUBCASE("an address is forgotten when its member is removed or its group closes") {
+        replica& shrinking = open_with(8, "wrong");
+        replica& closing = open_with(9, "also wrong");
+        open_with(7, "right");
+        shrinking.transport.members(members_of({1}));
+        closing.transport.close();
+        CHECK(dialled == "right");
+    }
 }
 
 TEST_CASE("entries are not copied between the node and the link") {

@@ -29,6 +29,7 @@ struct link_script {
     std::map<node_id, std::string> addresses{};
     u64 unsent = 0, invalid_frames = 0;
     bool is_full = false;
+    bool peers_are_at_address = true;
     const std::byte* last_tail = nullptr;
 };
 
@@ -52,8 +53,8 @@ struct scripted_link {
             (sink.*each.report)(sink.router, each.peer, each.number);
         for (const sent_frame& each : std::exchange(script->arrived, {})) {
             const auto head = detail::peek_tagged(each.bytes.bytes().data());
-            if (!sink.on_frame(sink.router,
-                               {each.from, each.process, &*head, each.bytes.owner(), 0}))
+            if (!sink.on_frame(sink.router, {each.from, each.process, &*head, each.bytes.owner(), 0,
+                                             script->peers_are_at_address}))
                 ++script->invalid_frames;
         }
     }

@@ -113,6 +113,27 @@ TEST_CASE("a wiped replica may return only if its host answers at the member's a
     }));
 }
 
+TEST_CASE("snapshot chunks reach a host that another group lists at a wrong address") {
+    tcp_hosts net;
+    router& host = net.start(1);
+    replica receiver = replica_on(net.start(2), 2, 2);
+    configuration right = members_of({1, 2}), wrong = right;
+    right.members[1].address = net.addresses.at(2);
+    wrong.members[1].address = net.nodes.reserve_address();
+    replica mistyped(host, {1, 8, {1}, directory(1)}, 3, right);
+    REQUIRE(net.until([&] { return host.is_connected({2}); }));
+    mistyped.transport.members(wrong);
+
+    replica sender(host, {1, 7, {1}, directory(1)}, 1, right);
+    const buffer bytes = buffer::copy_of(as_bytes("chunk"));
+    snapshot_piece chunk;
+    chunk.bytes = bytes_view::of(bytes);
+    CHECK(net.until([&] {
+        sender.transport.send(bulk_envelope{{2}, 0, chunk});
+        return receiver.poll().find("chunk1") != std::string::npos;
+    }));
+}
+
 TEST_CASE("a host accepts more peers than a single node") {
     tcp_hosts net;
     const router& hub = net.start(1);

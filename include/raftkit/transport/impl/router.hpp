@@ -1,6 +1,7 @@
 #pragma once
 // The member functions of `router` and `group_transport`, which forward to `detail::router_state`.
 
+#include <raftkit/transport/detail/router/addresses.hpp>
 #include <raftkit/transport/detail/router/heartbeats.hpp>
 #include <raftkit/transport/detail/router/identity.hpp>
 #include <raftkit/transport/detail/router/lifecycle.hpp>

@@ -49,7 +49,7 @@ struct address_conflict {
     std::string listed;    ///< The address in the group's configuration.
     std::string expected;  ///< The address at which the router has dialled the host so far.
     /// True if router::add_peer() has set `expected`, which then stays in use. Otherwise `expected`
-    /// is from another group's configuration, and `listed` replaces it.
+    /// is from another group's configuration, and the router tries both until the host answers.
     bool pinned = false;
 };
 

@@ -185,8 +185,9 @@ private:
         monitor_.log("host " + std::to_string(conflict.host.value) + " has two addresses: group " +
                      std::to_string(conflict.group) + " lists " + conflict.listed +
                      (conflict.pinned ? ", but this host keeps dialling the configured address "
-                                      : ", which this host now dials instead of another group's ") +
-                     conflict.expected + ". Set the correct one with add_peer()");
+                                      : ", which this host dials only if it gets no answer at ") +
+                     conflict.expected +
+                     ". Correct the member's address, or call add_peer() if the host has moved");
     }
 
     static inline thread_local const impl* running_here = nullptr;

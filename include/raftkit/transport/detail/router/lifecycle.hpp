@@ -66,9 +66,9 @@ inline void router_state::release(routed_group& group) noexcept {
 // Removes an adopted group from the state of the event loop.
 inline void router_state::detach(routed_group& group) noexcept {
     set_heartbeat_state(group, {});
-    for (const group_peer& peer : group.peers) {
+    for (group_peer& peer : group.peers) {
         if (peer.reachable) send(group, peer.id, hosting::route::control, group_absent{});
-        if (peer.listed) unlist(peer.id);
+        if (peer.listed) unlist(group, peer);
     }
     group.peers.clear();
     for (group_input discarded; inputs_.pop_front(group.inputs, discarded);) {
@@ -82,7 +82,7 @@ inline void router_state::set_members(routed_group& group, const configuration& 
     for (group_peer& peer : group.peers) {
         if (members.find(peer.id) != nullptr || !std::exchange(peer.listed, false)) continue;
         update_heartbeat_entry(group, peer);
-        unlist(peer.id);
+        unlist(group, peer);
     }
     forget_unused_peers(group);
     for (const member& each : members.members) {
@@ -90,43 +90,19 @@ inline void router_state::set_members(routed_group& group, const configuration& 
         group_peer& peer = peer_for(group, each.id);
         const bool is_new = !std::exchange(peer.listed, true);
         if (is_new) ++hosts_[each.id].listed_by;
-        if (!each.address.empty()) suggest_address(group.self.group, each);
+        if (!each.address.empty()) list_address(group.self.group, peer, each.address);
         if (!is_new) continue;
         update_heartbeat_entry(group, peer);
         if (!peer.reachable) announce(group, peer);
     }
 }
 
-inline void router_state::pin_address(node_id id, const std::string& address) noexcept {
-    host_address& known = addresses_[id];
-    if (address != known.current) known.other = std::exchange(known.current, address);
-    known.pinned = true;
-    call_link(&link_table::set_address, id, address, true);
-}
-
-// Dials a member at the address in its group's configuration, unless its address is pinned. All
-// groups share the connection, so one wrong address can disconnect them all.
-inline void router_state::suggest_address(u64 group, const member& listed) noexcept {
-    call_link(&link_table::set_address, listed.id, listed.address, false);
-    host_address& known = addresses_[listed.id];
-    if (!known.pinned && (known.current.empty() || hosts_.at(listed.id).listed_by == 1))
-        known.current = listed.address;
-    if (listed.address == known.current) return;
-    if (listed.address != known.other) {
-        std::erase_if(conflicts_, [&](const auto& each) { return each.host == listed.id; });
-        conflicts_.push_back({listed.id, group, listed.address, known.current, known.pinned});
-    }
-    known.other = known.pinned ? listed.address : std::exchange(known.current, listed.address);
-}
-
-// Records that a group no longer has the host `id` as a member. If no group does, the host is no
-// longer dialled. Its connections stay open, so that a removed member can learn of its removal.
-inline void router_state::unlist(node_id id) noexcept {
-    peer_host& host = hosts_.at(id);
-    if (--host.listed_by != 0) return;
-    call_link(&link_table::set_address, id, std::string(), false);
-    if (!addresses_[id].pinned) addresses_.erase(id);
-    if (!host.connected) hosts_.erase(id);
+// Records that `peer` is no longer a member of `group`. A host that no group lists is no longer
+// dialled. Its connections stay open, so that a removed member can learn of its removal.
+inline void router_state::unlist(const routed_group& group, group_peer& peer) noexcept {
+    list_address(group.self.group, peer, {});
+    peer_host& host = hosts_.at(peer.id);
+    if (--host.listed_by == 0 && !host.connected) hosts_.erase(peer.id);
 }
 
 inline group_peer& router_state::peer_for(routed_group& group, node_id id) {

@@ -48,6 +48,7 @@ inline instant router_state::advance(instant now) noexcept {
         const duration interval = options_.heartbeat_interval;
         const bool is_on_time = now_ < next_batch_at_ + interval;
         next_batch_at_ = (is_on_time ? next_batch_at_ : now_) + interval;
+        rotate_addresses();
         for (auto& [id, host] : hosts_) {
             repeat_owed_announcements(id, host);
             if (host.connected) send_heartbeats(id, host);

@@ -56,6 +56,7 @@ struct group_peer {
     // The rate limit for rejections: the same incarnation is not answered again before this time.
     u64 rejected_incarnation = 0;
     instant reject_again_at;
+    std::string address;  // The peer's address in the configuration, if it is listed.
 };
 
 // The state of one group, which its handle owns.
@@ -129,11 +130,19 @@ struct peer_host {
     bool overdue = false;  // Bytes arrived in this receive() although a batch was overdue.
 };
 
-// The address at which the link dials a host.
+// The known addresses of a host.
 struct host_address {
-    std::string current;
-    std::string other;  // The last address that differed from `current`. It is not reported again.
+    static constexpr duration timeout_min = seconds(2), timeout_max = seconds(15);
+    struct candidate {
+        std::string address;
+        u64 groups = 0;  // The number of groups that list the host at this address.
+    };
+
+    std::string current;  // The address that the link dials.
     bool pinned = false;
+    std::vector<candidate> listed;
+    instant unanswered_since;
+    duration timeout = timeout_min;  // How long the host may take to answer at `current`.
 };
 
 class router_state {
@@ -154,6 +163,8 @@ public:
     void adopt(u64 id) noexcept;
     void release(routed_group& group) noexcept;
     void set_members(routed_group& group, const configuration& members) noexcept;
+
+    // ---- addresses.hpp
     void pin_address(node_id id, const std::string& address) noexcept;
     std::vector<hosting::address_conflict> take_address_conflicts() noexcept {
         return std::exchange(conflicts_, {});
@@ -213,14 +224,18 @@ private:
 
     // ---- lifecycle.hpp
     void detach(routed_group& group) noexcept;
-    void suggest_address(u64 group, const member& listed) noexcept;
-    void unlist(node_id id) noexcept;
+    void unlist(const routed_group& group, group_peer& peer) noexcept;
     static group_peer& peer_for(routed_group& group, node_id id);
     static void forget_unused_peers(routed_group& group) noexcept;
     void on_connection(node_id id, u64 process) noexcept;
     void on_disconnected(node_id id, peer_host& host) noexcept;
     void on_exit(node_id id, u64 process) noexcept;
     void report_host(node_id id, bool connected, const error& why) const noexcept;
+
+    // ---- addresses.hpp
+    void list_address(u64 group, group_peer& peer, const std::string& address) noexcept;
+    void dial_first_address(node_id id, host_address& known) noexcept;
+    void rotate_addresses() noexcept;
 
     // ---- receive.hpp
     hosting::link_sink make_sink() noexcept;

@@ -13,6 +13,13 @@ void tcp_state<Stream>::suggest_address(node_id id, const std::string& address) 
     if (id == self_.self) return;
     tcp_peer& peer = peer_for(id);
     peer.listed = !address.empty();
+    if (!peer.pinned && peer.listed && address != peer.address) {
+        // A connection to the old address does not show that the host is at the new one, and a
+        // failure to connect to the new one does not show that its process has exited.
+        peer.process = 0;
+        if (peer.control.dialled != nullptr) disconnect(*peer.control.dialled);
+        peer.control.retry_at = {};
+    }
     if (!peer.pinned) peer.moved_to(address);
     if (open_) rearm_timer();
 }
