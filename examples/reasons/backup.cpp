@@ -14,7 +14,7 @@ raftkit::file_snapshots store_in(const std::string& directory) {
 pages state_of(raftkit::file_snapshots& store) {
     auto stored = must(store.open(must(store.list())->front().meta.id));
     raftkit::simple_adapter<pages> machine;
-    auto into = must(machine.restore(stored->manifest().meta));
+    auto into = must(machine.restore(stored->manifest().meta_for_restore()));
     for (raftkit::read_place at; !at.ended;)
         (void)must(into->write(*must(raftkit::next_chunk(*stored, at, 256 * 1024))));
     into->commit();

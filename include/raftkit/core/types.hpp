@@ -3,6 +3,7 @@
 // vote rule.
 
 #include <array>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -141,6 +142,9 @@ struct snapshot_meta {  // what the core needs of a snapshot
     bool installing = false;  // until settle()
     // Only in Machine::restore(), never stored: it replaces the state at one place of this log.
     bool through_log = false;
+    /// The snapshot's schema. It is set only in the argument of a state machine's restore(); see
+    /// snapshot_manifest::meta_for_restore().
+    std::optional<u32> schema{};
     friend bool operator==(const snapshot_meta&, const snapshot_meta&) = default;
 };
 

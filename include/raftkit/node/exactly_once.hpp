@@ -62,7 +62,7 @@ namespace any_member {
 /// Unless noted otherwise, use the member functions only on the apply thread. See
 /// docs/guides/exactly-once.md.
 template <class Machine, once::bounds Bounds = once::bounds{}>
-class exactly_once : public detail::schema_of<Machine> {
+class exactly_once : public detail::schema_of<detail::adapted_machine<Machine>> {
     using inner = detail::adapted_machine<Machine>;
     using conversions = detail::reply_conversions<detail::reply_object_of<Machine>>;
     static constexpr bool converts_replies = conversions::form::converted;

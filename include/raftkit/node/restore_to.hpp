@@ -37,7 +37,7 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
             return {errc::incompatible, 0, snapshot_errors.restore_to_schema, whole.schema};
     }
     if (const error why = check_commands<Machine>(whole.meta.members)) return why;
-    result<restore_writer_of<Machine>> writer = into.restore(whole.meta);
+    result<restore_writer_of<Machine>> writer = into.restore(whole.meta_for_restore());
     if (!writer) return writer.why();
     for (read_place at; !at.ended;) {
         const result<chunk> next = next_chunk(*reader, at, whole.chunk_bytes);

@@ -38,6 +38,13 @@ struct snapshot_manifest {
     // else.
     snapshot_id made_from;
     std::vector<section_meta> sections;
+
+    /// Returns the argument for a state machine's restore(), which is `meta` with its schema set.
+    snapshot_meta meta_for_restore() const {
+        snapshot_meta described = meta;
+        described.schema = schema;
+        return described;
+    }
     friend bool operator==(const snapshot_manifest&, const snapshot_manifest&) = default;
 };
 

@@ -167,6 +167,7 @@ error replacement<Machine>::begin(Machine& machine, log_id at, const replacement
     of->id.at = at;
     snapshot_meta told = *of;
     told.through_log = true;
+    told.schema = part.section;
     result<writer> made = machine.restore(told);
     if (!made) return made.why();
     writer_.emplace(std::move(*made));

@@ -46,7 +46,8 @@ struct replace_job : work_job {
     };
     static void begin_trial(operation& self, error, byte_span) noexcept {
         replace_job& job = *static_cast<machine_step&>(self).job;
-        result<restore_writer_of<Machine>> made = job.machine->restore(job.manifest.meta);
+        result<restore_writer_of<Machine>> made =
+            job.machine->restore(job.manifest.meta_for_restore());
         job.status = made.why();
         if (made) job.trial.emplace(std::move(*made));
         job.port.post(snapshot_step{&job, job.status});

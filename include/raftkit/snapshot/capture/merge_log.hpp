@@ -63,7 +63,7 @@ result<void> merge_log<Machine>::restore(Reader&& from) {
     if (whole.sections.empty())
         return error{errc::corrupt, 0, detail::snapshot_errors.merge_no_sections};
     if (const error why = detail::check_commands<Machine>(whole.meta.members)) return why;
-    result<restore_writer_of<Machine>> writer = machine_.restore(whole.meta);
+    result<restore_writer_of<Machine>> writer = machine_.restore(whole.meta_for_restore());
     if (!writer) return writer.why();
     for (read_place at; !at.ended;) {
         const result<chunk> next = next_chunk(from, at, whole.chunk_bytes);

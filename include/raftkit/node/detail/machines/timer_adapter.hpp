@@ -45,7 +45,7 @@ struct clock_section {
 // Keeps the replicated clock of `Machine`, passes it to every command, and calls on_due(). Use it
 // only on the apply thread.
 template <has_timers Machine>
-class timer_adapter<Machine> : public schema_of<Machine> {
+class timer_adapter<Machine> : public schema_of<untimed_machine<Machine>> {
     using inner = untimed_machine<Machine>;
     static_assert(
         requires(const Machine& machine) {

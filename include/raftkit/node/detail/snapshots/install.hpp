@@ -549,6 +549,8 @@ private:
         }
         enter(restore_phase::awaiting_writer);
         restoring_ = snapshot;
+        if (const kept_snapshots::entry* stored = shared_.saves.kept().find(snapshot.id))
+            restoring_.schema = stored->manifest.schema;
         began_ = parts_.now;
         shared_.progress.begin({bulk_use::restore, {}, snapshot.id, 0, snapshot.bytes});
         parts_.queue.begin_restore(restoring_);

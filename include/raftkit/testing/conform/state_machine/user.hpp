@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <raftkit/base/prng.hpp>
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
@@ -140,6 +141,7 @@ public:
     result<restore_writer_of<Machine>> restore(log_id at) {
         snapshot_meta of;
         of.id = {at, 1};
+        of.schema = raftkit::detail::schema_written_by(machine_);
         return machine_.restore(of);
     }
     // What commit() makes of the log's place.
