@@ -47,6 +47,7 @@ struct throwing_machine {
         if (as_text(asked.body) == "number") throw 1;
         if (as_text(asked.body) == "large") throw std::bad_alloc();
         if (as_text(asked.body) == "wrong") return error{errc::io, 0, "no such table"};
+        if (as_text(asked.body) == "new") return error{errc::incompatible, 0, "unknown command"};
         return {};
     }
     void on_membership(log_id, const configuration&) { may_throw("on_membership"); }
@@ -200,4 +201,11 @@ TEST_CASE(
         (void)writer->write({0, 0, {}, true, true});
         writer->commit();
     });
+}
+
+TEST_CASE("when apply cannot read an entry, the message advises the version that wrote it") {
+    const exit_report seen = apply_all<throwing_machine>({"new"});
+    CAPTURE(seen.error_output);
+    CHECK(has(seen.last_line(), "the version that wrote the entry"));
+    CHECK_FALSE(has(seen.last_line(), "leaves the state unchanged"));
 }

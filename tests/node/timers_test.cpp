@@ -258,3 +258,34 @@ TEST_CASE("the leader keeps undecodable commands out of the log, even forwarded 
     }
     CHECK(c.status(leader).last == last);
 }
+
+TEST_CASE("a restarted leader holds typed commands until it has applied its log or is deposed") {
+    for (const bool deposed : {false, true}) {
+        CAPTURE(deposed);
+        lease_cluster c;
+        const u64 first = c.start_and_elect();
+        REQUIRE(c.send(grant{"a", minutes(10)}));
+        // The restarted nodes do not know that the last entry is committed.
+        const index_t stored = c.status(first).last;
+        c.start_all();
+        u64 elected = 0;
+        // Stop directly after the election, before a follower can acknowledge an entry.
+        for (u64 step = 0; elected == 0 && step < 30'000; ++step) {
+            const u64 id = 1 + step % 3;
+            c.now = c.now + milliseconds(1);
+            (void)c.node(id).poll(c.now);
+            if (c.status(id).role == role_kind::leader) elected = id;
+        }
+        REQUIRE(elected != 0);
+        REQUIRE(c.status(elected).applied < stored);
+        if (deposed) c.cut_off(elected);
+
+        typed_request held(typed::encode<leases>(grant{"b", minutes(10)}));
+        asked<operation> direct;
+        c.node(elected).propose(held);
+        c.node(elected).propose(held.command, direct);
+        REQUIRE(c.run_until([&] { return held.done() && direct.done(); }));
+        CHECK(held.how.code == (deposed ? errc::not_leader : errc::ok));
+        CHECK(direct.how.code == errc::not_started);
+    }
+}

@@ -378,9 +378,7 @@ error applier<Machine>::apply_entries(const item& next) noexcept {
         return log_.apply(*machine_, next.entries, replies_);
     };
     const error why = detail::call_machine(apply, [this] { return log_.failed(); });
-    if (why)
-        detail::print_failure_message(
-            {log_.failed(), "failed", why.where, detail::advice::machine});
+    if (why) detail::print_failure_message(detail::describe_failure(log_.failed(), why));
     return why;
 }
 

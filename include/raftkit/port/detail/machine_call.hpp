@@ -41,6 +41,10 @@ inline constexpr const char* apply =
     "Deploy a version on all members whose apply leaves the state unchanged for this command and "
     "replies with an error. Do not skip the entry on only one member, because its state would then "
     "diverge.";
+inline constexpr const char* incompatible =
+    "This version of the application cannot read the entry. Start the node with the version that "
+    "wrote the entry, or with a later one that can read it. Do not skip the entry, because its "
+    "command may have been acknowledged.";
 inline constexpr const char* members =
     "The entry is committed, so every node will stop at this entry, and again after each restart. "
     "Deploy a version on all members whose on_membership accepts every configuration.";
@@ -90,6 +94,13 @@ struct failure_message {
     static unsigned long long number(u64 value) noexcept { return value; }
     char text[1000];
 };
+
+// Describes a call that has returned the error `why` for a committed entry.
+[[gnu::cold]] inline failure_message describe_failure(machine_call call, error why) noexcept {
+    if (why.code != errc::incompatible) return {call, "failed", why.where, advice::machine};
+    call.advice = advice::incompatible;
+    return {call, "failed", why.where};
+}
 
 // Prints `message` to stderr. It is used for a state machine failure that stops the node but not
 // necessarily the process.

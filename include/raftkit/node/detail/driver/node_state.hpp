@@ -30,9 +30,9 @@ struct node_state {
     bool leads() const noexcept { return core && core->leads(); }
     /// Returns true if a leader is known. If this node leads but is a witness, the result is false,
     /// because the node is about to transfer leadership. The result is also false on a leader while
-    /// `awaits_agreement` is set.
+    /// `awaits_agreement` or `awaits_replay` is set.
     bool knows_leader() const noexcept {
-        return leads() ? !is_witness && !awaits_agreement : bool(leader());
+        return leads() ? !is_witness && !awaits_agreement && !awaits_replay : bool(leader());
     }
     /// Returns true if `request` should be held until a leader is known, instead of failing now.
     bool should_wait_for_leader(const operation& request) const noexcept {
@@ -86,6 +86,10 @@ struct node_state {
     // True while a new leader may be about to enable its typed commands or its timers. Requests
     // wait meanwhile, instead of failing or seeing a stopped clock. level_keeper sets this flag.
     bool awaits_agreement = false;
+    // True until a typed state machine has restored the snapshot and applied the log that the node
+    // had at startup. A leader appends no command meanwhile: if this application version cannot
+    // decode the stored data, its commands would prevent a rollback. recovery_tracker sets the flag.
+    bool awaits_replay = false;
     timer_state timer;  // As of the applier's last completed step.
     appended_clock last_clock;
     listener_list listeners;

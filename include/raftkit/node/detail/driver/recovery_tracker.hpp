@@ -29,6 +29,8 @@ public:
     void start(const std::optional<snapshot_meta>& snapshot, auto&& enter) noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         serve_at_ = state_.core->status().commit;
+        last_at_start_ = state_.core->status().last;
+        state_.awaits_replay = state_.check_command != nullptr;
         awaits_state_ =
             snapshot ? bool(snapshot->id.at.index) : state_.core->status().needs_install;
         if (!snapshot) return enter(node_phase::replaying);
@@ -60,6 +62,8 @@ public:
             snapshots_->installer.stable_reached(state_.core->status().stable);
         }
         const core::status& now = state_.core->status();
+        // A leader may have truncated the log since the start.
+        if (now.applied >= std::min(last_at_start_, now.last)) state_.awaits_replay = false;
         if (state_.phase == node_phase::replaying && now.applied >= serve_at_ && !now.fenced)
             enter(node_phase::serving);
         return {};
@@ -128,7 +132,7 @@ private:
     node_state& state_;
     const owned<Snapshots>& snapshots_;
     Notify notify_;
-    index_t serve_at_, replay_from_;
+    index_t serve_at_, replay_from_, last_at_start_;
     // The node started with an empty state machine that needs a snapshot, and has not loaded one.
     bool awaits_state_ = false;
     recovery_progress progress_;

@@ -66,7 +66,7 @@ public:
         if (state_.leads() && !state_.core->status().serving_reads) return step_down_if_stuck();
         next_check_ = state_.now + state_.options.heartbeat_interval;
         step_down_if_stuck();
-        if (state_.leads() && !state_.closing) raise_if_due();
+        if (state_.leads() && !state_.closing && !state_.awaits_replay) raise_if_due();
     }
 
     void on_role_change(const role_change&) noexcept {

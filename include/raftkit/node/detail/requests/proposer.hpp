@@ -88,6 +88,10 @@ public:
     /// therefore be held until a leader is known.
     void submit(proposal& request) noexcept {
         if (state_.should_wait_for_leader(request)) return waiting_.hold(request);
+        if (leads_before_replay() && !validate(request, 0)) {
+            holds_for_replay_ = true;
+            return waiting_.hold(request);
+        }
         const byte_span command = request.large.valid() ? request.large.bytes() : request.command;
         const u64 bytes = command.size();
         if (!admit(request, bytes) || !prepare(request, command)) return;
@@ -96,6 +100,13 @@ public:
         buffer large = std::move(request.large);
         if (frames_commands()) return track(request, append_command(large.bytes()));
         track(request, state_.core->propose(entry_kind::command, std::move(large), timestamp()));
+    }
+
+    /// Returns true, once, when the proposals that submit() has held during the replay of the log
+    /// must be submitted again, because the replay has completed or leadership was lost.
+    bool take_replay_release() noexcept {
+        return holds_for_replay_ && !leads_before_replay() &&
+               std::exchange(holds_for_replay_, false);
     }
 
     /// Proposes one attempt of an idempotent request. `frame` is the command's header, which holds
@@ -167,6 +178,8 @@ public:
     }
 
 private:
+    bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
+
     // Returns true if `request` may be appended. Otherwise rejects it and returns false. If the
     // request fits into log space that an earlier proposal of this batch has reserved, the checks
     // that hold for the whole batch are skipped.
@@ -195,6 +208,7 @@ private:
             why = state_.check_command(command, state_.agreed_commands);
         if (why && state_.awaits_agreement)
             why = {errc::not_started, 0, service_errors.agreement_pending};
+        if (state_.awaits_replay) why = {errc::not_started, 0, node_errors.recovering};
         if (!why && timers_enabled(state_))
             why = append_clock_entry(state_, admission_, clock_resolution);
         if (why) state_.reject(request, why);
@@ -232,6 +246,7 @@ private:
     pending in_flight_;
     instant cached_at_ = never;
     i64 cached_timestamp_ = 0;
+    bool holds_for_replay_ = false;
 };
 
 }  // namespace detail

@@ -60,7 +60,8 @@ public:
     /// Begins the operations that are in the mailbox or have waited for a leader. Returns true if
     /// there were any.
     bool begin_submitted() noexcept {
-        const bool released = waiting.holds_any() && state_.knows_leader();
+        const bool released =
+            waiting.holds_any() && (proposals.take_replay_release() || state_.knows_leader());
         if (released) resume(waiting.take_held());
         operation* newest_first = state_.inbox.take_submitted();
         if (newest_first == nullptr) return released;
