@@ -85,6 +85,10 @@ public:
     const configuration* members() const noexcept {
         return parts_.core ? &parts_.core->members() : nullptr;
     }
+    /// Returns the core, or null before it has started. The simulators check its invariants.
+    const core::consensus* consensus() const noexcept {
+        return parts_.core ? &*parts_.core : nullptr;
+    }
     const damage* found() const noexcept { return driver_.found(); }
 
     void use_clocks(node_clocks clocks) noexcept {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include <raftkit/testing/check/core_invariants.hpp>
 #include <raftkit/testing/sim/swarm.hpp>
 #include <raftkit/testing/simulation/retrying_client.hpp>
 #include <raftkit/testing/simulation/watched_parts.hpp>
@@ -142,6 +143,8 @@ private:
     node_status status_;
     index_t acknowledged_;  // the highest committed index that the Storage reported as durable
     u32 busy_polls_ = 0;
+    u64 destroyed_processes_ = 0;
+    testing::detail::core_invariants invariants_;
     std::list<command_request> commands_;
     std::list<read_request> reads_;
     change_request change_;
@@ -290,6 +293,7 @@ template <class Node>
 void cluster_member<Node>::destroy_process() {
     if (!state_.disk.crashed()) state_.disk.crash_at(1);
     process_.reset();
+    ++destroyed_processes_;
     shared_.time.drop(id().value);
     alarm_.stop();
     next_poll_at_ = never;
@@ -343,6 +347,12 @@ void cluster_member<Node>::poll() {
     instant next = node().poll(monotonic_time());
     shared_.log.running_node = {};
     if (state_.disk.crashed()) return;
+    if (const char* broken = invariants_.check(node().consensus(), destroyed_processes_)) {
+        shared_.log.fail(
+            "The consensus core of " + name() + " violates its invariant `" + broken + "`.",
+            "If the node has custom components, run their conformance suites. Otherwise this is a "
+            "bug in raftkit; please report it with the seed.");
+    }
     if (next != never) next = next - monotonic_origin_;
     reads_.remove_if([](const read_request& each) { return each.finished; });
     commands_.remove_if([](const command_request& each) { return each.finished; });

@@ -12,6 +12,7 @@
 #include <raftkit/node/compiled/policies.hpp>
 #include <raftkit/node/detail/compiled/machine.hpp>
 #include <raftkit/node/detail/compiled/reader.hpp>
+#include <raftkit/node/detail/node_access.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/store/file.hpp>
@@ -137,14 +138,6 @@ private:
     // The policies are destroyed before the base classes, so that their executors join their
     // threads while the erased_node still exists.
     [[no_unique_address]] Policies policies_;
-};
-
-// Gives drive::loop and drive::manual access to the private implementation of a raftkit::node.
-struct node_access {
-    template <class Node>
-    static auto impl(Node& node) noexcept -> decltype((node.impl_)) {
-        return node.impl_;
-    }
 };
 
 #if !RAFTKIT_BODIES

@@ -4,8 +4,8 @@
 #include <raftkit/node/node.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
 #include <raftkit/testing/sim/hosts/handles.hpp>
-#include <raftkit/testing/sim/hosts/state_machine.hpp>
 #include <raftkit/testing/sim/member_options.hpp>
+#include <raftkit/testing/sim/switched_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -18,7 +18,7 @@ struct hosted_sim_policies : sim_policies {
 };
 
 /// A hosted node whose polls pass through its sim_replica, which runs the checks.
-class hosted_sim_node : public node<observed_group_log, observed_group_transport, hosted_machine,
+class hosted_sim_node : public node<observed_group_log, observed_group_transport, switched_machine,
                                     observed_snapshots, hosted_sim_policies> {
 public:
     using node::node;

@@ -150,6 +150,7 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
     const timed_registers::timer_settings timer{
         plan_->timer_delay, this, [](void* who, const register_state& now) {
             auto* self = static_cast<sim_replica*>(who);
+            RAFTKIT_MARK(hosts_timer_fired);
             self->in_->check.digest(self->id_, now.at.index, digest_of(now));
         }};
     sim_host::process& host = host_->running();
@@ -157,8 +158,8 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
     node_ = std::make_unique<hosted_sim_node>(
         options_, observed_group_log(witness_, host.log.log_of(plan_->id)),
         observed_group_transport(witness_, host.router.transport_of(plan_->id)),
-        hosted_machine({watch(), in_->plan.image_weight, timer}, frame_watch(), timer.delay.ns != 0,
-                       id_ == plan_->witness),
+        switched_machine({watch(), in_->plan.image_weight, timer}, frame_watch(),
+                         timer.delay.ns != 0, id_ == plan_->witness),
         observed_snapshots(witness_, basic_file_snapshots<sim_files>::for_group(
                                          sim_host::snapshot_root, disk().files())),
         hosted_sim_policies{make_policies(in_->plan, numbers, host.executors[plan_->id % 2]),

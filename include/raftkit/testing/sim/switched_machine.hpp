@@ -1,12 +1,10 @@
 #pragma once
-// The state machine of a simulated replica: the registers of the cluster simulator, with idempotent
-// requests and a replicated timer. Whether a replica has timers or acts as a witness is chosen at
-// run time, so that all groups share one node type.
+// The state machine of a simulated node: registers with idempotent requests and a replicated timer.
+// Its features are chosen at run time, so that all runs of a simulator share one node type.
 
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/detail/machines/timer_adapter.hpp>
-#include <raftkit/testing/sim/hosts/coverage.hpp>
 #include <raftkit/testing/sim/observed/keyed_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -37,7 +35,6 @@ public:
         return runs ? instant{static_cast<i64>(found->second)} : never;
     }
     void on_due(const command& entry) {
-        RAFTKIT_MARK(hosts_timer_fired);
         apply_register(mutable_state(), entry.at,
                        register_command(register_op::set, deadline_key, 0));
         timer_.on_fired(timer_.who, state());
@@ -51,12 +48,12 @@ private:
 
 /// Answers the node's questions about its state machine at run time, as precompiled mode does. A
 /// witness follows the rules for witnesses, but keeps its registers for the checkers.
-class hosted_machine : public observed_exactly_once<timed_registers>,
-                       public raftkit::detail::type_erased_proxy {
+class switched_machine : public observed_exactly_once<timed_registers>,
+                         public raftkit::detail::type_erased_proxy {
     using base = observed_exactly_once<timed_registers>;
 
 public:
-    hosted_machine(timed_registers registers, entry_watch watch, bool has_timers, bool is_witness)
+    switched_machine(timed_registers registers, entry_watch watch, bool has_timers, bool is_witness)
         : base(std::move(registers), watch), has_timers_(has_timers), is_witness_(is_witness) {}
 
     bool keeps_clock() const noexcept { return has_timers_; }
@@ -85,6 +82,6 @@ private:
 
 // The member durable_index() would otherwise make replace_state() reject this state machine.
 template <>
-inline constexpr bool holds_two_states<testing::hosted_machine> = true;
+inline constexpr bool holds_two_states<testing::switched_machine> = true;
 
 RAFTKIT_NAMESPACE_END
