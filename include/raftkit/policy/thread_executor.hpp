@@ -14,6 +14,7 @@ namespace detail {
 
 // The worker is allocated on the heap, so that its address survives a move of the executor.
 class worker;
+class work_pool;
 
 }  // namespace detail
 
@@ -47,9 +48,14 @@ namespace hosting {
 
 /// A thread_executor whose copies share one thread, so that many nodes can each use a copy as their
 /// `work_on` policy. The thread starts with the first job, and exits with the last copy.
+///
+/// The executors of a host's groups use a pool of threads instead. The jobs of one group still run
+/// in order and one at a time, but a blocked job does not hold up other groups.
 class shared_executor {
 public:
     shared_executor();
+    /// For hosts: creates an executor for one queue of `pool`.
+    shared_executor(raftkit::detail::work_pool& pool, u64 queue) noexcept;
     shared_executor(const shared_executor& other) noexcept;
     shared_executor& operator=(const shared_executor& other) noexcept;
     /// Waits until the jobs that were given to this copy have run.
@@ -61,8 +67,9 @@ public:
 private:
     void release() noexcept;
 
-    raftkit::detail::worker* worker_;
-    u64 last_job_ = 0;  // The worker's number for this copy's newest job. Its mutex protects this.
+    raftkit::detail::work_pool* pool_;
+    u64 queue_ = 0;
+    u64 pending_ = 0;  // The number of this copy's unfinished jobs. The pool's mutex protects it.
 };
 
 }  // namespace hosting

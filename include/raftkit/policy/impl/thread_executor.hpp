@@ -1,7 +1,6 @@
 #pragma once
-// The thread behind thread_executor and hosting::shared_executor, and its queue.
+// The member functions of thread_executor and hosting::shared_executor.
 
-#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <new>
@@ -9,6 +8,7 @@
 
 #include <raftkit/base/error.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/policy/detail/work_pool.hpp>
 #include <raftkit/policy/thread_executor.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -22,12 +22,7 @@ public:
     worker(worker&&) = delete;
     ~worker();
 
-    // Jobs are numbered from 1. If `number` is not null, it receives the job's number.
-    void run(operation& job, u64* number = nullptr) noexcept;
-    // Waits until the job with this number has run. Jobs may raise `number` meanwhile.
-    void wait_for(const u64& number) noexcept;
-
-    std::atomic<u32> owners{1};  // The copies of a shared_executor.
+    void run(operation& job) noexcept;
 
 private:
     static void work(void* self) noexcept { static_cast<worker*>(self)->work(); }
@@ -35,8 +30,7 @@ private:
     operation* take() noexcept;  // Requires: the guard is held and the queue is not empty
 
     std::mutex guard_;
-    std::condition_variable some_, job_finished_;
-    u64 queued_ = 0, finished_ = 0;
+    std::condition_variable some_;
     operation* first_ = nullptr;
     operation* last_ = nullptr;
     bool ending_ = false;
@@ -57,15 +51,13 @@ RAFTKIT_INLINE worker::~worker() {
     }
 }
 
-RAFTKIT_INLINE void worker::run(operation& job, u64* number) noexcept {
+RAFTKIT_INLINE void worker::run(operation& job) noexcept {
     {
         const std::lock_guard hold(guard_);
         if (thread_.running() || thread_.start(&worker::work, this)) {
             job.next = nullptr;
             (last_ == nullptr ? first_ : last_->next) = &job;
             last_ = &job;
-            ++queued_;
-            if (number != nullptr) *number = queued_;
             some_.notify_one();
             return;
         }
@@ -82,14 +74,7 @@ RAFTKIT_INLINE void worker::work() noexcept {
         hold.unlock();
         job->finish(*job, {}, {});
         hold.lock();
-        ++finished_;
-        job_finished_.notify_all();
     }
-}
-
-RAFTKIT_INLINE void worker::wait_for(const u64& number) noexcept {
-    std::unique_lock hold(guard_);
-    job_finished_.wait(hold, [&] { return finished_ >= number; });
 }
 
 RAFTKIT_INLINE operation* worker::take() noexcept {
@@ -111,26 +96,31 @@ RAFTKIT_INLINE void thread_executor::run(operation& job) noexcept {
 
 namespace hosting {
 
-RAFTKIT_INLINE shared_executor::shared_executor() : worker_(new raftkit::detail::worker) {}
-RAFTKIT_INLINE shared_executor::shared_executor(const shared_executor& other) noexcept
-    : worker_(other.worker_) {
-    ++worker_->owners;
+RAFTKIT_INLINE shared_executor::shared_executor() : pool_(new raftkit::detail::work_pool) {}
+RAFTKIT_INLINE shared_executor::shared_executor(raftkit::detail::work_pool& pool,
+                                                u64 queue) noexcept
+    : pool_(&pool), queue_(queue) {
+    ++pool_->references;
 }
+RAFTKIT_INLINE shared_executor::shared_executor(const shared_executor& other) noexcept
+    : shared_executor(*other.pool_, other.queue_) {}
 RAFTKIT_INLINE shared_executor& shared_executor::operator=(const shared_executor& other) noexcept {
-    if (this == &other || worker_ == other.worker_) return *this;
+    if (this == &other || (pool_ == other.pool_ && queue_ == other.queue_)) return *this;
     release();
-    worker_ = other.worker_;
-    last_job_ = 0;
-    ++worker_->owners;
+    pool_ = other.pool_;
+    queue_ = other.queue_;
+    ++pool_->references;
     return *this;
 }
 RAFTKIT_INLINE shared_executor::~shared_executor() { release(); }
 
-RAFTKIT_INLINE void shared_executor::run(operation& job) noexcept { worker_->run(job, &last_job_); }
+RAFTKIT_INLINE void shared_executor::run(operation& job) noexcept {
+    pool_->run(queue_, job, &pending_);
+}
 
 RAFTKIT_INLINE void shared_executor::release() noexcept {
-    worker_->wait_for(last_job_);
-    if (--worker_->owners == 0) delete worker_;
+    pool_->wait_for(pending_);
+    raftkit::detail::work_pool::release{}(pool_);
 }
 
 }  // namespace hosting

@@ -2,8 +2,8 @@
 // The implementation of drive::shared_loop. It adds to hosting::scheduler everything that is not
 // deterministic: the poller, the clocks, the threads and the snapshot files.
 
-#include <array>
 #include <condition_variable>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -17,6 +17,7 @@
 #include <raftkit/node/hosting/log_scrub_task.hpp>
 #include <raftkit/node/hosting/monitor.hpp>
 #include <raftkit/node/hosting/snapshot_files.hpp>
+#include <raftkit/policy/detail/work_pool.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -37,6 +38,8 @@ public:
                                                   tcp_transport(hosting::tcp_options_of(options)))),
           scheduler_(host_options(options).observe(monitor_), *log_, *network_, scheduler_limits()),
           quota_(options.quota) {}
+    // A removal that is still deleting files uses the other members.
+    ~impl() { workers_->wait_until_idle(); }
 
     result<void> open() {
         const std::string& directory = scheduler_.options().directory;
@@ -66,7 +69,7 @@ public:
         RAFTKIT_ASSERT(is_open_);
         const impl* const outer = std::exchange(running_here, this);
         {
-            hosting::log_scrub_task scrub(scheduler_, monitor_, executors_[0], monotonic_now());
+            hosting::log_scrub_task scrub(scheduler_, monitor_, executor_of(0), monotonic_now());
             for (instant deadline{}; !scheduler_.stopped();) deadline = iterate(deadline, scrub);
         }
         // A Storage such as memory_storage forgets its groups, so no start could tell that the
@@ -100,7 +103,7 @@ private:
             auto& self = static_cast<removal&>(step);
             if (why) return self.complete(why);
             self.finish = &delete_files;
-            self.host.executor_of(self.replica.group).run(self);
+            self.host.workers_->run(self.replica.group, self);
         }
         static void delete_files(operation& step, error why, byte_span) noexcept {
             auto& self = static_cast<removal&>(step);
@@ -149,10 +152,8 @@ private:
                                                   replica.group);
     }
 
-    // An executor runs its jobs in order, and a node relies on that, so a group uses only one.
-    hosting::shared_executor& executor_of(u64 group) noexcept {
-        return executors_[group % executors_.size()];
-    }
+    // The host's own jobs use the queue of group 0, which is not a valid group id.
+    hosting::shared_executor executor_of(u64 group) noexcept { return {*workers_, group}; }
 
     instant iterate(instant deadline, hosting::log_scrub_task& scrub) noexcept {
         mailbox& inbox = scheduler_.inbox();
@@ -213,8 +214,7 @@ private:
     hosting::router_counters network_counters_;
     std::mutex joining_;
     thread thread_;
-    // Their destructors wait for removals that use the other members, so they come last.
-    std::array<hosting::shared_executor, 2> executors_;
+    std::unique_ptr<detail::work_pool, detail::work_pool::release> workers_{new detail::work_pool};
 };
 
 RAFTKIT_INLINE shared_loop::shared_loop(const host_options& options)
