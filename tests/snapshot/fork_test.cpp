@@ -68,3 +68,20 @@ TEST_CASE("an image that is dropped leaves no child behind") {
     CHECK(::waitpid(-1, nullptr, WNOHANG) == -1);
     CHECK(errno == ECHILD);
 }
+
+TEST_CASE("only a child that finishes completes an image, even if SIGCHLD is ignored") {
+    enum outcome { finishes, is_killed, exits_early, fails };
+    const numbers state(1000, 5u);
+    const auto previous = std::signal(SIGCHLD, SIG_IGN);
+    for (const outcome child : {finishes, is_killed, exits_early, fails}) {
+        CAPTURE(child);
+        result<fork_image> image = fork_image::of([&](child_input& to) {
+            (void)to.write(std::as_bytes(std::span(state)));
+            if (child == is_killed) std::raise(SIGKILL);
+            if (child == exits_early) ::_exit(0);
+            return child == finishes;
+        });
+        CHECK(read_all(image.value()).why().code == (child == finishes ? errc::ok : errc::io));
+    }
+    std::signal(SIGCHLD, previous);
+}

@@ -8,6 +8,9 @@
 // The child has one thread and this function alone. It may allocate and read memory, but must not
 // wait for anything that another thread was to do: locks that were held when it was made stay held.
 // It keeps no descriptor but its pipe, so no lock and no connection lives on in it.
+//
+// The child confirms completion through shared memory, because its exit status is lost if the
+// application ignores SIGCHLD or reaps every child in a handler.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +23,7 @@
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/io/detail/shared_flag.hpp>
 
 #if RAFTKIT_DETAIL_LINUX
 #include <sys/prctl.h>
@@ -49,17 +53,24 @@ private:
 class child_output {
 public:
     child_output(int fd, pid_t child) noexcept : fd_(fd), child_(child) {}
-    child_output(child_output&& other) noexcept
-        : fd_(std::exchange(other.fd_, -1)), child_(std::exchange(other.child_, 0)) {}
+    /// Takes a child that sets `completed` after its last write.
+    child_output(int fd, pid_t child, detail::shared_flag completed) noexcept
+        : fd_(fd), child_(child), completed_(std::move(completed)) {}
+    child_output(child_output&& other) noexcept : child_output(-1, 0) { *this = std::move(other); }
     child_output& operator=(child_output&& other) noexcept {
         std::swap(fd_, other.fd_);
         std::swap(child_, other.child_);
+        std::swap(status_, other.status_);
+        std::swap(completed_, other.completed_);
         return *this;
     }
     ~child_output() {
+        // The id of a child that was already reaped may belong to another process by now.
+        if (child_ > 0 && ::waitpid(child_, nullptr, WNOHANG) == 0) {
+            ::kill(child_, SIGKILL);
+            reap();
+        }
         if (fd_ >= 0) ::close(fd_);
-        if (child_ > 0) ::kill(child_, SIGKILL);
-        (void)reap();
     }
 
     // Blocks until there is something. 0: the child said all and ended well; `io` if it did not.
@@ -69,25 +80,25 @@ public:
             if (got > 0) return static_cast<u64>(got);
             if (got < 0 && errno == EINTR) continue;
             if (got < 0) return error{errc::io, errno, detail::io_errors.child_read};
-            if (const int how = reap(); how != 0)
-                return error{errc::io, 0, detail::io_errors.child_exited, static_cast<u64>(how)};
-            return u64{0};
+            reap();
+            if (completed_.valid() ? completed_.is_set() : status_ == 0) return u64{0};
+            return error{errc::io, 0, detail::io_errors.child_exited,
+                         status_ == unknown ? 0 : static_cast<u64>(status_)};
         }
     }
 
 private:
-    // How it ended, as waitpid() says it; 0 again afterwards.
-    int reap() noexcept {
-        int how = 0;
-        if (child_ <= 0) return ended_;
-        while (::waitpid(child_, &how, 0) < 0 && errno == EINTR) continue;
+    static constexpr int unknown = -1;
+
+    void reap() noexcept {
+        while (child_ > 0 && ::waitpid(child_, &status_, 0) < 0 && errno == EINTR) continue;
         child_ = 0;
-        return ended_ = how;
     }
 
     int fd_;
     pid_t child_;
-    int ended_ = 0;
+    int status_ = unknown;  // The exit status, as waitpid() reports it.
+    detail::shared_flag completed_;
 };
 
 namespace detail {
@@ -111,6 +122,8 @@ inline void close_all_but(int kept) noexcept {
 // write(child_input&) -> bool runs in the child; false: what was read so far is worth nothing.
 template <class Write>
 result<child_output> run_in_child(Write&& write) noexcept {
+    detail::shared_flag completed = detail::shared_flag::create();
+    if (!completed.valid()) return error{errc::no_space, errno, detail::io_errors.child_fork};
     int ends[2];
     if (::pipe(ends) != 0) return error{errc::io, errno, detail::io_errors.child_pipe};
     (void)::fcntl(ends[0], F_SETFD, FD_CLOEXEC);
@@ -122,11 +135,12 @@ result<child_output> run_in_child(Write&& write) noexcept {
 #endif
         detail::close_all_but(ends[1]);
         child_input to(ends[1]);
-        detail::end_child(write(to));
+        if (write(to)) completed.set();
+        detail::end_child(completed.is_set());
     }
     const int failed = errno;
     ::close(ends[1]);
-    if (child > 0) return child_output(ends[0], child);
+    if (child > 0) return child_output(ends[0], child, std::move(completed));
     ::close(ends[0]);
     return error{failed == EAGAIN ? errc::busy : errc::no_space, failed,
                  detail::io_errors.child_fork};
