@@ -10,6 +10,7 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
@@ -28,7 +29,7 @@ public:
     impl(const host_options& options, detail::owned<hosting::shared_log> log,
          detail::owned<hosting::router> network)
         : has_custom_log_(log),
-          snapshot_root_(options.directory + "/snap"),
+          snapshot_root_(detail::anchored_path<posix_files>(options.directory + "/snap")),
           monitor_(options, &monotonic_now),
           log_(log ? std::move(log)
                    : detail::make_owned<hosting::shared_log>(hosting::wal_options_of(options),

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/snapshot/store/deduplicating/content_cut.hpp>
 #include <raftkit/snapshot/store/deduplicating/recipe.hpp>
 #include <raftkit/snapshot/store/impl/file.hpp>
@@ -24,7 +25,7 @@ template <class Files>
 struct deduplicating_catalog {
     deduplicating_catalog(Files with, std::string directory, cut_options how)
         : files(with),
-          root(std::move(directory)),
+          root(anchored_path<Files>(std::move(directory))),
           cuts(how),
           recipes(root + "/recipes", with),
           staged(root + "/staged", with),

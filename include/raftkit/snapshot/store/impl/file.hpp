@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file/catalog.hpp>
@@ -40,7 +41,7 @@ basic_file_snapshots<Files>::basic_file_snapshots(std::string directory) noexcep
 template <class Files>
 basic_file_snapshots<Files>::basic_file_snapshots(std::string directory, Files files) noexcept
     : shared_(new shared{std::make_shared<snapshot_disk::file_catalog<Files>>(
-          std::move(files), std::move(directory))}) {}
+          std::move(files), detail::anchored_path<Files>(std::move(directory)))}) {}
 template <class Files>
 basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(
     const std::string& parent) noexcept {
@@ -51,7 +52,7 @@ basic_file_snapshots<Files> basic_file_snapshots<Files>::for_group(const std::st
                                                                    Files files) noexcept {
     RAFTKIT_ASSERT(!parent.empty());
     basic_file_snapshots store({}, std::move(files));
-    store.catalog().shared_parent = parent;
+    store.catalog().shared_parent = detail::anchored_path<Files>(parent);
     return store;
 }
 template <class Files>

@@ -8,6 +8,7 @@
 //   log.salvaged/    a complete copy, which the next open() renames to log/
 //   log.damaged-N/   a corrupt log that was replaced, and that nothing opens again
 
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/storage/shared/detail/inner_storage.hpp>
 #include <raftkit/storage/shared/detail/salvage.hpp>
 #include <raftkit/storage/wal/impl/wal.hpp>
@@ -25,7 +26,7 @@ public:
     wal_directory(wal_options options, Files files, Runner runner)
         : log(options_for_log(options), files, std::move(runner)),
           files_(files),
-          root_(std::move(options.directory)) {}
+          root_(detail::anchored_path<Files>(std::move(options.directory))) {}
 
     result<bool> exists() noexcept {
         // open() reports a node.identity that is corrupt or unreadable.

@@ -6,6 +6,7 @@
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/engine.hpp>
@@ -24,7 +25,9 @@ struct basic_wal<Files, Runner>::parts {
     using log_engine = wal_engine<Files, typename Runner::clock_type>;
 
     parts(wal_options with, Files on, Runner by)
-        : options(std::move(with)), files(std::move(on)), runner(std::move(by)) {}
+        : options(std::move(with)), files(std::move(on)), runner(std::move(by)) {
+        options.directory = detail::anchored_path<Files>(std::move(options.directory));
+    }
 
     wal_options options;
     Files files;
