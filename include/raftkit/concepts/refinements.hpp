@@ -12,6 +12,7 @@
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/port/detail/clock_entry.hpp>
+#include <raftkit/port/detail/wrapper_sections.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -24,25 +25,36 @@ concept clocked_machine = requires(Machine& machine, const entry_view& entry) {
     { machine.timer_state() } -> std::same_as<timer_state>;
 };
 
-inline bool has_clock_section(const snapshot_manifest& snapshot) noexcept {
-    bool found = false;
-    for (const section_meta& each : snapshot.sections)
-        found |= each.name == core::clock_section_name;
-    return found;
-}
+// A state machine, such as exactly_once, that accepts commands with request ids. Any thread can
+// also ask it for the log time, the clock that the timestamps of log entries define.
+template <class Machine>
+concept keyed_machine = requires { requires Machine::takes_request_keys; };
+
+template <class Machine>
+concept names_its_sections = sectioned_image<image_of<Machine>>;
 
 }  // namespace detail
 
-/// Returns `incompatible` if `Machine` cannot restore the snapshot `of`, and no error otherwise.
-/// The node calls this before it changes any state. Thread-safe.
+/// Returns `incompatible` if `Machine` cannot restore the snapshot `of`, `corrupt` if the snapshot
+/// has no sections, and no error otherwise. Thread-safe.
+///
+/// This is the one check that a snapshot passes before it is stored or read: at startup, in
+/// InstallSnapshot, in `begin_with`, replace_state() and restore_to(), and before a merge.
 template <class Machine>
 error check_readable(const snapshot_manifest& of) noexcept {
+    if (of.sections.empty()) return {errc::corrupt, 0, detail::snapshot_errors.no_sections};
     if constexpr (stateless_machine<Machine>) return {};
     if (of.codec == stateless_codec)
         return {errc::incompatible, 0, detail::snapshot_errors.from_witness};
     if (of.codec != 0) {
         return {errc::incompatible, 0, detail::snapshot_errors.needs_codec, of.codec};
     }
+    if (of.sections.front().origin == section_origin::delta)
+        return {errc::incompatible, 0, detail::snapshot_errors.needs_base};
+    const bool has_table = detail::names_its_sections<Machine> ? detail::has_table_section(of)
+                                                               : detail::starts_with_table_name(of);
+    if (has_table && !detail::keyed_machine<Machine>)
+        return {errc::incompatible, 0, detail::snapshot_errors.needs_exactly_once};
     if (!detail::clocked_machine<Machine> && detail::has_clock_section(of))
         return {errc::incompatible, 0, detail::service_errors.snapshot_timers};
     bool reads = of.schema == 0;
@@ -88,10 +100,6 @@ constexpr u32 command_version_of(const Machine& machine) noexcept {
         return commands_of<Machine>;
     }
 }
-// A state machine, such as exactly_once, that accepts commands with request ids. Any thread can
-// also ask it for the log time, the clock that the timestamps of log entries define.
-template <class Machine>
-concept keyed_machine = requires { requires Machine::takes_request_keys; };
 template <class Machine>
 concept maybe_keyed = keyed_machine<Machine> || is_proxy<Machine>;
 template <class Machine>

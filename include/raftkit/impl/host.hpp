@@ -12,6 +12,7 @@
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/open.hpp>
+#include <raftkit/snapshot/detail/backup.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/snapshot/store/metadata.hpp>
 #include <raftkit/storage/identity.hpp>
@@ -94,11 +95,11 @@ public:
     result<void> start(const open_options& options, presets::log_lines* log, bool ignores_deltas) {
         if (!options.begin_with.empty()) {
             if constexpr (keeping_store<typename Node::store_type>) {
-                auto open_snapshot = [&] {
-                    return open_published(posix_files{}, options.begin_with);
-                };
+                backup_source<file_snapshots::reader> backup{
+                    options.begin_with,
+                    [](const std::string& path) { return open_published(posix_files{}, path); }};
                 // If the import fails, opening the node below fails with the same error.
-                const result<bool> imported = node_.bootstrap_if_new(open_snapshot);
+                const result<bool> imported = node_.bootstrap_if_new(backup);
                 begin_with_ignored = imported && !*imported;
             } else {
                 return error{errc::invalid_option, 0, option_errors.begin_with_needs_store};

@@ -10,6 +10,7 @@
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/open.hpp>
+#include <raftkit/snapshot/detail/backup.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -141,7 +142,7 @@ result<host_base*> open_group(const std::shared_ptr<drive::shared_loop>& loop,
     if (!options.begin_with.empty() && created->options().bootstrap) {
         if constexpr (keeping_store<store>) {
             const result<bool> imported = created->bootstrap_if_new(
-                [&] { return detail::open_initial_snapshot(options.begin_with); });
+                backup_source<file_snapshots::reader>{options.begin_with, &open_initial_snapshot});
             if (!imported) return imported.why();
             group->begin_with_ignored = !*imported;
         } else {

@@ -15,6 +15,8 @@
 #include <raftkit/node/applier.hpp>
 #include <raftkit/snapshot/archive.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
+#include <raftkit/snapshot/detail/last_change.hpp>
+#include <raftkit/snapshot/detail/load.hpp>
 #include <raftkit/snapshot/options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -31,26 +33,18 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
     result<typename Store::reader> reader = from.open(id);
     if (!reader) return reader.why();
     const snapshot_manifest& whole = reader->manifest();
-    if (whole.sections.empty()) return {errc::corrupt, 0, snapshot_errors.restore_to_no_sections};
-    if constexpr (versioned_machine<Machine>) {
-        if (!Machine::reads(whole.schema))
-            return {errc::incompatible, 0, snapshot_errors.restore_to_schema, whole.schema};
-    }
     if (const error why = check_commands<Machine>(whole.meta.members)) return why;
-    result<restore_writer_of<Machine>> writer = into.restore(whole.meta_for_restore());
+    result<restore_writer_of<Machine>> writer =
+        detail::load_snapshot(into, *reader, whole.meta_for_restore());
     if (!writer) return writer.why();
-    for (read_place at; !at.ended;) {
-        const result<chunk> next = next_chunk(*reader, at, whole.chunk_bytes);
-        if (!next) return next.why();
-        if (const result<void> written = writer->write(*next); !written) return written.why();
-    }
     writer->commit();
     return {};
 }
 
 // `reached`: where the machine is, and then was brought to.
 template <class Machine, class Store>
-error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reached) {
+error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reached,
+             last_change& changed) {
     applier<Machine> queue(into);
     queue.starts_at(plan.state.at.index);
     for (const archived_log& each : plan.logs) {
@@ -72,6 +66,7 @@ error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reach
             queue.range(all.slice(first, last), false);
             queue.step(nullptr, {});
             if (queue.progress().failed) return queue.progress().failed;
+            changed.record(all.slice(first, last));
             reached = {last, all.term};
         }
     }
@@ -79,7 +74,7 @@ error replay(Store& from, const restore_plan& plan, Machine& into, log_id& reach
 }
 
 template <class Machine, class Store>
-result<log_id> restore_at(Machine& into, Store& from, restore_target target) {
+result<log_id> restore_at(Machine& into, Store& from, restore_target target, last_change& changed) {
     static_assert(diagnose_state_machine<Machine>::checked &&
                   diagnose_snapshot_store<Store>::checked);
     const result<std::vector<snapshot_manifest>> listing = from.list();
@@ -102,16 +97,20 @@ result<log_id> restore_at(Machine& into, Store& from, restore_target target) {
             if (why) return why;
         }
         log_id reached = plan->state.at;
-        if (const error why = replay(from, *plan, into, reached)) return why;
+        if (const error why = replay(from, *plan, into, reached, changed)) return why;
         return reached;
     }
 }
 
-template <class Image, class Writer>
+template <class Machine, class Image, class Writer>
 result<snapshot_manifest> write_image(Image& image, u32 chunk_bytes, Writer& into) {
     for (chunk_pump<Image> pump(chunk_bytes); !pump.ended();) {
         if (pump.at_section()) {
-            const result<void> begun = into.begin_section(pump.describe(image));
+            section_meta section = pump.describe(image);
+            if (keyed_machine<Machine> && pump.sections() == 1 &&
+                section.name == table_section_name)
+                mark_as_table(section);
+            const result<void> begun = into.begin_section(section);
             if (!begun) return begun.why();
         }
         const result<chunk> next = pump.pull(image);
@@ -128,19 +127,21 @@ result<snapshot_manifest> write_image(Image& image, u32 chunk_bytes, Writer& int
 // missing, `detail` is the first of them; after an error the machine is not to be used.
 template <class Machine, class Store>
 result<index_t> restore_to(Machine& into, Store& from, restore_target target) {
-    const result<log_id> reached = detail::restore_at(into, from, target);
+    detail::last_change changed;
+    const result<log_id> reached = detail::restore_at(into, from, target, changed);
     return reached ? result<index_t>(reached->index) : result<index_t>(reached.why());
 }
 
 // The state at the target as a snapshot in `shelf`, a store that has recovered: a new cluster
 // begins with it (open_options::begin_with, node::bootstrap_from). `through`: a machine at its
-// beginning.
+// beginning. Fails with `not_applied` if its image reports a position before the last command.
 template <class Machine, class Store, class Shelf>
 result<snapshot_manifest> restore_as_snapshot(Machine& through, Store& from, restore_target target,
                                               Shelf& shelf) {
-    const result<log_id> reached = detail::restore_at(through, from, target);
+    detail::last_change changed;
+    const result<log_id> reached = detail::restore_at(through, from, target, changed);
     if (!reached) return reached.why();
-    result<image_of<Machine>> image = through.capture();
+    result<image_of<Machine>> image = changed.capture(through);
     if (!image) return image.why();
     snapshot_manifest asked;
     // Above these bits the nonce counts a node's saves. Drawn, so that the same moment may be had
@@ -151,7 +152,7 @@ result<snapshot_manifest> restore_as_snapshot(Machine& through, Store& from, res
     if constexpr (versioned_machine<Machine>) asked.schema = Machine::schema;
     auto into = shelf.create(asked);
     if (!into) return into.why();
-    return detail::write_image(*image, asked.chunk_bytes, *into);
+    return detail::write_image<Machine>(*image, asked.chunk_bytes, *into);
 }
 
 RAFTKIT_NAMESPACE_END

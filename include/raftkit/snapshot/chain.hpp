@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <raftkit/snapshot/delta.hpp>
+#include <raftkit/snapshot/detail/chain_reader.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -42,19 +43,7 @@ inline snapshot_chain chain_of(const std::vector<snapshot_manifest>& stored, sna
 
 // The snapshot that all of them are. Requires: a chain that is not empty.
 inline snapshot_manifest resolve(const snapshot_chain& links) {
-    snapshot_manifest whole = *links.back();
-    whole.made_from = {};
-    if (links.size() == 1) return whole;
-    whole.sections.clear();
-    whole.took = {};
-    for (const snapshot_manifest* each : links) {
-        whole.sections.insert(whole.sections.end(), each->sections.begin(), each->sections.end());
-        whole.took = whole.took + each->took;
-    }
-    whole.meta.sections = static_cast<u32>(whole.sections.size());
-    whole.meta.bytes = bytes_of(whole.sections);
-    whole.meta.digest = digest_of(whole.sections);
-    return whole;
+    return detail::join_manifests(links);
 }
 
 // The snapshots that there are: those that no other one was made from. Of `stored`, newest first.

@@ -26,8 +26,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 template <class Parts>
-concept archiving_parts = keeping_store<typename Parts::store_type> &&
-                          requires(typename Parts::policies_type& rules) { rules.archive; };
+concept archiving_parts = requires(typename Parts::policies_type& rules) { rules.archive; };
 
 namespace detail {
 

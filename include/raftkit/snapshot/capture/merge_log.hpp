@@ -12,6 +12,8 @@
 
 #include <utility>
 
+#include <raftkit/snapshot/detail/last_change.hpp>
+#include <raftkit/snapshot/detail/load.hpp>
 #include <raftkit/snapshot/log_feed.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 
@@ -33,10 +35,11 @@ public:
     log_id at() const noexcept { return at_; }
     const Machine& machine() const noexcept { return machine_; }
     // `busy`: the last entries are parts of a state that replaces this one; more must follow.
+    // Fails with `not_applied` if the image reports a position before the last command.
     result<image_of<Machine>> capture() {
         if (log_.incoming().open())
             return error{errc::busy, 0, detail::snapshot_errors.merge_inside_replace};
-        return machine_.capture();
+        return changed_.capture(machine_);
     }
     // What a store is asked for to take it. `nonce`: no other snapshot has it (snapshot_id).
     snapshot_manifest manifest(u64 nonce) const {
@@ -51,6 +54,7 @@ public:
 private:
     Machine machine_;
     log_feed<Machine> log_;
+    detail::last_change changed_;
     log_id at_;
     configuration members_;
     u32 chunk_bytes_ = 0;
@@ -60,19 +64,13 @@ template <class Machine>
 template <class Reader>
 result<void> merge_log<Machine>::restore(Reader&& from) {
     const snapshot_manifest& whole = from.manifest();
-    if (whole.sections.empty())
-        return error{errc::corrupt, 0, detail::snapshot_errors.merge_no_sections};
     if (const error why = detail::check_commands<Machine>(whole.meta.members)) return why;
-    result<restore_writer_of<Machine>> writer = machine_.restore(whole.meta_for_restore());
+    result<restore_writer_of<Machine>> writer =
+        detail::load_snapshot(machine_, from, whole.meta_for_restore());
     if (!writer) return writer.why();
-    for (read_place at; !at.ended;) {
-        const result<chunk> next = next_chunk(from, at, whole.chunk_bytes);
-        if (!next) return next.why();
-        const result<void> written = writer->write(*next);
-        if (!written) return written;
-    }
     writer->commit();
     log_.incoming().drop();
+    changed_ = {};
     at_ = whole.meta.id.at;
     members_ = whole.meta.members;
     chunk_bytes_ = whole.chunk_bytes;
@@ -96,6 +94,7 @@ result<void> merge_log<Machine>::apply(run_view entries) {
         if (!now) return now.why();
         members_ = std::move(*now);
     }
+    changed_.record(entries);
     at_ = {entries.last(), entries.term};
     return {};
 }

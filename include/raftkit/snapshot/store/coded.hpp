@@ -107,8 +107,25 @@ public:
     {
         return base::file_of(id, 0);  // the chunks of all sections
     }
+    /// Decodes the backup that `begin_with` names with this store's codecs. Fails as open() does.
+    template <class Reader>
+    auto decode_backup(result<Reader> stored, const std::string& directory) {
+        return decode(base::decode_backup(std::move(stored), directory));
+    }
 
 private:
+    template <class Inner>
+    result<coded_reader<Inner, codecs>> decode(result<Inner> inner) {
+        if (!inner) return inner.why();
+        const snapshot_manifest& stored = inner->manifest();
+        if (coded_snapshot::is_staged(stored)) {
+            return error{errc::not_found, 0, detail::store_errors.coded_no_snapshot,
+                         stored.meta.id.at.index.value};
+        }
+        result<snapshot_manifest> manifest = plain_of(stored);
+        if (!manifest) return manifest.why();
+        return coded_reader<Inner, codecs>::begin(std::move(*inner), std::move(*manifest), codecs_);
+    }
     result<snapshot_manifest> plain_of(const snapshot_manifest& stored) {
         if (stored.codec == 0) return stored;
         return codecs_.template with<snapshot_manifest>(
@@ -183,13 +200,7 @@ auto coded<Store, Codec, Older...>::take_staged(const detail::frame_builder* nex
 
 template <class Store, class Codec, class... Older>
 auto coded<Store, Codec, Older...>::open(snapshot_id id) -> result<reader> {
-    result<typename base::reader> inner = base::open(id);
-    if (!inner) return inner.why();
-    if (coded_snapshot::is_staged(inner->manifest()))
-        return error{errc::not_found, 0, detail::store_errors.coded_no_snapshot, id.at.index.value};
-    result<snapshot_manifest> manifest = plain_of(inner->manifest());
-    if (!manifest) return manifest.why();
-    return reader::begin(std::move(*inner), std::move(*manifest), codecs_);
+    return decode(base::open(id));
 }
 
 template <class Store, class Codec, class... Older>

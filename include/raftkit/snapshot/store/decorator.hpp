@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <raftkit/concepts/diagnose.hpp>
+#include <raftkit/snapshot/detail/backup.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 #include <raftkit/snapshot/store/clock.hpp>
 
@@ -67,6 +68,16 @@ template <class Store, class How>
 using decorated_home = std::shared_ptr<decorated_store<Store, How>>;
 
 namespace detail {
+
+template <class Store>
+struct merge_of {
+    using type = void;
+};
+template <class Store>
+    requires requires { typename Store::merge; }
+struct merge_of<Store> {
+    using type = typename Store::merge;
+};
 
 // A writer that was moved from has no home any more, and says itself that it has ended.
 template <class Home, class Call>
@@ -177,6 +188,7 @@ class store_decorator {
 public:
     using writer = writer_decorator<Store, How>;
     using reader = reader_decorator<Store, How>;
+    using merge = typename detail::merge_of<Store>::type;
     static constexpr bool keeps_none = !keeping_store<Store>, discards = discarding_store<Store>;
     static constexpr bool keeps_metadata_only = metadata_store<Store>;
     static constexpr bool keeps_deltas = chaining_store<Store>;
@@ -231,6 +243,11 @@ public:
         requires locating_store<Store>
     {
         return home_->store.file_of(id, section);
+    }
+    /// Decodes the backup that `begin_with` names, as the inner store does.
+    template <class Reader>
+    auto decode_backup(result<Reader> stored, const std::string& directory) {
+        return detail::decode_backup(inner(), std::move(stored), directory);
     }
 
 protected:

@@ -53,6 +53,22 @@ public:
         return catalog_->sizes.of(of.meta.id, of.meta.bytes);
     }
     std::string file_of(snapshot_id id, u32) const { return catalog_->recipes.file_of(id, 0); }
+    /// Decodes the backup that `begin_with` names. `stored` reads `directory`, which is either a
+    /// plain snapshot or a snapshot in the folder `recipes` of another deduplicating store. Blocks,
+    /// and does not change that store. Fails with `not_found` if its folder `pool` is missing.
+    static result<reader> decode_backup(result<inner_reader> stored, const std::string& directory)
+        requires std::is_same_v<Files, posix_files>
+    {
+        if (!stored) return stored.why();
+        if (stored->manifest().codec != recipe_codec)
+            return reader(nullptr, std::move(*stored), nullptr);
+        result<recipe> found = load_recipe(*stored);
+        if (!found) return found.why();
+        const auto source = std::make_shared<catalog>(Files{}, directory + "/../..", cut_options{});
+        if (const error why = source->pool.open_read_only().why()) return why;
+        return reader(source, std::move(*stored),
+                      std::make_shared<const recipe>(std::move(*found)));
+    }
 
 private:
     result<void> left_by(result<void> gone) {
@@ -76,7 +92,9 @@ public:
            std::shared_ptr<const recipe> of) noexcept
         : catalog_(std::move(from)), inner_(std::move(inner)), of_(std::move(of)) {}
 
-    const snapshot_manifest& manifest() const noexcept { return of_->plain; }
+    const snapshot_manifest& manifest() const noexcept {
+        return of_ ? of_->plain : inner_.manifest();
+    }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max);
     result<void> digests(u32 section, u64 first, std::span<digest128> into);
     result<void> read_from_disk() noexcept {
@@ -90,7 +108,7 @@ private:
 
     std::shared_ptr<catalog> catalog_;
     inner_reader inner_;
-    std::shared_ptr<const recipe> of_;
+    std::shared_ptr<const recipe> of_;  // Null for a backup that is not deduplicated.
     bool from_disk_ = false;
     std::vector<std::byte> last_;  // the chunk of which a part was asked for
     std::size_t last_number_ = 0;
@@ -217,6 +235,7 @@ void deduplicating<Files>::collect() noexcept {
 
 template <class Files>
 result<chunk> deduplicating<Files>::reader::read(u32 section, u64 offset, u32 bytes_max) {
+    if (!of_) return inner_.read(section, offset, bytes_max);
     const auto fill = [&](u64 at, mutable_byte_span rest) -> result<std::size_t> {
         for (u32 before = 0; before < section; ++before) at += of_->plain.sections[before].bytes;
         const auto [number, begin] = of_->chunk_at(at);
@@ -248,6 +267,7 @@ result<void> deduplicating<Files>::reader::fetch_last(std::size_t number) {
 template <class Files>
 result<void> deduplicating<Files>::reader::digests(u32 section, u64 first,
                                                    std::span<digest128> into) {
+    if (!of_) return inner_.digests(section, first, into);
     if (const error why = check_digests(of_->plain, section, first, into.size())) return why;
     if (into.empty()) return {};
     const u64 at = chunk_number(of_->plain, section, first) * 16;

@@ -22,6 +22,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
+inline constexpr std::string_view published_prefix = "snap-";
 inline constexpr u32 frame_digest_bytes = 16, frame_tail_bytes = frame_digest_bytes + 4;
 
 // Formats `id` as it appears in directory and object names.

@@ -17,11 +17,13 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/snapshot/copy.hpp>
+#include <raftkit/snapshot/detail/backup.hpp>
 #include <raftkit/snapshot/detail/store/inner_recovery.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -71,6 +73,11 @@ public:
     {
         const result<void> near = of_->local.forget_staged(), far = of_->remote.forget_staged();
         return near ? far : near;
+    }
+    /// Decodes the backup that `begin_with` names, as the local store does.
+    template <class Reader>
+    auto decode_backup(result<Reader> stored, const std::string& directory) {
+        return detail::decode_backup(of_->local, std::move(stored), directory);
     }
     // Snapshots that should have moved and could not. Any thread, also of a copy.
     u64 stranded() const noexcept { return of_->stranded; }

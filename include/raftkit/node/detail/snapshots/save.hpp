@@ -205,6 +205,8 @@ private:
             const snapshot_meta& base_meta = newest->manifest.meta;
             const image* const state = bases_.stored_at(base_meta.id.at.index);
             if (state == nullptr || !can_extend_chain(newest->manifest)) return nullptr;
+            // A chain has a single schema, which its newest link states.
+            if (newest->manifest.schema != schema_written_by(parts_.machine)) return nullptr;
             // One corrupt file can make a whole chain of deltas unusable. If only one snapshot is
             // stored and the retention policy would keep two, the next snapshot is therefore a full
             // one.
@@ -236,6 +238,8 @@ private:
             if (merge_ || shared_.closing() || newest == nullptr) return;
             const snapshot_manifest& chain = newest->manifest;
             if (deltas_in(chain).deltas == 0 || can_extend_chain(chain)) return;
+            if (const error why = readable_check_of(parts_.machine)(chain))
+                return report_merge_failure(why);
             merge_.emplace(parts_.snapshots, chain_image<store>(parts_.snapshots, chain.meta.id),
                            in_place_of(chain), parts_.options.for_snapshots(), parts_.port());
             shared_.run_now(*merge_);
@@ -247,7 +251,17 @@ private:
         if (!merge_->done) return shared_.run_throttled(*merge_);
         if (merge_->listing())
             shared_.saves.relisted(*merge_->listing(), parts_.now, shared_.actions);
+        const error why = merge_->status;
         merge_.reset();
+        // A newer snapshot cancels the merge or removes its chain, which is not a failure.
+        if (why && why.code != errc::cancelled && why.code != errc::not_found)
+            report_merge_failure(why);
+    }
+
+    [[gnu::cold]] void report_merge_failure(error why) {
+        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
+        const log_id at = newest != nullptr ? newest->manifest.meta.id.at : log_id{};
+        parts_.notify(snapshot_failed{bulk_use::save, at, why, "merge", {}});
     }
 
     Parts& parts_;

@@ -8,12 +8,13 @@
 //
 // Invariants: the disk is read once. A failed import also fails open(), so that the node cannot
 // start without the requested state. After a crash, the next open() completes an import whose
-// snapshot is still marked `installing`.
+// snapshot is still marked `installing`. A rejected snapshot leaves nothing on the disk.
 
 #include <array>
 
 #include <raftkit/node/detail/startup/startup.hpp>
 #include <raftkit/snapshot/copy.hpp>
+#include <raftkit/snapshot/detail/load.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -33,9 +34,15 @@ public:
     result<bool> import_snapshot(auto& snapshot) {
         const error no_configuration{errc::invalid_option, 0, option_errors.bootstrap_missing};
         if (parts_.storage_open) return error{errc::busy, 0, node_errors.late_bootstrap};
+        if (!parts_.options.bootstrap) return import_error_ = no_configuration;
+        // read_disk() stores a cluster id that depends on the snapshot, so the check comes first.
+        const bool is_new =
+            need::storage_stored_identity<typename Parts::storage_type> &&
+            storage_adapter::stored_identity(parts_.storage).why().code == errc::not_found;
+        if (const error why = is_new ? check_import(snapshot) : error{}) return import_error_ = why;
         parts_.imported_state = snapshot.manifest().meta.digest;
-        import_error_ = parts_.options.bootstrap ? read_disk() : no_configuration;
-        return import_error_ ? import_error_ : import_if_empty(snapshot);
+        import_error_ = read_disk();
+        return import_error_ ? import_error_ : import_if_empty(snapshot, is_new);
     }
 
     /// Implements node::bootstrap_if_new(), and returns whether a snapshot was imported.
@@ -50,8 +57,8 @@ public:
             if (import_error_) return import_error_;
             if (disk_->has_state()) return false;
         }
-        auto snapshot = open_snapshot();
-        if (snapshot) return disk_ ? import_if_empty(*snapshot) : import_snapshot(*snapshot);
+        auto snapshot = open_import(open_snapshot);
+        if (snapshot) return disk_ ? import_if_empty(*snapshot, false) : import_snapshot(*snapshot);
         return import_error_ = snapshot.why();
     }
     error import_error() const noexcept { return import_error_; }
@@ -107,12 +114,40 @@ public:
     }
 
 private:
-    [[gnu::cold]] result<bool> import_if_empty(auto& snapshot) {
+    auto open_import(auto& source) {
+        if constexpr (requires { source.open_backup_for(parts_.snapshots); }) {
+            return source.open_backup_for(parts_.snapshots);
+        } else {
+            return source();
+        }
+    }
+
+    [[gnu::cold]] snapshot_manifest imported_manifest(const snapshot_manifest& original) const {
+        snapshot_manifest imported = to_import(original);
+        if (has_table_section(original)) mark_as_table(imported.sections.front());
+        imported.made_from = {};
+        imported.meta.members = *parts_.options.bootstrap;
+        imported.meta.installing = true;
+        return imported;
+    }
+
+    // A state machine that can hold a second state also decodes the snapshot as a trial.
+    [[gnu::cold]] error check_import(auto& snapshot) {
+        auto& machine = parts_.machine;
+        const snapshot_manifest& manifest = snapshot.manifest();
+        if (const error why = check_manifest(manifest)) return why;
+        if (keeps_no_state(machine) || restores_in_place(machine) || is_durable(machine))
+            return readable_check_of(machine)(manifest);
+        return detail::load_snapshot(machine, snapshot,
+                                     imported_manifest(manifest).meta_for_restore())
+            .why();
+    }
+
+    [[gnu::cold]] result<bool> import_if_empty(auto& snapshot, bool is_checked) {
         if (disk_->has_state() || core::asks_to_return(parts_.self.incarnation)) return false;
-        snapshot_manifest wanted = to_import(snapshot.manifest());
-        wanted.meta.members = *parts_.options.bootstrap;
-        wanted.meta.installing = true;
-        auto writer = parts_.snapshots.create(wanted);
+        if (const error why = is_checked ? error{} : check_import(snapshot))
+            return import_error_ = why;
+        auto writer = parts_.snapshots.create(imported_manifest(snapshot.manifest()));
         if (!writer) return import_error_ = writer.why();
         if (auto copied = copy_snapshot(snapshot, std::move(*writer)); !copied)
             return import_error_ = copied.why();

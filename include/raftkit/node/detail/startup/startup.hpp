@@ -139,7 +139,8 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
     const readable_check check_readable = readable_check_of(parts_.machine);
     for (const snapshot_manifest& each : listing) {
         if (!to_restore || each.meta.id != to_restore->id) continue;
-        if (const error why = check_readable(each)) return why;
+        // Corruption is left to the restore, which can fall back to an older snapshot.
+        if (const error why = check_readable(each); why.code == errc::incompatible) return why;
     }
     return std::move(state);
 }

@@ -43,6 +43,9 @@ public:
 
     // Once, first. `aside`: the packs that were damaged, under their new names.
     result<void> recover(std::vector<std::string>& aside) noexcept;
+    /// Replaces recover() for a caller that only reads. A corrupt pack is skipped, so read() fails
+    /// for its chunks.
+    result<void> open_read_only() noexcept;
 
     digest128 name_of(byte_span bytes) const noexcept { return siphash128(key_, bytes); }
     bool has(const digest128& id) const noexcept {

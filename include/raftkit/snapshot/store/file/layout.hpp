@@ -27,8 +27,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-inline constexpr std::string_view published_prefix = "snap-", staging_prefix = "staging-",
-                                  trash_prefix = "trash-";
+inline constexpr std::string_view staging_prefix = "staging-", trash_prefix = "trash-";
 inline constexpr const char* manifest_name = "manifest.snap";
 inline constexpr const char* installing_name = "installing.snap";
 inline constexpr const char* store_lock_name = "store.lock";

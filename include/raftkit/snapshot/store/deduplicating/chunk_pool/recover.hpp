@@ -38,6 +38,19 @@ result<void> chunk_pool<Files>::recover(std::vector<std::string>& aside) noexcep
     return files_.sync_directory(directory_);
 }
 
+template <class Files>
+result<void> chunk_pool<Files>::open_read_only() noexcept {
+    const result<std::vector<std::string>> names = files_.list(directory_);
+    if (!names) return names.why();
+    for (const std::string& name : *names) {
+        const std::optional<u64> serial = chunk_pack::serial_in(name, chunk_pack::pack_prefix);
+        const error why = serial ? load_pack(*serial).why() : error{};
+        // A running node may have removed the pack since it was listed.
+        if (why && why.code != errc::corrupt && why.code != errc::not_found) return why;
+    }
+    return {};
+}
+
 // Loads the hash key, or generates one if it is missing or corrupt. Losing the key only wastes
 // space: stored chunks keep their ids, but new chunks are no longer deduplicated against them.
 template <class Files>

@@ -1,0 +1,73 @@
+#pragma once
+// Separates the application's sections of a chain from those of exactly_once and the timer adapter.
+// Every link holds the wrappers' entire state, so a merge copies the newest of their sections, and
+// the store's `Merge` sees only what the application wrote.
+//
+//   chain    [table][clock][state] [table'][clock'][changes]
+//   merged   [table'][clock'][Merge of state and changes]
+
+#include <utility>
+#include <vector>
+
+#include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/port/apply.hpp>
+#include <raftkit/port/detail/wrapper_sections.hpp>
+#include <raftkit/snapshot/manifest.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+struct chain_sections {
+    explicit chain_sections(const snapshot_manifest& chain) : manifest(chain) {
+        manifest.sections.clear();
+        bool starts_delta = false;
+        for (u32 number = 0; number < chain.sections.size(); ++number) {
+            section_meta section = chain.sections[number];
+            const bool is_marked = section.origin == section_origin::delta;
+            if (is_marked) wrappers.clear();
+            starts_delta |= is_marked;
+            const bool is_table = (number == 0 || is_marked) && has_table_section(chain) &&
+                                  section.name == table_section_name;
+            if (is_table || section.name == core::clock_section_name) {
+                wrappers.push_back(number);
+                continue;
+            }
+            if (std::exchange(starts_delta, false)) section.origin = section_origin::delta;
+            manifest.sections.push_back(std::move(section));
+            application.push_back(number);
+        }
+        manifest.meta.sections = static_cast<u32>(application.size());
+        manifest.meta.bytes = bytes_of(manifest.sections);
+        manifest.meta.digest = digest_of(manifest.sections);
+    }
+
+    snapshot_manifest manifest;    // The chain as it would be without wrappers.
+    std::vector<u32> application;  // The numbers that the sections of `manifest` have in the chain.
+    std::vector<u32> wrappers;     // The numbers of the wrappers' sections in the newest link.
+};
+
+/// Reads only the application's sections of a chain.
+template <class Reader>
+class application_reader {
+public:
+    explicit application_reader(Reader chain)
+        : chain_(std::move(chain)), sections_(chain_.manifest()) {}
+
+    const snapshot_manifest& manifest() const noexcept { return sections_.manifest; }
+    result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept {
+        if (section >= sections_.application.size())
+            return error{errc::invalid_option, 0, store_errors.chain_read_no_section, section};
+        result<chunk> part = chain_.read(sections_.application[section], offset, bytes_max);
+        if (part) part->section = section;
+        return part;
+    }
+
+private:
+    Reader chain_;
+    chain_sections sections_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
