@@ -24,7 +24,7 @@ endif()
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     return()
 endif()
-set(always judged policies)
+set(always judged policies 0.3/services)
 function(raftkit_kept_program name source) # -- command expected
     set(when CONFIGURATIONS Long)
     if(name IN_LIST always)
@@ -60,3 +60,20 @@ raftkit_kept_program(0.2/counter "${release_0_2}/counter.cpp" --
     "../program && ../program" "started 1 times\\nstarted 2 times")
 raftkit_kept_program(0.2/ask_again "${release_0_2}/ask_again.cpp" --
     "../program" "200 deposits, and the balance is 200")
+
+set(release_0_3 "${CMAKE_CURRENT_SOURCE_DIR}/programs/0.3")
+foreach(name IN ITEMS custom hosts simulated typed)
+    raftkit_kept_program(0.3/${name} "${release_0_3}/${name}.cpp")
+endforeach()
+foreach(name IN ITEMS locks shards)
+    raftkit_kept_program(0.3/${name} "${release_0_3}/examples/${name}/main.cpp" --
+        "python3 -B '${PROJECT_SOURCE_DIR}/tests/examples/${name}_test.py' \"$PWD/../program\" && echo passed" "passed")
+endforeach()
+raftkit_kept_program(0.3/locks_simulation "${release_0_3}/examples/locks/simulation.cpp" --
+    "../program && echo passed" "passed")
+# The first run opens the data of 0.3, adds a row and takes snapshots. The second run loads those snapshots.
+set(services "${CMAKE_CURRENT_SOURCE_DIR}/data/0.3-services")
+raftkit_kept_program(0.3/services "${release_0_3}/services.cpp" --
+    "cmake -E tar xf '${services}.tar.zst' && ../program more . >first && ../program read . >second && \
+     diff first second && grep -vx 'note later=yes' second | diff '${services}.txt' - && grep -cx 'note later=yes' second"
+    "3")

@@ -1,4 +1,4 @@
-"""Data directories, an export and an archive that the programs of 0.1 and 0.2 wrote. Today's programs must open
+"""Data directories, an export and an archive that earlier releases wrote. Today's programs must open
 them intact and continue from there."""
 
 import hashlib
@@ -10,7 +10,8 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from support import DEADLINE, Cluster, NotRun, folder, run, tests_of, wait_until  # noqa: E402
+from sharding import Sharding  # noqa: E402
+from support import DEADLINE, SHORT, Cluster, Error, NotRun, folder, run, tests_of, wait_until  # noqa: E402
 
 
 def sha256(data):
@@ -119,6 +120,75 @@ def test_kvd_0_2_new_commands():
         wait_until(lambda: leader.ask("RAFT", "LEVEL", 2) == "OK", "the level to be raised")
         assert leader.ask("SET", "lock", "me", "NX", "EX", 1000) == "OK"
         assert "expiries" in snapshot_listing()
+
+
+def expected_contents(name):
+    """In these files, a character stands for one byte, and a long value is given by its length and digest."""
+    with open(os.path.join(HERE, "data", name + ".json"), encoding="utf-8") as file:
+        return json.load(file)
+
+
+class RoutedCluster(Sharding, Cluster):
+    """Follows redirects, with or without --groups, and leaves the feature level as it is."""
+
+    def start(self):
+        for node in self.nodes:
+            node.start()
+        self.wait_until_ready()
+
+
+def compare_local_keys(node, expected):
+    with node.connect() as one:
+        one.ask("READONLY")
+
+        def read(command, key):
+            def attempt():
+                reply = one.ask(command, key.encode("latin-1"))
+                return not str(reply).startswith(("LOADING", "CLUSTERDOWN")) and [reply]
+            return wait_until(attempt, "a local read")[0]
+        for key in expected["about to expire"]:
+            wait_until(lambda: read("GET", key) is None, "%r to expire" % key)
+        for key in expected["absent"]:
+            assert read("GET", key) is None, key
+        for key, value in expected["keys"].items():
+            found = read("GET", key)
+            assert found is not None, key
+            assert value in (found.decode("latin-1"), {"bytes": len(found), "sha256": sha256(found)}), (key, found)
+            assert read("PEXPIRETIME", key) == expected["expiring"].get(key, [-1])[0], key
+
+
+def check_kvd_0_3(name):
+    expected = expected_contents(name)
+    with on_kept_data(RoutedCluster(3, expected["options"], SHORT, start=False), name) as cluster:
+        for request in expected["once"]:
+            reply = wait_until(lambda: not str(got := cluster.ask(*request["words"])).startswith("UNKNOWN") and [got])
+            assert reply == [request["reply"]], (request, reply)
+        for node in cluster.nodes:
+            compare_local_keys(node, expected)
+        cluster.put("written later", "yes")
+        for node in cluster.nodes:
+            assert not isinstance(node.ask("SNAPSHOT"), Error)
+        for node in cluster.nodes:
+            assert node.stop() == 0
+        cluster.start()
+        assert cluster.ask("GET", "written later") == b"yes"
+        for node in cluster.nodes:
+            compare_local_keys(node, expected)
+
+
+def test_kvd_0_3_expiry():
+    """kvd 0.3: three killed nodes with expiry, compare-and-set, WATCH and ONCE in their snapshot and log"""
+    check_kvd_0_3("0.3-kvd-expiry")
+
+
+def test_kvd_0_3_incremental():
+    """kvd 0.3: three killed nodes whose newest snapshot is a delta"""
+    check_kvd_0_3("0.3-kvd-incremental")
+
+
+def test_kvd_0_3_groups():
+    """kvd 0.3: three killed hosts with eight groups"""
+    check_kvd_0_3("0.3-kvd-groups")
 
 
 EXPORTED_KEYS = 434, "c6c6d85a4c96aed0566a04848b10d87f22dd12575da6e0f0389d123f6794341a"
@@ -236,6 +306,13 @@ def test_sqlited_0_2_feature_level():
             leader.execute(sql)
         assert cluster.same_everywhere("SELECT * FROM pragma_foreign_keys, pragma_recursive_triggers") == [[0, 1]]
         assert set(cluster.compare().values()) == {"equal"}
+
+
+def test_sqlited_0_3():
+    """sqlited 0.3: replicated settings, FTS5, an R-tree and a JSON index, in a snapshot and in the log after it"""
+    tables = expected_contents("0.3-sqlited-settings")["tables"].values()
+    check_sqlited("0.3-sqlited-settings", [
+        (each["sql"], len(each["rows"]), sha256(json.dumps(list(each["rows"].values())).encode())) for each in tables])
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "wire/frames_v2.hpp"
+#include "wire/frames_v3.hpp"
 
 using namespace raftkit;
 
@@ -93,13 +94,29 @@ TEST_CASE("nodes send and understand the frames of 0.2, including its extension 
     }
 }
 
+TEST_CASE("nodes and hosts send and understand the frames of 0.3, including protocol version 3") {
+    const std::vector<recorded_frame> of_0_2 = load_recorded_frames("c5f929ca");
+    const std::vector<recorded_frame> before = load_recorded_frames("c94a52c6");
+    const compat::v3::known_frames added;
+    REQUIRE(before.size() == of_0_2.size() + added.all().size());
+    for (std::size_t k = 0; k < before.size(); ++k) {
+        CAPTURE(before[k].words);
+        if (k < of_0_2.size()) {
+            CHECK(before[k].bytes == of_0_2[k].bytes);
+            continue;
+        }
+        CHECK(compat::hex(added.all()[k - of_0_2.size()].bytes()) == compat::hex(before[k].bytes));
+        CHECK(compat::v3::decode_and_describe(buffer::copy_of(before[k].bytes)) == before[k].words);
+    }
+}
+
 TEST_CASE("the recording contains a frame of every kind") {
     std::vector<int> kinds;
-    for (const recorded_frame& each : load_recorded_frames("c5f929ca"))
+    for (const recorded_frame& each : load_recorded_frames("c94a52c6"))
         kinds.push_back(int(each.bytes.at(9)));
     for (int kind = int(frame_kind::hello); kind <= int(frame_kind::snapshot_piece); ++kind)
         CHECK(std::count(kinds.begin(), kinds.end(), kind) > 0);
-    for (int kind = int(detail::note_kind::about); kind <= int(detail::note_kind::pass_tell);
+    for (int kind = int(detail::note_kind::about); kind <= int(detail::host_frame_kind::heartbeats);
          ++kind)
         CHECK(std::count(kinds.begin(), kinds.end(), kind) > 0);
 }

@@ -1,10 +1,13 @@
-// Prints every frame of frames.hpp, and from 0.2 on also of frames_v2.hpp, as a line of text
-// followed by a line of hex. record.sh compiles it with the headers of a release.
+// Prints every sample frame that a release knows, as a line of text followed by a line of hex.
+// record.sh compiles it with the headers of that release.
 #include <cstdio>
 
 #include "frames.hpp"
 #if __has_include(<raftkit/transport/wire/notes.hpp>)
 #include "frames_v2.hpp"
+#endif
+#if __has_include(<raftkit/transport/detail/wire/tagged.hpp>)
+#include "frames_v3.hpp"
 #endif
 
 int main() {
@@ -16,5 +19,11 @@ int main() {
     const compat::v2::known_frames added;
     for (const compat::v2::sample& each : added.all())
         std::printf("%s\n  %s\n", each.words.c_str(), compat::hex(each.bytes).c_str());
+#endif
+#if __has_include(<raftkit/transport/detail/wire/tagged.hpp>)
+    const compat::v3::known_frames of_0_3;
+    for (const raftkit::buffer& each : of_0_3.all())
+        std::printf("%s\n  %s\n", compat::v3::decode_and_describe(each).c_str(),
+                    compat::hex(each.bytes()).c_str());
 #endif
 }

@@ -1,0 +1,81 @@
+"""Rolling upgrades from the kvd of 0.3, with one group and with many."""
+
+from sharding import KEY, Sharded
+from support import KVD, Cluster, run, tests_of, wait_until
+from upgrade import OLD, judged_load
+from upgrade_from_0_2 import replace_program
+
+EXPIRES_AT = 4102444800000
+
+
+def start_old(cluster):
+    for node in cluster.nodes:
+        node.program = OLD
+    cluster.start()
+
+
+def test_one_group():
+    """0.3 and this version install each other's snapshots under load, and keep expiry times and sessions"""
+    with Cluster(3, ("--snapshot-entries", 300, "--trailing", 0, "--segment-bytes", 65536), start=False) as cluster:
+        start_old(cluster)
+        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", "feature level 2")
+        assert cluster.leader().ask("SET", "lock", "me", "PXAT", EXPIRES_AT) == "OK"
+        session = cluster.leader().ask("ONCE", "BEGIN")
+        first, second, third = cluster.nodes
+        with judged_load(cluster) as answered:
+            for number, (node, program) in enumerate(((first, KVD), (third, OLD), (second, KVD), (third, KVD)), 1):
+                assert cluster.leader().ask("ONCE", session, number, "INCR", "steps") == number
+                replace_program(cluster, node, program)
+                cluster.make_leader(node)
+                assert node.ask("ONCE", session, number, "INCR", "steps") == number
+                assert node.ask("PEXPIRETIME", "lock") == EXPIRES_AT
+            goal = answered() + 100
+            wait_until(lambda: answered() > goal, "replies after the upgrade")
+
+
+def group_field(node, group, name):
+    lines = node.ask("RAFT", group, "STATUS").decode().split("\r\n")
+    return int(dict(line.split(":", 1) for line in lines if ":" in line)[name])
+
+
+def compact_log_end(cluster, group):
+    """Writes until the running nodes have discarded every entry of `group` that a stopped node can have."""
+    cluster.put(KEY[group], "filler")
+    last_index = max(group_field(node, group, "last_log_index") for node in cluster.alive())
+
+    def is_compacted():
+        cluster.put(KEY[group], "filler")
+        for node in cluster.alive():
+            node.ask("RAFT", group, "SNAPSHOT")
+        return all(group_field(node, group, "first_log_index") > last_index + 1 for node in cluster.alive())
+    wait_until(is_compacted, "a compaction of group %d" % group)
+
+
+def local_values(node):
+    with node.connect() as one:
+        one.ask("READONLY")
+        return {(one.ask("GET", key), one.ask("PEXPIRETIME", key)) for key in KEY.values()}
+
+
+def test_many_groups():
+    """hosts of 0.3 and of this version replicate every group, and install each other's snapshots"""
+    with Sharded(3, ("--trailing", 0, "--segment-bytes", 262144), start=False) as cluster:
+        start_old(cluster)
+        first, second, third = cluster.nodes
+        # Only hosts of 0.3 can send snapshots in the first step, and only newer hosts in the third step.
+        for step, (node, program) in enumerate(((first, KVD), (second, KVD), (third, OLD), (third, KVD))):
+            assert node.stop() == 0
+            for group in KEY:
+                compact_log_end(cluster, group)
+            node.program = program
+            node.start()
+            cluster.wait_until_ready()
+            for group, key in KEY.items():
+                wait_until(lambda: group_field(node, group, "snapshots_installed") > 0, "a snapshot to be installed")
+                wait_until(lambda: cluster.ask("SET", key, step, "PXAT", EXPIRES_AT) == "OK", "SET " + key)
+            for each in cluster.nodes:
+                wait_until(lambda: local_values(each) == {(b"%d" % step, EXPIRES_AT)}, "the values on node %d" % each.id)
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()))
