@@ -147,6 +147,18 @@ public:
             }
         }
     }
+    /// Gives node `from` a wrong address for node `to`, which leads to the node with that id in
+    /// `other`. That node then has two peers with the id `from`, and its messages may reach either.
+    void misdirect(node_id from, node_id to, network& other) {
+        cut(to, from);
+        detours_[{from, to}] = {&other, true};
+        other.detours_[{to, from}] = {this, false};
+    }
+    /// Undoes misdirect(). Call it on both networks.
+    void correct_addresses() noexcept {
+        for (const auto& [ends, route] : detours_) join(ends.second, ends.first);
+        detours_.clear();
+    }
     // The network of the liveness phase: no loss, no cuts, short delays.
     void heal() {
         join_all();
@@ -185,9 +197,10 @@ public:
         const core::note_envelope arrives{from, mail.incarnation, mail.body};
         for (int copies = dice_.chance(faults.repeat) ? 2 : 1; copies > 0; --copies) {
             auto deliver = [this, from, to, kept = kept_note(arrives)] {
-                const mail_slot* slot = slots_.find(to);
+                network& there = destination(from, to);
+                const mail_slot* slot = there.slots_.find(to);
                 if (slot == nullptr || slot->deliver_note == nullptr || !connected(from, to) ||
-                    !greet(from, to))
+                    !greet(from, to, there))
                     return void(++lost);
                 ++delivered;
                 slot->deliver_note(slot->who, kept.mail);
@@ -245,14 +258,25 @@ public:
     }
 
 private:
+    struct detour {
+        network* to = nullptr;
+        bool always = false;
+    };
+
+    network& destination(node_id from, node_id to) {
+        const detour* route = detours_.find({from, to});
+        if (route == nullptr) return *this;
+        return route->always || !slots_.contains(to) || dice_.below(2) == 0 ? *route->to : *this;
+    }
     // False if one of the two does not let the other in; then both are told.
-    bool greet(node_id one, node_id other) {
-        for (int sides = 2; sides > 0; --sides, std::swap(one, other)) {
-            const mail_slot *judge = slots_.find(one), *judged = slots_.find(other);
+    bool greet(node_id one, node_id other, const network& of_other) {
+        const mail_slot *judge = slots_.find(one), *judged = of_other.slots_.find(other);
+        const bool misdirected = &of_other != this;
+        for (int sides = 2; sides > 0; --sides, std::swap(one, other), std::swap(judge, judged)) {
             if (judge == nullptr || judged == nullptr || judge->lets_in == nullptr) return true;
             if (judge->lets_in(judge->who, other, judged->incarnation)) continue;
             judge->not_let_in(judge->who, other, judged->incarnation);
-            if (connected(one, other)) judged->not_let_in(judged->who, one, 0);
+            if (misdirected || connected(one, other)) judged->not_let_in(judged->who, one, 0);
             return false;
         }
         return true;
@@ -277,9 +301,10 @@ private:
         const u64 bytes = mail.size();
         mail.address(from, incarnation);
         transmit(from, to, lane, bytes, [this, from, to, mail = std::move(mail)]() mutable {
-            const mail_slot* slot = slots_.find(to);
+            network& there = destination(from, to);
+            const mail_slot* slot = there.slots_.find(to);
             // A cut takes what is under way with it, as a reset connection does.
-            if (slot == nullptr || !connected(from, to) || !greet(from, to)) {
+            if (slot == nullptr || !connected(from, to) || !greet(from, to, there)) {
                 ++lost;
                 return;
             }
@@ -305,6 +330,7 @@ private:
     flat_map<node_id, mail_slot> slots_;
     flat_map<std::pair<node_id, node_id>, bool> cuts_;
     flat_map<std::pair<node_id, node_id>, duration> slow_;
+    flat_map<std::pair<node_id, node_id>, detour> detours_;
     flat_map<std::pair<node_id, node_id>, std::unique_ptr<limited_link>> links_;
 };
 
