@@ -217,6 +217,18 @@ public:
         if (one->steps && *one->steps != steps) pins_->progressed(from, now);
         one->steps = steps;
     }
+    /// Passes a transfer's slot of the host's quota to another group, if the peer is installing but
+    /// has completed no step since its last response. The peer's own quota still limits its installs.
+    void release_quota_if_stalled(node_id peer, u32 steps) noexcept {
+        transfer* one = find(peer);
+        if (one != nullptr && one->holds_lease() && one->steps == steps) one->quota_slot.release();
+    }
+    /// Lets the running transfers continue without their slots of the host's quota.
+    void release_quota() noexcept {
+        for (auto& each : transfers_) {
+            if (each->holds_lease()) each->quota_slot.release();
+        }
+    }
     /// Records that `peer` has installed `id`. Later offers of `id` name the peer as a holder, from
     /// which other followers may fetch chunks.
     void note_installed(node_id peer, snapshot_id id) { holders_.insert_or_assign(peer, id); }

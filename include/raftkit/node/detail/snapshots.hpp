@@ -149,6 +149,8 @@ public:
 
     /// Passes a completed job step to the owner of the job.
     void job_stepped(const snapshot_step& step) {
+        --shared_.running_steps;
+        stalls_at_ = never;
         if (saver_.try_continue(step.job) || installer.try_continue(step.job) ||
             shipper.try_continue(step.job))
             return;
@@ -192,11 +194,13 @@ public:
         }
         scheduler.advance();
         execute_actions();
+        if (parts_.options.resources != nullptr) release_quota_if_stalled();
     }
     /// The time by which advance() must be called again.
     instant deadline() const noexcept {
         instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
         next = earliest(next, earliest(shipper.deadline(), installer.deadline()));
+        if (stalls_at_ > parts_.now) next = earliest(next, stalls_at_);
         if (measures_disk()) next = earliest(next, measure_at_);
         if (!scheduler.serving()) return next;
         return earliest(next, earliest(scrubber_.deadline(), scheduler.deadline()));
@@ -233,6 +237,23 @@ private:
     using store = typename Parts::store_type;
     using store_call = store_request::kind;
     static constexpr duration measure_interval = seconds(60);
+
+    // Keeps a hosted group whose state machine or store hangs from blocking the host's other groups.
+    // Its work continues without the quota. Waiting for a peer does not count as a stall, because
+    // further transfers would make a slow network even slower.
+    void release_quota_if_stalled() noexcept {
+        const bool is_queued = saver_.waits_for_quota();
+        const bool captures = shared_.saves.phase() == save_phase::capturing && !is_queued;
+        if (shared_.running_steps == 0 && !captures && !shared_.install.stored()) {
+            stalls_at_ = never;
+        } else if (stalls_at_ == never) {
+            stalls_at_ = parts_.now + parts_.options.heartbeat_interval * 20;
+        } else if (parts_.now >= stalls_at_) {
+            if (!is_queued) saver_.release_quota();
+            if (installing()) installer.release_quota();
+            shipper.release_quota();
+        }
+    }
 
     // ---- Executing the orders of the coordinator, the sender and the receiver ----
 
@@ -361,6 +382,8 @@ private:
     Parts& parts_;
     snapshot_context<Parts> shared_;
     snapshot_saver<Parts> saver_;
+    instant stalls_at_ =
+        never;  // When the pending work counts as stalled, unless a step completes.
 
 public:
     snapshot_shipper<Parts> shipper;

@@ -52,6 +52,7 @@ public:
     /// Passes the next step of `job` to the work executor.
     void run_now(work_job& job) {
         job.running = true;
+        ++running_steps;
         job.low_priority = detail::adapts_to_log_latency(parts_.policies.throttle) &&
                            parts_.log_busy() && !closing();
         parts_.policies.work_on.run(job);
@@ -105,7 +106,8 @@ public:
     progress_tracker<Parts> progress;
     restart_cost cost;
     instant close_at = never;
-    u64 newest_bytes = 0;  ///< The size of the snapshot that was last saved, restored or listed.
+    u32 running_steps = 0;  ///< The job steps that the work executor has not completed yet.
+    u64 newest_bytes = 0;   ///< The size of the snapshot that was last saved, restored or listed.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
     /// Whether the next advance() must consult the trigger policy and the compaction policy,

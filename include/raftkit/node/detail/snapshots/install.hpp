@@ -72,6 +72,8 @@ public:
         return true;
     }
 
+    void release_quota() noexcept { sender_.release_quota(); }
+
     /// Passes the pending offers, chunks and chunk requests to the transport.
     void send_messages() {
         for (outgoing_offer& each : shared_.actions.offers) {
@@ -93,6 +95,8 @@ public:
             progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
                              {errc::busy, 0, snapshot_errors.receiver_busy});
         }
+        if (done.status == install_status::installing)
+            sender_.release_quota_if_stalled(from, done.steps);
         // The responses `installing` and `busy` are not final. The transfer continues, and the
         // offer is repeated.
         if (done.status == install_status::installing || done.status == install_status::busy)
