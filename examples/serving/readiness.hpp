@@ -14,6 +14,21 @@ struct readiness_report {
     std::string text;        ///< Why the node is not ready; empty if it is ready.
 };
 
+/// Returns why a node with the readiness `catching_up` is behind, as a clause.
+inline const char* why_behind(raftkit::node_health::state health) {
+    using enum raftkit::node_health::state;
+    switch (health) {
+        case ok: return "it is catching up with the leader";
+        case slow_log: return "writes to its log do not complete; check its disk";
+        case slow_apply: return "it is stuck applying a command; check for a slow command or disk";
+        case slow_network: return "its followers' replies arrive late; check its network";
+        case no_space: return "its log has no space for writes; free some disk space";
+        case no_quorum: return "too few followers store its entries; check their disks";
+        case blocked: return "its event loop is blocked; check for a slow command or disk";
+    }
+    return "";
+}
+
 /// Returns why the node is not ready, as a clause; empty if it is ready.
 inline const char* why_not_ready(const raftkit::node_status& now) {
     using enum raftkit::node_readiness::state;
@@ -26,7 +41,7 @@ inline const char* why_not_ready(const raftkit::node_status& now) {
         case repairing: return "it is fetching log entries that its disk lost";
         case not_member: return "it is not a member of the cluster";
         case no_leader: return "it has no contact with a leader";
-        case catching_up: return "it is catching up with the leader";
+        case catching_up: return why_behind(now.health);
         case not_voting: return "it is not a voter yet, so do not stop another voter";
     }
     return "";

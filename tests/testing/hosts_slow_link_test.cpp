@@ -74,6 +74,34 @@ TEST_CASE("one group's large write on a thin link causes no campaign in any grou
     CHECK(link.hosts.failure() == "");
 }
 
+TEST_CASE("a leader whose write waits behind another group's large write stays the leader") {
+    busy_link link(false);
+    const u64 campaigns = link.campaigns();
+    link.hosts.run_for(milliseconds(50));
+    for (const auto& group : link.hosts.groups()) group->write_at(group->reported_leader()->id());
+    link.hosts.run_for(seconds(8));
+    CHECK(link.campaigns() == campaigns);
+    CHECK(link.hosts.failure() == "");
+}
+
+TEST_CASE("groups with writes move their leaders away from a host whose inbound links are slow") {
+    busy_link link(false);
+    link.hosts.run_for(seconds(8));
+    for (const u64 from : {2U, 3U}) link.hosts.net().limit({from}, {1}, {1500});
+    const auto leads_on_host_1 = [](const auto& group) { return group->seat({1}).leads(); };
+    for (int round = 0; round < 100; ++round) {
+        for (const auto& group : link.hosts.groups()) {
+            if (leads_on_host_1(group)) group->write_at({1});
+        }
+        link.hosts.run_for(milliseconds(50));
+    }
+    for (const auto& group : link.hosts.groups()) {
+        CHECK_FALSE(leads_on_host_1(group));
+        CHECK(group->reported_leader() != nullptr);
+    }
+    CHECK(link.hosts.failure() == "");
+}
+
 TEST_CASE("the bytes of another group's large write do not extend a lease") {
     busy_link link(true);
     sim_replica& bystander = *link.hosts.groups()[3]->reported_leader();

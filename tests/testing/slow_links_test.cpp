@@ -158,15 +158,42 @@ TEST_CASE("a deposed leader serves no read while old messages still arrive from 
     CHECK_FALSE(nodes.succeeds(nodes.read(old_leader, seconds(2))));
 }
 
-TEST_CASE("a leader whose followers' replies are late stays the leader") {
+TEST_CASE("a leader whose followers' replies are late is replaced within five election timeouts") {
     network_cluster nodes;
     const node_id leader = nodes.leader();
-    // At 400 bytes per second, a link carries fewer replies than the heartbeats cause.
+    const term_t term = nodes.status(leader).term;
+    // At 300 bytes per second, a link carries fewer replies than the heartbeats cause.
     for (const u64 which : {0U, 1U})
-        nodes.net().limit(nodes.other_than(leader, which), leader, {400});
+        nodes.net().limit(nodes.other_than(leader, which), leader, {300});
+    for (int count = 0; count < 50; ++count) {
+        nodes.write(leader, 100);
+        nodes.run(milliseconds(100));
+    }
+    REQUIRE(nodes.leader());
+    CHECK(nodes.leader() != leader);
     nodes.run(seconds(20));
-    const request& write = nodes.write(leader, 100);
-    CHECK_FALSE(nodes.succeeds(write));
-    CHECK(write.result.code == errc::outcome_unknown);
-    CHECK(nodes.leader() == leader);
+    CHECK(nodes.succeeds(nodes.write(nodes.leader(), 100)));
+    CHECK(nodes.status(nodes.leader()).term == term.next());
+}
+
+TEST_CASE("a leader stays healthy while large writes move over a thin link") {
+    network_cluster nodes;
+    nodes.enable_forwarding();
+    nodes.net().limit(nodes.all, one_megabit);
+    const node_id leader = nodes.leader();
+    const u64 campaigns = nodes.campaigns();
+    SUBCASE("to the followers") { nodes.write(leader, mebibyte, seconds(30)); }
+    SUBCASE("from both followers") {
+        for (u64 count = 0; count < 24; ++count)
+            nodes.write_once(nodes.other_than(leader, count % 2), 50'000, seconds(30));
+    }
+    bool healthy = true;
+    const auto done = [&] {
+        healthy &= nodes.status(leader).health == node_health::state::ok;
+        return nodes.requests().back().done;
+    };
+    REQUIRE(nodes.run_until(done, seconds(30)));
+    CHECK(nodes.requests().back().succeeded());
+    CHECK(healthy);
+    CHECK(nodes.campaigns() == campaigns);
 }

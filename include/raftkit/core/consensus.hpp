@@ -41,7 +41,10 @@ public:
     basic_consensus(const identity& who, const options& numbers, recovered&& found, u64 seed,
                     shared_blocks* shared = nullptr) noexcept;
     basic_consensus(basic_consensus&&) = delete;
-    ~basic_consensus() { log_.tail().count_in(nullptr); }
+    ~basic_consensus() {
+        log_.tail().count_in(nullptr);
+        count_in_host(0);
+    }
 
     // Inputs: each changes the state and adds to the pending effects.
     void advance(instant now) noexcept;  // the only notion of time
@@ -74,8 +77,6 @@ public:
     /// Starts a ReadIndex read, or a lease read if that is allowed. A `read_ready` completes it.
     result<void> read(request_id id, bool lease_allowed) noexcept;
     result<void> transfer_to(node_id target) noexcept;  // 0: the best follower
-    result<void> hand_over(node_id target) noexcept;    // the same, of a leader that is not well
-    void step_aside() noexcept;  // of one whose log does not answer, and whom nobody relieves
     // For a leader whose last entries most others can't store: one that has no more than what is
     // committed is to lead on without them.
     void give_way() noexcept;
@@ -118,6 +119,25 @@ public:
     void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
     void stop(error why) noexcept;
     result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
+
+    // The progress watchdog's interface. The measurements require that this node leads.
+    /// Lets the next heartbeat begin a ReadIndex round, and returns the number of that round.
+    u64 request_round() noexcept;
+    /// Returns true if `round` has begun, and a quorum is active but has not confirmed it yet.
+    bool awaits_round(u64 round) const noexcept;
+    /// Estimates how many bytes of entries must be sent before a new heartbeat reaches a quorum.
+    u64 bytes_ahead_of_heartbeat() const noexcept;
+    /// Returns true if a peer's replies may be waiting behind other bytes that keep arriving.
+    bool receives_large_message() const noexcept;
+    /// Returns true if the active followers that have stored `upto`, or that wait for this
+    /// leader's disk, form a quorum without the leader.
+    bool followers_keep_up(index_t upto) const noexcept;
+    /// Calls transfer_to(), and delays this node's campaigns for a minute.
+    result<void> hand_over(node_id target) noexcept;
+    /// Steps down, and delays this node's campaigns for a minute.
+    void step_aside() noexcept;
+    /// Sends TimeoutNow to `successor` without waiting for it to catch up, and calls step_aside().
+    void step_aside_for(node_id successor) noexcept;
 
     // Inputs that only a hosted group receives.
     /// Records a batched heartbeat or its reply. Returns true if it came from this node's leader.
@@ -224,6 +244,7 @@ private:
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;
         instant send_at = never;  // When entries that pacing has held back are due.
         bool heartbeat_due = false;
+        bool round_requested = false;  // The next heartbeat begins a ReadIndex round.
         bool lease_revoked = false;
         bool resigning = false;
         bool leaving = false;  // some peer is
@@ -376,6 +397,10 @@ private:
     bool is_congested(node_id id) const noexcept {
         return !congested_.empty() && detail::is_among(id, congested_);
     }
+    void count_in_host(u64 bytes) noexcept {
+        if (bytes != counted_in_host_)
+            shared_->recount_uncommitted(std::exchange(counted_in_host_, bytes), bytes);
+    }
     bool host_memory_is_full() const noexcept { return shared_ != nullptr && shared_->is_full(); }
 
     // consensus/read.hpp
@@ -483,6 +508,7 @@ private:
     bool opening_restore_ = false;  // the start plan's restore is not finished
 
     detail::lean_vector<node_id> congested_;
+    u64 counted_in_host_ = 0;  // This group's part of shared_blocks::uncommitted_bytes().
     // A command, a read or a rejected batch keeps a leader from being idle for a while.
     // update_idle() notes the time, because `now_` is out of date between the polls of an idle
     // node.
@@ -518,4 +544,5 @@ RAFTKIT_NAMESPACE_END
 #include <raftkit/core/consensus/change.hpp>
 #include <raftkit/core/consensus/snapshot.hpp>
 #include <raftkit/core/consensus/hosted.hpp>
+#include <raftkit/core/consensus/health.hpp>
 // clang-format on

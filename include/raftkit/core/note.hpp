@@ -37,6 +37,8 @@ struct about {
     /// The node has a request that needs a feature in `traits`, such as request ids, and asks the
     /// cluster to enable that feature.
     bool wants_traits = false;
+    /// The node cannot store or apply its pending entries, so it would not be a better leader.
+    bool stalled = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -115,6 +117,9 @@ concept note_sink = requires(Sink& sink, const note_envelope& mail) {
 
 namespace detail {
 
+/// The `about::traits` that a witness of any version announces, and that no other node does.
+inline constexpr u16 witness_traits = 0xffff;
+
 /// The numbers that identify extension messages on the wire. They follow those of `frame_kind`.
 enum class note_kind : u8 { about = 13, read_ask, read_tell, pass_ask, pass_tell };
 
@@ -124,7 +129,7 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
         list(m.speaks_max, m.speaks_min, m.level_max, m.level_min, m.traits, m.commands_max,
              m.commands_min, m.process, encoded{m.priority, as_record{1, core::about{}.priority}},
              encoded{m.wants_vote, as_record{2}}, encoded{m.takes_no_lease, as_record{4}},
-             encoded{m.wants_traits, as_record{5}});
+             encoded{m.wants_traits, as_record{5}}, encoded{m.stalled, as_record{7}});
     }
 };
 

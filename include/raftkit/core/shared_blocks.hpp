@@ -78,6 +78,14 @@ public:
         bytes_ -= held.capacity;
     }
 
+    /// Returns the size of the entries that the host's leaders are replicating. The groups share
+    /// connections, so these bytes can delay the heartbeats of any group.
+    u64 uncommitted_bytes() const noexcept { return uncommitted_bytes_; }
+    /// Changes one group's part of uncommitted_bytes().
+    void recount_uncommitted(u64 before, u64 now) noexcept {
+        uncommitted_bytes_ = uncommitted_bytes_ - before + now;
+    }
+
 private:
     // A smaller block was allocated for one command or message. Leaving those out of `holders_`
     // bounds its size to a few thousand entries.
@@ -89,7 +97,7 @@ private:
     u32 used_ = 0;
     flat_map<const block*, u32>
         holders_;  // Never iterated, because its order depends on addresses.
-    u64 bytes_ = 0;
+    u64 bytes_ = 0, uncommitted_bytes_ = 0;
 };
 
 }  // namespace core

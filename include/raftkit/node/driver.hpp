@@ -76,13 +76,16 @@ public:
         if (parts_.closing) advance_close();
         if constexpr (types::peers::has_extensions) {
             if (parts_.transport_open)
-                peers_.announce(duties_.can_lead(), duties_.agreed(), duties_.wants_traits());
+                peers_.announce(duties_.can_lead(), duties_.is_stalled(), duties_.agreed(),
+                                duties_.wants_traits());
         }
         report_to_host();
         status_.report_commit();
         poll_has_published_ = status_.publish_is_due();
         if (poll_has_published_) publish();
-        return deadline();
+        const instant next = deadline();
+        status_.expect_poll_by(next);
+        return next;
     }
 
     instant deadline() const noexcept {
@@ -459,7 +462,7 @@ private:
         peers_.describe(status);
         duties_.describe(status);
         messages_.describe(status);
-        status_.describe_readiness(status);
+        status_.describe_readiness(status, duties_.stays_unhealthy());
         return status;
     }
 

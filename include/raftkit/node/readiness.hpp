@@ -24,7 +24,7 @@ enum class state : u8 {
     repairing,    ///< The node lost log entries, and is fetching them again.
     not_member,   ///< The node's configuration does not list the node.
     no_leader,    ///< The node has not heard from a leader recently.
-    catching_up,  ///< The node is behind the leader's commit index.
+    catching_up,  ///< The node is behind the leader's commit index, or stays unhealthy.
     not_voting    ///< The node is meant to vote, and cannot vote yet.
 };
 

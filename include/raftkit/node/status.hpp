@@ -11,6 +11,7 @@
 
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/core/status.hpp>
+#include <raftkit/node/health.hpp>
 #include <raftkit/node/readiness.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -80,6 +81,8 @@ struct node_status : core::status {
     /// True once this node has applied everything that it can have applied before it was opened.
     /// Until then, a stale read can return an older state than this node has returned before.
     bool caught_up_after_start = false;
+    /// What holds up this node's pending work, or `ok` (docs/reference/status.md).
+    node_health::state health = node_health::state::ok;
 
     node_status() noexcept = default;
 

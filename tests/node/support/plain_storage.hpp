@@ -30,7 +30,8 @@ struct plain_disk {
     // Set: nothing is durable before flush(), which waits for the disk, calls this, and answers.
     std::function<void()> at_sync;
     error broken;
-    error unreadable;  // If set, every load fails with this error.
+    error unreadable;         // If set, every load fails with this error.
+    bool loads_hang = false;  // If true, a load never completes.
     std::vector<ticket> waiting;
     u64 persists = 0, resets = 0, loads = 0, room_questions = 0;
     u32 batches_max = 0;    // as it was told
@@ -124,6 +125,7 @@ public:
     }
     void load(load_request asked) noexcept {
         ++disk_->loads;
+        if (disk_->loads_hang) return;
         loaded answer;
         answer.id = asked.id;
         answer.status = disk_->unreadable;

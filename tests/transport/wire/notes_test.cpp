@@ -55,14 +55,18 @@ const core::about sample_capabilities{2, 1, 3, 2, 5, 7, 6, 0x1122, true};
 core::passed_bytes forwarded_payload(std::string_view text) {
     return {bytes_view::of(as_bytes(text))};
 }
-const core::note all_kinds[] = {
-    sample_capabilities,
-    core::about{2, 1},
-    core::read_ask{9, true},
-    core::read_tell{9, {8}, {7}, errc::not_leader},
-    core::pass_ask{9, 500, forwarded_payload("abc")},
-    core::pass_tell{9, {8}, {}, errc::ok, forwarded_payload("ok")},
-    core::about{.speaks_max = 2, .wants_vote = true, .wants_traits = true}};
+const core::note all_kinds[] = {sample_capabilities,
+                                core::about{2, 1},
+                                core::read_ask{9, true},
+                                core::read_tell{9, {8}, {7}, errc::not_leader},
+                                core::pass_ask{9, 500, forwarded_payload("abc")},
+                                core::pass_tell{9, {8}, {}, errc::ok, forwarded_payload("ok")},
+                                core::about{.speaks_max = 2,
+                                            .takes_no_lease = true,
+                                            .priority = 0,
+                                            .wants_vote = true,
+                                            .wants_traits = true,
+                                            .stalled = true}};
 
 }  // namespace
 
@@ -99,7 +103,8 @@ TEST_CASE("the encoding of extension messages is stable, and version 1 rejects t
     CHECK(hex(frame_of(all_kinds[5]), 4).starts_with("22000000 02112000"));
     CHECK(hex(frame_of(all_kinds[5]), 16) ==
           "0900000000000000 0800000000000000 0000000000000000 0000000000000000 6f6b");
-    CHECK(hex(frame_of(all_kinds[6]), 40) == "0200010001000000 0500010001000000");
+    CHECK(hex(frame_of(all_kinds[6]), 40) ==
+          "0100010000000000 0200010001000000 0400010001000000 0500010001000000 0700010001000000");
     for (const core::note& each : all_kinds) {
         CHECK(*decode_note_frame(frame_of(each)) == each);
         CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);

@@ -276,23 +276,6 @@ inline result<void> basic_consensus<Unused>::transfer_to(node_id target) noexcep
     return {};
 }
 
-// For a minute others campaign before this one.
-template <class Unused>
-inline result<void> basic_consensus<Unused>::hand_over(node_id target) noexcept {
-    const result<void> begun = transfer_to(target);
-    if (begun) timer_.hesitate(now_);
-    return begun;
-}
-
-// It does not campaign before its log has answered: nobody would get its vote until then.
-template <class Unused>
-inline void basic_consensus<Unused>::step_aside() noexcept {
-    if (!leads() || !running()) return;
-    awaits_log_ = true;
-    timer_.hesitate(now_);
-    become_follower(hard_.term, {});
-}
-
 // Intake is closed; when the target has everything it is told to campaign at once. A dead one costs
 // at most an election timeout.
 template <class Unused>

@@ -105,6 +105,7 @@ template <class Unused>
 inline void basic_consensus<Unused>::release_memory() noexcept {
     if (shared_ == nullptr || !running()) return;
     builder_.end_batch();
+    count_in_host(leads() && commit_ < log_.last_index() ? uncommitted_bytes_ : 0);
     (filling_ == turns_ ? turns_[1] : turns_[0]).loads.clear();
     // Messages are held back mainly during elections, so this capacity is seldom needed again.
     if (held_.empty() && held_.capacity() != 0) held_ = {};

@@ -169,8 +169,10 @@ template <class Unused>
     if (unnamed_learners_) name_learners();
     builder_.end_batch();
     const bool round_begins =
-        office->reads.wants_round() || (office->heartbeat_due && options_.lease_reads);
+        office->reads.wants_round() ||
+        (office->heartbeat_due && (options_.lease_reads || office->round_requested));
     if (round_begins) office->reads.begin_round(now_);
+    office->round_requested &= !round_begins;
     const bool notice_due = now_ >= office->notice_at;
     office->send_at = never;
     bool behind = false;

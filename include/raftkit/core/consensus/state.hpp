@@ -178,6 +178,7 @@ inline void basic_consensus<Unused>::stop(error why) noexcept {
     held_.clear();
     reply_ = {};
     log_.tail().count_in(nullptr);
+    count_in_host(0);
     touch();
 }
 

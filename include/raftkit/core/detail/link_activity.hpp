@@ -12,6 +12,9 @@ namespace detail {
 
 class link_activity {
 public:
+    /// A peer that sends less than this per election timeout is treated as failed.
+    static constexpr u64 bytes_per_sign = 16U << 10;
+
     /// Counts `bytes` from a peer whose last complete Raft message arrived at `heard_at`. Returns
     /// true if they are a new sign of life.
     bool add(u64 bytes, instant now, instant heard_at, const core::options& options) noexcept {
@@ -26,8 +29,6 @@ public:
     instant alive_at(instant heard_at) const noexcept { return std::max(heard_at, alive_at_); }
 
 private:
-    // A peer that sends less than this per election timeout is treated as failed.
-    static constexpr u64 bytes_per_sign = 16U << 10;
     // A peer that completes no Raft message in this many election timeouts is treated as failed.
     static constexpr i64 timeouts_max = 30;
 

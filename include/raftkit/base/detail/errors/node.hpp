@@ -209,6 +209,12 @@ inline constexpr struct node_error_group : error_group {
     cause failed{"node: stopped by a failure", "the node stopped because of a failure"};
     message slow_log{"node: the others store faster than this node's log",
         "this node writes its log more slowly than the other members", "Check this host's disk"};
+    message slow_apply{"node: apply makes no progress",
+        "this node's state machine has applied no committed entry for three election timeouts",
+        "Look for a slow command, and check the files and locks that the state machine uses"};
+    message slow_network{"node: replies arrive late",
+        "the followers' replies take more than two election timeouts to reach this node",
+        "Check this host's network"};
     message timed_out{"node: too late before it was begun",
         "the request timed out before the node started it, and nothing was executed",
         "Try again, or use a longer timeout"};

@@ -35,8 +35,21 @@ public:
     bool on_polling_thread() const noexcept {
         return polling_thread_.load(std::memory_order_relaxed) == this_thread();
     }
-    /// Returns the most recently published status. Thread-safe.
-    node_status published() const noexcept { return published_.read(); }
+    /// Returns the most recently published status. An event loop that is blocked in `apply` or on
+    /// the disk cannot publish that fact, so this function adds it. Thread-safe.
+    node_status published() const noexcept {
+        node_status status = published_.read();
+        const instant due{next_poll_ns_.load(std::memory_order_relaxed)};
+        if (!status.ready() || due == never || state_.clocks.monotonic == nullptr) return status;
+        if (state_.clocks.monotonic() - due <= node_readiness::lag_max) return status;
+        status.health = node_health::state::blocked;
+        status.readiness = node_readiness::state::catching_up;
+        return status;
+    }
+    /// Records when the next poll() is due.
+    void expect_poll_by(instant due) noexcept {
+        next_poll_ns_.store(std::max(due, state_.now).ns, std::memory_order_relaxed);
+    }
     bool publish_is_due() const noexcept { return state_.now - published_at_ >= milliseconds(1); }
 
     void publish(const node_status& status) noexcept {
@@ -123,7 +136,7 @@ public:
 
     /// Derives `into.readiness` from the other fields of `into`. Each call also updates the
     /// measurement of how far this node lags behind the leader's commit index.
-    void describe_readiness(node_status& into) const noexcept {
+    void describe_readiness(node_status& into, bool stays_unhealthy) const noexcept {
         using node_readiness::state;
         const bool stopping = into.closing || into.stopped || into.phase == node_phase::failed ||
                               into.phase == node_phase::stopped;
@@ -147,6 +160,7 @@ public:
         facts.applied = raft.applied();
         facts.applied_in_term = raft.term_at(facts.applied) == into.term;
         into.readiness = readiness_.update(state_.now, facts);
+        if (stays_unhealthy && into.ready()) into.readiness = state::catching_up;
         // A node applies only durable entries, so no earlier process got beyond the recovered log.
         // An empty log proves nothing, because the disk may have been wiped.
         const bool replayed_all = recovered_last_ && facts.applied >= recovered_last_;
@@ -160,6 +174,7 @@ private:
     Notify notify_;
     std::atomic<const void*> polling_thread_{nullptr};
     published_status published_;
+    std::atomic<i64> next_poll_ns_{never.ns};
     instant published_at_{-1'000'000'000};
     index_t reported_commit_;
     node_id reported_outdated_member_;

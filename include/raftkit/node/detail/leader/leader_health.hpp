@@ -1,21 +1,20 @@
 #pragma once
-// Transfers leadership away from a leader whose disk is slow or full. The leader compares itself
-// with its followers, so no latency threshold is needed.
+// The progress watchdog. It moves leadership away from a leader whose log, state machine or links
+// hold up its work, or whose log is full, and it reports the health of every node.
 //
-//   Observation                                    Action
-//   An entry that followers committed an election  Transfer to the most up-to-date follower, and
-//   timeout ago is still not durable here.         step down if that transfer does not complete.
-//   The log has had no space for a proposal for    Transfer to the voter that led longest ago. Do
-//   one second.                                    so rarely, because all disks may be full.
+//   a problem ─▶ outlasts the back-off ─▶ a healthier voter exists ─▶ transfer ─▶ (fails) step down
 //
-// In both cases the node delays its campaigns for a minute, so it leads again only if no other node
-// can.
+// Afterwards the node delays its campaigns for a minute, so it leads again only if no other node
+// can. "Unhealthy leaders" in node/README.md has the details.
 //
 // Invariant: every transfer that this duty starts has a reason, which the observer receives with
 // the role change.
 
+#include <array>
+
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
+#include <raftkit/node/detail/leader/progress_monitor.hpp>
 #include <raftkit/node/detail/requests/log_admission.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -25,18 +24,18 @@ template <class Admission>
 class leader_health : public leader_duty {
 public:
     explicit leader_health(const auto& context) noexcept
-        : leader_duty(context.state), admission_(context.admission) {}
+        : leader_duty(context.state),
+          admission_(context.admission),
+          peers_(context.peers),
+          monitor_(context.state) {}
 
     void advance() noexcept {
-        if (!state_.leads() || state_.closing) return;
-        const core::status& now = state_.core->status();
-        // If the leadership transfer has ended and this node still leads, its reason no longer
-        // applies.
-        if (!now.transfer_target && !transfer_begun_) reason_ = {};
-        check_disk_speed(now);
-        const space_shortage shortage = admission_.recheck_shortage();
-        if (shortage == space_shortage::persists) transfer_for_space(now);
-        if (shortage == space_shortage::resolved) full_disk_ = {};
+        monitor_.update();
+        // The announcement outlasts the stall, so that it has no gaps in a series of slow commands.
+        if (monitor_.is_stuck() || admission_.rejects_leaders_entries())
+            stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
+        unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
+        if (state_.leads() && !state_.closing) watch_leader();
     }
 
     void on_role_change(const role_change& now) noexcept {
@@ -45,121 +44,201 @@ public:
             if (past_leaders_.size() == peers_max) past_leaders_.erase(past_leaders_.begin());
             past_leaders_.push_back({now.leader, now.term});
         }
-        if (now.role == role_kind::leader) {
-            awaited_commit_ = {};
-            transfer_begun_ = false;
-            admission_.forget_shortage();
-            reason_ = {};
+        monitor_.on_role_change();
+        problem_since_ = never;
+        last_target_ = {};
+        if (now.role == role_kind::leader) reason_ = {};
+        if (reason_) unfit_until_ = state_.now + minutes(1);
+        if (reason_.code == errc::no_space) {
+            const u64 command =
+                std::min<u64>(admission_.missing_bytes(), state_.options.command_bytes_max);
+            lacked_bytes_ = std::max<u64>(command, state_.options.message_bytes_max);
+            next_space_check_ = unfit_until_;
         }
-        if (reason_) unhealthy_until_ = state_.now + minutes(1);
-        lacked_space_ |= reason_.code == errc::no_space;
+        admission_.forget_shortage();
+        is_full_ = false;
     }
-    /// Returns the disk problem for which this node gave up leadership, and clears it. Returns no
-    /// error if the last role change had another cause.
+    /// Returns the problem for which this node gave up leadership, and clears it. Returns no error
+    /// if the last role change had another cause.
     error take_step_down_reason() noexcept { return std::exchange(reason_, error{}); }
+
+    void describe(node_status& into) const noexcept {
+        if (into.stopped || !state_.core) return;
+        // A state machine applies nothing while it waits for a snapshot or restores one.
+        const bool restores = into.installing || into.phase != node_phase::serving;
+        into.health = restores && health() == problem::slow_apply ? problem::ok : health();
+    }
+    /// Returns true if this node has been unhealthy for so long that it is not ready.
+    bool stays_unhealthy() const noexcept {
+        return unhealthy_since_ != never && state_.now - unhealthy_since_ > node_readiness::lag_max;
+    }
+    /// Returns true if this node cannot store or apply its pending entries.
+    bool is_stalled() const noexcept { return state_.now < stalled_until_; }
 
     /// Returns true if the node is fit to serve as a leader. A witness never is, because it leads
     /// only to pass its entries to the other voters.
     bool can_lead() noexcept {
-        if (lacked_space_ && state_.now >= unhealthy_until_) {
-            lacked_space_ = !admission_.has_space_for(state_.options.message_bytes_max);
-            if (lacked_space_) unhealthy_until_ = state_.now + minutes(1);
+        if (lacked_bytes_ != 0 && state_.now >= next_space_check_) {
+            next_space_check_ = state_.now + state_.options.election_timeout_min;
+            if (admission_.storage_can_hold(lacked_bytes_)) {
+                lacked_bytes_ = 0;
+                full_pause_ = {};
+            }
         }
         return state_.phase == node_phase::serving && !state_.closing && !state_.is_witness &&
-               state_.now >= unhealthy_until_;
+               state_.now >= unfit_until_ && !is_stalled() && lacked_bytes_ == 0;
     }
 
 private:
-    struct backoff {
-        duration pause{};
-        instant until{};
-        void extend(instant now, duration first, duration longest) noexcept {
-            pause = pause.ns == 0 ? first : std::min(pause * 2, longest);
-            until = now + pause;
-        }
-    };
+    using problem = node_health::state;
 
-    // Transfers leadership if committed entries take too long to become durable on this leader.
-    // While its disk hangs, a leader still sends heartbeats and commits entries, so no follower
-    // campaigns. But it applies only locally durable entries, so its clients get no replies.
-    void check_disk_speed(const core::status& now) noexcept {
-        if (now.stable >= awaited_commit_) {
-            awaited_commit_ = now.commit > now.stable ? now.commit : index_t{};
-            stable_before_ = now.stable;
-            awaited_since_ = state_.now;
-            transfer_begun_ = false;
+    problem health() const noexcept {
+        return admission_.lacks_space() ? problem::no_space : monitor_.health();
+    }
+
+    void watch_leader() noexcept {
+        const core::status& now = state_.core->status();
+        if (now.transfer_target) return;
+        reason_ = {};  // This node still leads, so any earlier transfer has failed.
+        const problem found = find_problem();
+        if (found == problem::ok) {
+            problem_since_ = never;
+            last_target_ = {};
             return;
         }
-        if (state_.now < awaited_since_ + state_.options.election_timeout_min) return;
-        if (now.transfer_target) return;
-        const error why{errc::timed_out, 0, node_errors.slow_log};
-        if (transfer_begun_) {
-            reason_ = why;
-            return state_.core->step_aside();
+        if (problem_since_ == never) on_new_problem();
+        problem_seen_at_ = state_.now;
+        const node_id successor = choose_successor(now, found);
+        if (!successor) return;
+        // Another leader helps against a slow disk or link only if it can commit without this node.
+        const bool dispensable = state_.core->followers_keep_up({});
+        if (!dispensable && (found == problem::slow_log || found == problem::slow_network)) return;
+
+        const bool transfer_failed = last_target_ && dispensable && found != problem::no_space;
+        if (!transfer_failed) {
+            if (!backoff_allows(now, found, successor)) return;
+            extend_backoff(now, found);
         }
-        // If the disk is slow but makes progress, leadership transfers are rate-limited, because
-        // all disks may be slow. If the disk makes no progress, the leader transfers at once.
-        if (stable_before_ != now.stable && state_.now < slow_disk_.until) return;
-        transfer_begun_ = true;
-        if (state_.now > slow_disk_.until + slow_disk_.pause) slow_disk_ = {};
-        slow_disk_.extend(state_.now, state_.options.election_timeout_max * 10, minutes(10));
-        transfer({}, why);
+        reason_ = reason_for(found);
+        last_target_ = successor;
+        // A transfer waits for the successor's reply, which a slow link would deliver too late.
+        if (transfer_failed || found == problem::slow_network)
+            return state_.core->step_aside_for(successor);
+        (void)state_.core->hand_over(successor);
     }
 
-    // Transfers leadership because the log is full, with a long back-off. If all disks are full,
-    // nothing is appended and every voter is up to date. Passing leadership around every second
-    // would then use up the space that each log reserves for terms and votes.
-    void transfer_for_space(const core::status& now) noexcept {
-        // Each new leader appends one entry for its term. If more entries than that have been
-        // committed since the last transfer, some leader had space, so the back-off is reset.
-        const u64 terms = now.term.value - last_transfer_.term.value;
-        if (now.commit.value > last_transfer_.index.value + terms) full_disk_ = {};
-        if (state_.now < full_disk_.until || now.transfer_target) return;
-        const node_id target = least_recent_leader(now);
-        if (!target) return;
-        full_disk_.extend(state_.now, minutes(10), minutes(24 * 60));
-        last_transfer_ = {now.last, now.term};
-        transfer(target, {errc::no_space, 0, node_errors.no_space});
+    problem find_problem() noexcept {
+        const space_shortage shortage = admission_.recheck_shortage();
+        if (shortage != space_shortage::not_checked)
+            is_full_ = shortage == space_shortage::persists;
+        if (shortage == space_shortage::resolved) full_pause_ = {};
+        const problem measured = monitor_.leader_problem();
+        return measured == problem::ok && is_full_ ? problem::no_space : measured;
     }
 
-    // Returns the voter that was leader longest ago, among the reachable voters that have the whole
-    // log. Returns 0 if there is none.
-    node_id least_recent_leader(const core::status& now) const noexcept {
+    static error reason_for(problem found) noexcept {
+        if (found == problem::no_space) return {errc::no_space, 0, node_errors.no_space};
+        if (found == problem::slow_log) return {errc::timed_out, 0, node_errors.slow_log};
+        if (found == problem::slow_apply) return {errc::timed_out, 0, node_errors.slow_apply};
+        return {errc::timed_out, 0, node_errors.slow_network};
+    }
+
+    // ---- the back-off ----
+
+    // The quiet period that ends the back-off grows with the delay, because leadership takes that
+    // much longer to circulate among equally slow members.
+    void on_new_problem() noexcept {
+        problem_since_ = state_.now;
+        if (state_.now > problem_seen_at_ + state_.options.election_timeout_min * 60 + delay_ * 8)
+            delay_ = {};
+    }
+
+    bool backoff_allows(const core::status& now, problem found, node_id successor) const noexcept {
+        if (may_be_full_too(found, successor) && state_.now < full_at_ + full_pause_) return false;
+        // A node that is elected again with the same stuck command is not merely slow.
+        const bool still_stuck = found == problem::slow_apply && now.applied == applied_then_ &&
+                                 !last_target_ && claims_fitness(successor);
+        return still_stuck || state_.now >= problem_since_ + delay_;
+    }
+
+    void extend_backoff(const core::status& now, problem found) noexcept {
+        const duration timeout = state_.options.election_timeout_min;
+        delay_ = std::clamp(delay_ * 8, timeout, timeout * 512);
+        problem_since_ = state_.now;
+        applied_then_ = now.applied;
+        if (found != problem::no_space || state_.now < full_at_ + full_pause_) return;
+        full_at_ = state_.now;
+        full_pause_ = std::clamp(full_pause_ * 2, minutes(10), minutes(24 * 60));
+    }
+
+    // Transfers between full logs must be rare, because they use up the space that each log
+    // reserves for terms and votes. A node that found its log full claims no fitness until the
+    // rejected command would fit, but that says nothing about a larger replace_state().
+    bool may_be_full_too(problem found, node_id successor) const noexcept {
+        return found == problem::no_space &&
+               (!claims_fitness(successor) ||
+                admission_.missing_bytes() > state_.options.command_bytes_max);
+    }
+
+    // ---- the successor ----
+
+    // Returns true if `peer` has announced the result `true` of its can_lead().
+    bool claims_fitness(node_id peer) const noexcept {
+        const core::about* announced = peers_.running_at(peer);
+        return announced != nullptr && announced->speaks_max > 1 && announced->priority != 0;
+    }
+
+    bool may_succeed(const core::peer_status& peer) const noexcept {
+        if (peer.role != member_role::voter || !peer.reachable || !peer.active) return false;
+        const core::about* announced = peers_.running_at(peer.id);
+        return announced == nullptr ||
+               (!announced->stalled && announced->traits != witness_traits &&
+                core::can_follow(*announced, state_.core->members()));
+    }
+
+    // Returns the voter that is most likely to do better than this node, or 0 if there is none.
+    node_id choose_successor(const core::status& now, problem found) const noexcept {
         node_id best;
-        term_t best_term;
+        std::array<u64, 5> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
-            const bool eligible = peer.role == member_role::voter && peer.reachable &&
-                                  peer.active && peer.match == now.last;
+            const bool current = peer.match >= now.commit;
+            // A leader with a hung disk or a slow link cannot wait for a follower to catch up.
+            const bool may_lag = found == problem::slow_log || found == problem::slow_network;
+            if (!may_succeed(peer) || (!current && !may_lag)) continue;
+            if (may_be_full_too(found, peer.id) && peer.match != now.last) continue;
             term_t led;
             for (const auto& [id, term] : past_leaders_) led = id == peer.id ? term : led;
-            if (!eligible || (best && led >= best_term)) continue;
+            const std::array<u64, 5> rank{current, peer.id != last_target_, claims_fitness(peer.id),
+                                          peer.match.value, ~led.value};
+            if (rank <= best_rank) continue;
             best = peer.id;
-            best_term = led;
+            best_rank = rank;
         }
         return best;
     }
 
-    void transfer(node_id target, error why) noexcept {
-        RAFTKIT_ASSERT(bool(why));
-        if (state_.core->hand_over(target)) reason_ = why;
-    }
-
     Admission& admission_;
-    error reason_;  // The reason for the current or last leadership transfer.
-    instant unhealthy_until_{};
-    bool lacked_space_ = false;
+    const core::peer_programs& peers_;
+    progress_monitor monitor_;
+    instant unhealthy_since_ = never, stalled_until_ = core::long_ago, unfit_until_;
+    bool is_full_ = false;  // This leader's log has had no space for a proposal for one second.
+    u64 lacked_bytes_ = 0;  // The space that this node needs before it is fit to lead again.
+    instant next_space_check_;
 
-    // `awaited_commit_` is the commit index at the time `awaited_since_`, or 0 if the local log was
-    // already durable up to it. `stable_before_` is the durable index at that time.
-    index_t awaited_commit_, stable_before_;
-    instant awaited_since_{};
-    bool transfer_begun_ = false;  // A transfer was requested because of the slow disk.
-    backoff slow_disk_, full_disk_;
+    error reason_;         // The reason for the current or last leadership transfer.
+    node_id last_target_;  // The target of the last transfer for the current problem.
+
+    // A problem must last for `delay_` before the leader acts on it.
+    duration delay_;
+    instant problem_since_ = never, problem_seen_at_;
+    index_t applied_then_;  // The applied index at the last transfer.
+    // The start and the length of the pause between transfers to voters that may be full too.
+    instant full_at_;
+    duration full_pause_;
 
     // Each known leader with the last term in which it led, oldest first.
     lean_vector<std::pair<node_id, term_t>> past_leaders_;
-    log_id last_transfer_;  // The last index and the term at the last transfer for lack of space.
 };
 
 }  // namespace detail

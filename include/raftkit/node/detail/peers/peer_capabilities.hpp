@@ -32,7 +32,7 @@ public:
         own_.commands_max = state_.is_witness ? ~u32{0} : detail::command_version_of(machine);
         own_.traits = detail::takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
         if (state_.machine_has_timers) own_.traits |= core::trait_timers;
-        if (state_.is_witness) own_.traits = 0xffff;
+        if (state_.is_witness) own_.traits = witness_traits;
         if constexpr (has_extensions) {
             own_.priority = 0;
             own_.speaks_max = core::wire_newest;
@@ -44,7 +44,8 @@ public:
 
     /// Announces this node's capabilities to its peers again if they have changed. A node that
     /// cannot lead announces priority 0.
-    void announce(bool can_lead, core::level_changed agreed, bool wants_traits) noexcept {
+    void announce(bool can_lead, bool stalled, core::level_changed agreed,
+                  bool wants_traits) noexcept {
         RAFTKIT_ASSERT(state_.transport_open);
         core::about next = own_;
         next.priority = static_cast<u8>(can_lead ? state_.options.priority : 0);
@@ -52,6 +53,7 @@ public:
         next.commands_min = agreed.commands;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
         next.wants_traits = wants_traits;
+        next.stalled = stalled;
         if (std::exchange(own_, next) != next) transport_.announce_program(own_);
     }
 

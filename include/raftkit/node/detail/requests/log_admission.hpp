@@ -8,6 +8,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/readiness.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -30,6 +31,11 @@ public:
         snapshots_->scheduler.log_rejected(bytes);
         return false;
     }
+    /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
+    bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
+        if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
+        return true;
+    }
     /// Returns true if `bytes` are known to fit without asking the storage.
     bool is_reserved(u64 bytes) const noexcept { return batch_bytes_ + bytes < reserved_bytes_; }
     /// Asks the storage for enough space for many more proposals, so that they need no check of
@@ -47,8 +53,20 @@ public:
     void record_shortage(u64 bytes) noexcept {
         if (missing_bytes_ == 0) recheck_at_ = state_.now + seconds(1);
         missing_bytes_ = missing_bytes_ == 0 ? bytes : std::min(missing_bytes_, bytes);
+        if (bytes <= state_.options.command_bytes_max) rejected_at_ = state_.now;
     }
-    void forget_shortage() noexcept { missing_bytes_ = 0; }
+    void forget_shortage() noexcept {
+        missing_bytes_ = 0;
+        rejected_at_ = core::long_ago;
+    }
+    /// Returns the size of the smallest proposal that was rejected for lack of space, or 0.
+    u64 missing_bytes() const noexcept { return missing_bytes_; }
+    /// Returns true if an entry was rejected recently, and the log has found no space since then.
+    bool lacks_space() const noexcept {
+        return state_.now < rejected_at_ + node_readiness::lag_max;
+    }
+    /// Returns true if this follower has rejected an AppendEntries in the last heartbeat interval.
+    bool rejects_leaders_entries() const noexcept { return state_.now < full_until_; }
     /// Checks whether the smallest proposal that was rejected for lack of space would now fit. The
     /// first check is one second after the rejection, and later ones are a heartbeat interval
     /// apart.
@@ -56,7 +74,7 @@ public:
         if (missing_bytes_ == 0 || state_.now < recheck_at_) return space_shortage::not_checked;
         recheck_at_ = state_.now + state_.options.heartbeat_interval;
         if (!has_space_for(missing_bytes_)) return space_shortage::persists;
-        missing_bytes_ = 0;
+        forget_shortage();
         return space_shortage::resolved;
     }
 
@@ -69,8 +87,10 @@ public:
         // After rejecting an AppendEntries for lack of space, also reject the ones pipelined behind
         // it for one heartbeat interval, even if they would fit.
         if (!fits) full_until_ = state_.now + state_.options.heartbeat_interval;
+        if (!fits) rejected_at_ = state_.now;
         if (fits && (!was_full || matches_log(request.previous))) {
             batch_bytes_ += request.entries.bytes;
+            forget_shortage();
             return std::nullopt;
         }
         // An AppendEntries that follows rejected entries must not fail the log consistency check,
@@ -88,11 +108,6 @@ public:
     }
 
 private:
-    bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
-        if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
-        return true;
-    }
-
     // A budget makes a follower wait until a snapshot has shrunk its log. That wait would never end
     // if the snapshot needs further entries. Uncommitted entries of an earlier term are committed
     // or overwritten only by entries of the new leader, and no snapshot is taken until a
@@ -133,7 +148,7 @@ private:
     u64 batch_bytes_ = 0;     // The bytes admitted since the last batch was written.
     u64 reserved_bytes_ = 0;  // The bytes that are known to fit, including batch_bytes_.
     u64 missing_bytes_ = 0;   // The size of the smallest rejected proposal, or 0.
-    instant recheck_at_{}, full_until_{};
+    instant recheck_at_{}, full_until_{}, rejected_at_ = core::long_ago;
 };
 
 }  // namespace detail

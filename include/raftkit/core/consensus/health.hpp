@@ -1,0 +1,94 @@
+#pragma once
+// The measurements and actions with which a node replaces a leader that makes no progress. The
+// decisions are made in node/detail/leader/leader_health.hpp.
+
+#include <raftkit/core/consensus.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace core {
+
+template <class Unused>
+inline u64 basic_consensus<Unused>::request_round() noexcept {
+    leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    office->round_requested = true;
+    return office->reads.round() + 1;
+}
+
+// An idle leader sends no heartbeats of its own, so it would never repeat a round that was lost.
+// Followers that are silent instead of late are a matter for CheckQuorum.
+template <class Unused>
+inline bool basic_consensus<Unused>::awaits_round(u64 round) const noexcept {
+    const leader_state* office = leading();
+    if (office == nullptr || office->idle) return false;
+    if (round <= office->reads.confirmed() || round > office->reads.round()) return false;
+    const instant since = now_ - options_.election_timeout_min;
+    return office->voters.agreed(
+               1, [&](u8 at) -> u64 { return office->peers[at].alive_at() > since; }) != 0;
+}
+
+template <class Unused>
+inline u64 basic_consensus<Unused>::bytes_ahead_of_heartbeat() const noexcept {
+    const leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    // The peers with the fewest bytes in flight complete the quorum. agreed() prefers large values,
+    // so it is given the complements.
+    const u64 own = ~office->voters.agreed(~u64{0}, [&](u8 at) -> u64 {
+        const progress& each = office->peers[at];
+        if (!each.reachable) return ~options_.inflight_bytes_max;
+        return ~(each.is_probing() ? u64{probe_bytes_max} : each.window().bytes());
+    });
+    return shared_ != nullptr ? own + (shared_->uncommitted_bytes() - counted_in_host_) : own;
+}
+
+template <class Unused>
+inline bool basic_consensus<Unused>::receives_large_message() const noexcept {
+    const leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    for (const progress& each : office->peers) {
+        if (each.activity.alive_at(long_ago) + options_.election_timeout_min > now_) return true;
+    }
+    return false;
+}
+
+template <class Unused>
+inline bool basic_consensus<Unused>::followers_keep_up(index_t upto) const noexcept {
+    const leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    const auto keeps_up = [&](u8 at) -> u64 {
+        const progress& each = office->peers[at];
+        return each.reachable && each.alive_at() + options_.election_timeout_min > now_ &&
+               (each.match() >= upto || each.loading || each.is_snapshotting());
+    };
+    return office->voters.agreed(0, keeps_up) != 0;
+}
+
+template <class Unused>
+inline result<void> basic_consensus<Unused>::hand_over(node_id target) noexcept {
+    const result<void> begun = transfer_to(target);
+    if (begun) timer_.hesitate(now_);
+    return begun;
+}
+
+// A node with a pending log write does not campaign until a write has completed, because it could
+// not store its own vote.
+template <class Unused>
+inline void basic_consensus<Unused>::step_aside() noexcept {
+    if (!leads() || !running()) return;
+    awaits_log_ = stable_.stable() < log_.last_index();
+    timer_.hesitate(now_);
+    become_follower(hard_.term, {});
+}
+
+// If the successor lacks entries, it loses the election, and an ordinary election follows.
+template <class Unused>
+inline void basic_consensus<Unused>::step_aside_for(node_id successor) noexcept {
+    if (!leads() || !running()) return;
+    let_campaign(*leading(), successor);
+    step_aside();
+}
+
+}  // namespace core
+
+RAFTKIT_NAMESPACE_END

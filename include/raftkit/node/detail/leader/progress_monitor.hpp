@@ -1,0 +1,156 @@
+#pragma once
+// Measures how long a node's pending work has waited for its log, its state machine and its
+// followers. leader_health acts on the results. node/README.md explains the limits, which are
+// multiples of the shortest election timeout.
+//
+// Invariant: the monitor's clock advances by at most a quarter of that timeout per update. A
+// process that was paused or starved of CPU time therefore does not blame its disk or its links.
+
+#include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/health.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+class progress_monitor {
+public:
+    explicit progress_monitor(node_state& state) noexcept : state_(state) {}
+
+    /// Takes the measurements. Requires that the core has started.
+    void update() noexcept {
+        const core::status& now = state_.core->status();
+        const duration step =
+            std::clamp(state_.now - std::exchange(updated_at_, state_.now), {}, timeout() / 4);
+        log_.update(now.stable, now.last, step);
+        apply_.update(now.applied, std::min(now.commit, now.stable), step);
+        if (!state_.leads()) return;
+        commit_.update(now.commit, now.last, step);
+        compare_log_with_followers(now, step);
+        time_round_trip(step);
+    }
+    /// Discards the measurements that only a leader takes.
+    void on_role_change() noexcept {
+        commit_ = {};
+        write_ = {};
+        slow_writes_ = {};
+        round_trip_ = {};
+        replies_are_late_ = false;
+    }
+
+    /// Returns true if the log or the state machine is stuck. A leader waits longer before it acts,
+    /// so followers that are stuck on the same command have announced it by then.
+    bool is_stuck() const noexcept { return std::max(log_.waited, apply_.waited) >= timeout(); }
+
+    /// Returns the problem that another leader might not have, or `ok`.
+    node_health::state leader_problem() const noexcept {
+        if (log_lags_followers()) return node_health::state::slow_log;
+        if (apply_.waited >= stall_limit()) return node_health::state::slow_apply;
+        return replies_are_late_ ? node_health::state::slow_network : node_health::state::ok;
+    }
+    /// Returns what holds up this node's work, whether or not another leader would help.
+    node_health::state health() const noexcept {
+        if (log_.waited >= stall_limit()) return node_health::state::slow_log;
+        if (apply_.waited >= stall_limit()) return node_health::state::slow_apply;
+        if (replies_are_late_) return node_health::state::slow_network;
+        if (commit_.waited >= stall_limit()) return node_health::state::no_quorum;
+        return node_health::state::ok;
+    }
+
+private:
+    // The time for which an index has stood still below its goal.
+    struct stall_timer {
+        index_t position;
+        duration waited;
+        bool pending = false;
+
+        void update(index_t reached, index_t goal, duration step) noexcept {
+            waited = pending && reached == position && reached < goal ? waited + step : duration{};
+            position = reached;
+            pending = reached < goal;
+        }
+    };
+    // One entry that the leader and its followers are writing.
+    struct timed_write {
+        index_t index;
+        duration followers_took;
+        duration lag;  // The time since the followers finished.
+        bool followers_finished = false;
+    };
+    // Consecutive timed writes that the leader finished long after its followers.
+    struct slow_series {
+        u32 count = 0;
+        duration lag;
+    };
+    // One ReadIndex round, which followers of every version answer without waiting for their disks.
+    struct timed_round {
+        u64 round = 0;
+        duration waited;
+        duration limit;  // 0 until the round has begun.
+    };
+
+    duration timeout() const noexcept { return state_.options.election_timeout_min; }
+    duration stall_limit() const noexcept { return timeout() * 3; }
+
+    // With equal disks, a write can take twice as long on the leader, if it has just missed a group
+    // commit there. Only a lag beyond that counts. The limits in absolute time keep the scheduling
+    // delays of a busy host from counting when the election timeout is short.
+    void compare_log_with_followers(const core::status& now, duration step) noexcept {
+        duration& running = write_.followers_finished ? write_.lag : write_.followers_took;
+        running = running + step;
+        if (now.stable < write_.index) {
+            if (!write_.followers_finished)
+                write_.followers_finished = state_.core->followers_keep_up(write_.index);
+            return;
+        }
+        if (write_.lag >= std::max({write_.followers_took * 2, timeout() / 5, milliseconds(200)})) {
+            slow_writes_ = {slow_writes_.count + 1, slow_writes_.lag + write_.lag};
+        } else if (write_.index) {
+            slow_writes_ = {};
+        }
+        write_ = {};
+        if (now.stable < now.last) write_.index = now.last;
+    }
+    bool log_lags_followers() const noexcept {
+        if (slow_writes_.count >= 4 && slow_writes_.lag >= stall_limit()) return true;
+        const duration shortest = std::clamp(seconds(1), timeout(), timeout() * 2);
+        return write_.lag >= std::clamp(write_.followers_took * 2, shortest, stall_limit());
+    }
+
+    // A heartbeat waits behind the entries that were sent before it, and its reply waits behind
+    // the follower's large messages. Neither wait counts while the link is fast enough for
+    // link_activity.
+    void time_round_trip(duration step) noexcept {
+        core::consensus& raft = *state_.core;
+        timed_round& trip = round_trip_;
+        const bool has_begun = trip.limit != duration{};
+        if (!raft.awaits_round(trip.round)) {
+            // An idle leader of a hosted group begins no round, so its last result expires.
+            if (has_begun ? trip.waited < trip.limit : trip.waited >= timeout())
+                replies_are_late_ = false;
+            trip = {raft.request_round(), has_begun ? duration{} : trip.waited + step, {}};
+            return;
+        }
+        if (!has_begun) {
+            const u64 timeouts = raft.bytes_ahead_of_heartbeat() / link_activity::bytes_per_sign;
+            trip.limit = timeout() * static_cast<i64>(2 + std::min<u64>(timeouts, 10'000));
+            trip.waited = {};
+            return;
+        }
+        const bool receiving = raft.receives_large_message();
+        trip.waited = receiving ? duration{} : trip.waited + step;
+        replies_are_late_ |= trip.waited >= trip.limit;
+        // The followers are not to blame for entries that are still on their way.
+        if (receiving || trip.waited >= timeout()) commit_.waited = {};
+    }
+
+    node_state& state_;
+    instant updated_at_;
+    stall_timer log_, apply_, commit_;
+    timed_write write_;
+    slow_series slow_writes_;
+    timed_round round_trip_;
+    bool replies_are_late_ = false;  // Remains set until a round completes in time.
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,271 @@
+// Tests the progress watchdog, and the health that nodes report, under faults that last.
+
+#include <raftkit/node/detail/leader/progress_monitor.hpp>
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <deque>
+
+#include <node/support/cluster.hpp>
+
+using namespace node_tests;
+
+namespace {
+
+using health = node_health::state;
+
+// Three voters with a leader, whose disks and state machines can be slow.
+struct watched_cluster : gated_cluster {
+    explicit watched_cluster(void (*adjust)(node_options&) = nullptr) : gated_cluster(3, adjust) {
+        tick_length = milliseconds(10);
+        start_all();
+        first = elect();
+        second = first % 3 + 1;
+        third = second % 3 + 1;
+        REQUIRE(set(1, 1).code == errc::ok);
+        run(milliseconds(300));
+        first_term = status(first).term;
+        after_tick = [this] {
+            for (u64 id = 1; id <= 3; ++id) run_slow_components(id);
+        };
+    }
+    // Destroys the nodes before the requests that they hold.
+    ~watched_cluster() override {
+        for (u64 id = 1; id <= 3; ++id) crash(id);
+    }
+
+    void slow_down_disk(u64 id, duration per_sync) {
+        at(id).disk.late = true;
+        disks_[id - 1].takes = per_sync;
+    }
+    void slow_down_apply(u64 id, duration per_batch) {
+        at(id).gate.closed = true;
+        appliers_[id - 1].takes = per_batch;
+    }
+    // Makes node `id` announce nothing about its health.
+    void hide_health(u64 id) {
+        at(id).heard.announces_version_1 = true;
+        node(id).transport().announce_program({});
+    }
+    void write(u32 padding = 0) {
+        if (leader() != 0) node(leader()).propose(writes_.emplace_back(2U, 2U, padding));
+    }
+    void write_for(duration time, u32 padding = 0) {
+        for (const instant end = now + time; now < end; run(milliseconds(200))) write(padding);
+    }
+    u64 elections() {
+        return std::max({status(1).term, status(2).term, status(3).term}).value - first_term.value;
+    }
+    // Checks that another node takes over within five election timeouts, for `reason`.
+    void check_replaced(const char* reason) {
+        at(first).heard.roles.clear();
+        write_for(at(first).options.election_timeout_min * 5);
+        REQUIRE(leader() != 0);
+        REQUIRE(leader() != first);
+        CHECK(std::string_view(at(first).heard.roles.front().why.where) == reason);
+        CHECK(set(3, 3).code == errc::ok);
+    }
+    void check_not_ready(u64 id, health why) {
+        CHECK(status(id).health == why);
+        CHECK(status(id).readiness == node_readiness::state::catching_up);
+    }
+
+    u64 first = 0, second = 0, third = 0;
+    term_t first_term;
+
+private:
+    // Completes all jobs that were waiting when it started, as a group commit does.
+    struct slow_worker {
+        duration takes;
+        instant done_at;
+        std::size_t jobs = 0;
+
+        std::size_t take_completed(instant time, std::size_t waiting) {
+            if (takes == duration{} || (jobs != 0 && time < done_at)) return 0;
+            done_at = time + takes;
+            return std::exchange(jobs, waiting - jobs);
+        }
+    };
+    void run_slow_components(u64 id) {
+        std::size_t count = disks_[id - 1].take_completed(now, at(id).disk.waiting.size());
+        for (; count != 0; --count) node(id).storage().release_first();
+        if (appliers_[id - 1].take_completed(now, at(id).gate.waiting.size()) != 0)
+            at(id).gate.step();
+    }
+
+    std::array<slow_worker, 3> disks_{}, appliers_{};
+    std::deque<set_command> writes_;
+};
+
+instant& shown_time() {
+    static instant time;
+    return time;
+}
+
+}  // namespace
+
+TEST_CASE(
+    "a leader whose disk hangs is replaced although a follower needs entries from that disk") {
+    watched_cluster c([](node_options& each) { each.tail_resident_bytes = block_bytes; });
+    c.crash(c.third);
+    for (u32 key = 0; key < 6; ++key) REQUIRE(c.set(key, 1, block_bytes / 2).code == errc::ok);
+    c.at(c.first).disk.late = c.at(c.first).disk.loads_hang = true;
+    c.write_for(seconds(15));
+    REQUIRE(c.leader() == c.first);  // The only other voter cannot be elected.
+    c.check_not_ready(c.first, health::slow_log);
+    REQUIRE(c.start(c.third));
+    c.check_replaced(detail::node_errors.slow_log);
+    CHECK(c.at(c.first).disk.loads != 0);
+}
+
+TEST_CASE("a leader whose syncs are much slower than its followers' syncs is replaced") {
+    for (const duration sync : {milliseconds(300), milliseconds(800)}) {
+        watched_cluster c;
+        c.slow_down_disk(c.first, sync);
+        c.check_replaced(detail::node_errors.slow_log);
+    }
+}
+
+TEST_CASE("a leader whose apply is stuck is replaced, also after it has been elected again") {
+    watched_cluster c;
+    c.at(c.first).gate.closed = true;
+    c.check_replaced(detail::node_errors.slow_apply);
+    for (int round = 0; round < 4; ++round) {
+        asked<leadership_transfer> back;
+        back.to = {c.first};
+        c.node(c.leader()).transfer(back);
+        c.run(seconds(5));
+        REQUIRE(back.ok());
+        REQUIRE(c.elect() != c.first);
+    }
+    CHECK(c.elections() == 9);
+    c.check_not_ready(c.first, health::slow_apply);
+    c.at(c.first).gate.open();
+    CHECK(c.run_until([&] { return c.status(c.first).ready(); }));
+    CHECK(c.status(c.first).health == health::ok);
+}
+
+TEST_CASE("a stuck leader chooses a successor that can serve") {
+    for (const bool swapped : {false, true}) {
+        for (const bool witness : {false, true}) {
+            watched_cluster c([](node_options& each) { each.priority = 0; });
+            if (swapped) std::swap(c.second, c.third);
+            core::about announced = c.at(c.second).heard.program;
+            announced.traits = detail::witness_traits;
+            if (witness) c.node(c.second).transport().announce_program(announced);
+            c.at(c.second).gate.closed = !witness;
+            c.at(c.first).gate.closed = true;
+            c.check_replaced(detail::node_errors.slow_apply);
+            CHECK(c.leader() == c.third);
+            CHECK(c.elections() == 1);
+        }
+    }
+}
+
+TEST_CASE("a stuck leader steps down if its transfer fails") {
+    watched_cluster c;
+    c.at(c.first).heard.drops_timeout_now = c.at(c.first).gate.closed = true;
+    c.write_for(seconds(5));
+    CHECK(c.leader() != c.first);
+    CHECK(c.elect() != c.first);
+}
+
+TEST_CASE("equally slow members keep their leader") {
+    watched_cluster c;
+    SUBCASE("slow commands") {
+        for (u64 id = 1; id <= 3; ++id)
+            c.slow_down_apply(id, milliseconds(id == c.first ? 5500 : 5000));
+    }
+    SUBCASE("slow disks") {
+        for (u64 id = 1; id <= 3; ++id)
+            c.slow_down_disk(id, milliseconds(id == c.first ? 800 : 700));
+    }
+    SUBCASE("hung disks") {
+        for (u64 id = 1; id <= 3; ++id) c.at(id).disk.late = true;
+    }
+    c.write_for(seconds(40));
+    CHECK(c.elections() == 0);
+}
+
+TEST_CASE("transfers between equally slow members that do not announce their health back off") {
+    watched_cluster c;
+    for (u64 id = 1; id <= 3; ++id) {
+        c.hide_health(id);
+        c.slow_down_apply(id, seconds(6));
+    }
+    c.write_for(seconds(150));
+    CHECK(c.elections() >= 3);
+    CHECK(c.elections() <= 9);  // A node's fourth transfer needs a stall of more than a minute.
+    const u64 before = c.elections();
+    c.write_for(seconds(60));
+    CHECK(c.elections() == before);
+}
+
+TEST_CASE("a busy host with short election timeouts causes no transfer") {
+    watched_cluster c([](node_options& each) {
+        each.heartbeat_interval = milliseconds(20);
+        each.election_timeout_min = milliseconds(200);
+        each.election_timeout_max = milliseconds(400);
+    });
+    SUBCASE("every sync of the leader waits for the CPU") {
+        c.slow_down_disk(c.first, milliseconds(90));
+    }
+    SUBCASE("one sync and one batch wait for more than an election timeout") {
+        c.at(c.first).disk.late = c.at(c.first).gate.closed = true;
+        c.write();
+        c.run(milliseconds(300));
+        c.slow_down_disk(c.first, milliseconds(10));
+        c.run(milliseconds(500));
+        c.at(c.first).gate.open();
+    }
+    c.write_for(seconds(5));
+    CHECK(c.elections() == 0);
+}
+
+TEST_CASE("the time for which all processes were paused does not count as a stall") {
+    watched_cluster c([](node_options& each) { each.check_quorum = false; });
+    c.at(c.first).gate.closed = true;
+    c.write_for(milliseconds(200));
+    c.now = c.now + seconds(30);
+    c.run(seconds(1));
+    CHECK(c.elections() == 0);
+}
+
+TEST_CASE("a leader whose followers cannot store entries stays, and no node is ready") {
+    watched_cluster c;
+    c.at(c.second).disk.late = c.at(c.third).disk.full = true;
+    c.write_for(seconds(15));
+    CHECK(c.elections() == 0);
+    c.check_not_ready(c.first, health::no_quorum);
+    c.check_not_ready(c.second, health::slow_log);
+    c.check_not_ready(c.third, health::no_space);
+    c.at(c.third).disk.full = false;
+    CHECK(c.run_until([&] { return c.status(c.first).ready() && c.status(c.third).ready(); },
+                      seconds(1)));
+}
+
+TEST_CASE("small entries that still fit do not make leadership circulate among full disks") {
+    watched_cluster c;
+    for (u64 id = 1; id <= 3; ++id) c.at(id).disk.room = 1000;
+    for (int round = 0; round < 90; ++round) {
+        c.write();
+        c.write_for(seconds(1), 2000);
+    }
+    CHECK(c.elections() <= 5);
+    const u64 full = c.leader();
+    c.check_not_ready(full, health::no_space);
+    for (u64 id = 1; id <= 3; ++id) c.at(id).disk.room = id == full ? 1000 : ~u64{0};
+    c.write_for(seconds(5), 2000);
+    CHECK(c.set(3, 3, 2000).code == errc::ok);
+}
+
+TEST_CASE("another thread sees that a node whose event loop is blocked is not ready") {
+    watched_cluster c;
+    c.node(c.first).use_clocks({.monotonic = []() noexcept { return shown_time(); }});
+    c.node(c.first).release_thread();
+    shown_time() = c.now + seconds(9);
+    CHECK(c.status(c.first).ready());
+    shown_time() = c.now + seconds(11);
+    c.check_not_ready(c.first, health::blocked);
+}
