@@ -94,10 +94,13 @@ bool is_valid_authority(std::string_view text) {
 }
 
 // RFC 9112, section 3.2.
-rejection interpret_host(const message_head& head) {
+rejection interpret_host(std::string_view target, message_head& head) {
     const std::vector<std::string_view> hosts = head.values_of("Host");
-    if (hosts.empty() && !head.is_http_1_0)
-        return {400, "the Host header is missing: add it, because HTTP/1.1 requires it"};
+    if (hosts.empty() && !head.is_http_1_0) {
+        if (head.has_body() || !is_status_request(head.method, target))
+            return {400, "the Host header is missing: add it, because HTTP/1.1 requires it"};
+        head.keep_alive = false;
+    }
     if (hosts.size() > 1) return {400, "the request has several Host headers: send only one"};
     if (!hosts.empty() && !is_valid_authority(hosts[0]))
         return {400, "the Host header is malformed: send HOST or HOST:PORT"};
@@ -141,7 +144,7 @@ rejection interpret_expectation(message_head& head) {
 
 rejection interpret_request(const head_syntax& syntax, message_head& head) {
     head.method = syntax.method;
-    if (rejection why = interpret_host(head); why.status != 0) return why;
+    if (rejection why = interpret_host(syntax.target, head); why.status != 0) return why;
     if (head.method == "CONNECT")
         return {501, "CONNECT is not supported, because this server is not a proxy"};
     if (!is_standard_method(head.method))
@@ -176,6 +179,13 @@ bool is_standard_method(std::string_view method) {
     constexpr std::string_view methods[] = {"GET",     "HEAD",    "POST",  "PUT",  "DELETE",
                                             "CONNECT", "OPTIONS", "TRACE", "PATCH"};
     return std::ranges::find(methods, method) != std::end(methods);
+}
+
+bool is_status_request(std::string_view method, std::string_view target) {
+    constexpr std::string_view paths[] = {"/readyz", "/metrics",  "/status",
+                                          "/nodes",  "/overview", "/overview.json"};
+    return (method == "GET" || method == "HEAD") &&
+           std::ranges::find(paths, take_until(target, "?")) != std::end(paths);
 }
 
 rejection interpret_head(message_kind kind, const head_syntax& syntax, message_head& into) {

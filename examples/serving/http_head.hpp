@@ -49,6 +49,11 @@ inline constexpr const char* invalid_framing =
 /// Returns whether RFC 9110 or RFC 5789 defines `method`.
 bool is_standard_method(std::string_view method);
 
+/// Returns whether the request is a GET or HEAD of a status endpoint. Health checks are often
+/// written by hand, so such a request may omit Host and end its lines with LF alone. It must then
+/// have no body and is the last on its connection, so a proxy cannot disagree about what follows.
+bool is_status_request(std::string_view method, std::string_view target);
+
 /// Validates a parsed head, and stores its meaning in `into`. After a rejection, the connection
 /// must be closed, because the start of the next message is unknown.
 rejection interpret_head(message_kind kind, const head_syntax& syntax, message_head& into);

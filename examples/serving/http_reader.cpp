@@ -7,6 +7,7 @@ namespace {
 using raftkit::server_tools::wipe;
 
 constexpr char tls_handshake_record = 0x16;
+constexpr const char* invalid_line_end = "a line ends with CR or LF alone: end each line with CRLF";
 
 rejection rejection_for(syntax_error error) {
     switch (error) {
@@ -37,6 +38,16 @@ bool is_control_character(char each) {
 bool is_last_chunk(std::string_view line) {
     return line.starts_with('0') &&
            line.find_first_not_of('0') == line.find_first_not_of("0123456789abcdefABCDEF");
+}
+
+std::string with_crlf(std::string_view head) {
+    std::string text;
+    text.reserve(2 * head.size());  // Growing would leave copies of credentials behind.
+    for (const char each : head) {
+        if (each == '\n') text += '\r';
+        if (each != '\r') text += each;
+    }
+    return text;
 }
 
 }  // namespace
@@ -109,6 +120,15 @@ reader::event reader::fail(rejection why) {
     return event::error;
 }
 
+// Returns whether the current line may end with LF alone, and records that it does.
+bool reader::accept_bare_lf() {
+    if (state_ != state::start_line && state_ != state::fields) return false;
+    std::string_view head = unread().substr(0, scanned_);
+    const std::string_view method = take_until(head, " ");
+    has_bare_lf_ = has_bare_lf_ || is_status_request(method, take_until(head, " "));
+    return has_bare_lf_;
+}
+
 // Scans to the end of the current line, which must be within the first `limit` unread bytes.
 // Returns no event if `line` has been set.
 reader::step reader::scan_line(std::size_t limit, std::string_view& line) {
@@ -116,10 +136,10 @@ reader::step reader::scan_line(std::size_t limit, std::string_view& line) {
     for (; scanned_ < text.size(); ++scanned_) {
         const char each = text[scanned_];
         const bool after_cr = scanned_ > line_start_ && text[scanned_ - 1] == '\r';
-        if (after_cr != (each == '\n'))
-            return fail({400, "a line ends with CR or LF alone: end each line with CRLF"});
-        if (after_cr) {
-            line = text.substr(line_start_, scanned_ - 1 - line_start_);
+        if (after_cr && each != '\n') return fail({400, invalid_line_end});
+        if (each == '\n') {
+            if (!after_cr && !accept_bare_lf()) return fail({400, invalid_line_end});
+            line = text.substr(line_start_, scanned_ - line_start_ - (after_cr ? 1 : 0));
             line_start_ = ++scanned_;
             return {};
         }
@@ -175,10 +195,17 @@ reader::step reader::read_fields() {
 }
 
 reader::step reader::finish_head() {
+    const std::string_view received = unread().substr(0, scanned_);
+    std::string corrected = has_bare_lf_ ? with_crlf(received) : std::string();
     head_syntax syntax;
-    rejection why = rejection_for(parser_->parse_head(unread().substr(0, scanned_), syntax));
+    rejection why = rejection_for(parser_->parse_head(has_bare_lf_ ? corrected : received, syntax));
     if (why.status == 0) why = interpret_head(parser_->kind(), syntax, head_);
+    wipe(corrected.data(), corrected.size());
     if (why.status != 0) return fail(std::move(why));
+    if (std::exchange(has_bare_lf_, false)) {
+        if (head_.has_body()) return fail({400, invalid_line_end});
+        head_.keep_alive = false;
+    }
     consume_scanned();
     data_left_ = head_.content_length;
     state_ = data_left_ != 0 ? state::data : state::message_end;

@@ -71,6 +71,7 @@ private:
     step finish_head();
     step finish_chunk_header();
     step scan_line(std::size_t limit, std::string_view& line);
+    bool accept_bare_lf();
     event fail(rejection why);
     void consume_scanned();
     std::string_view unread() const { return {buffer_.data() + start_, buffer_.size() - start_}; }
@@ -82,6 +83,7 @@ private:
     std::size_t scanned_ = 0, line_start_ = 0;  // offsets in the unread input
     std::size_t field_count_ = 0, overhead_bytes_ = 0;
     std::uint64_t data_left_ = 0;  // of the body or the current chunk
+    bool has_bare_lf_ = false;     // Whether a line of the current head ends with LF alone.
     message_head head_;
     std::string_view body_;
     rejection error_;

@@ -33,8 +33,12 @@ void check_request(parser_factory make_parser, const http_test::message& request
         FUZZ_PROPERTY(value.find_first_of(std::string_view("\r\n\0", 3)) == std::string::npos);
     }
     if (!request.is_complete) return;
-    const http_test::transcript again = http_test::read_all(make_parser(), write_request(request));
-    FUZZ_PROPERTY(again.is_idle && again.messages.size() == 1 && again.messages[0] == request);
+    http_test::transcript again = http_test::read_all(make_parser(), write_request(request));
+    FUZZ_PROPERTY(again.is_idle && again.messages.size() == 1);
+    // A status request with a bare LF closes its connection, but write_request() writes CRLF.
+    if (http::is_status_request(request.method, request.target))
+        again.messages[0].keep_alive &= request.keep_alive;
+    FUZZ_PROPERTY(again.messages[0] == request);
 }
 
 http_test::transcript read_in_any_steps(parser_factory make_parser, std::string_view text,

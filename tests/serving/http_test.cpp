@@ -115,6 +115,20 @@ TEST_CASE("an HTTP/1.1 request needs exactly one valid Host header") {
     CHECK(read_request("GET / HTTP/1.0\r\n\r\n").is_http_1_0);
 }
 
+TEST_CASE("a health check may omit Host or CR, and is then the last request of its connection") {
+    for (const char* text :
+         {"GET /readyz HTTP/1.1\r\n\r\n", "HEAD /metrics?a HTTP/1.0\n\n",
+          "GET /status HTTP/1.1\nHost: a\n\n", "GET /readyz HTTP/1.1\r\nHost: a\r\n\n"}) {
+        CAPTURE(text);
+        CHECK_FALSE(read_request(text).keep_alive);
+    }
+    CHECK(read_request("GET /readyz HTTP/1.1\r\nHost: a\r\n\r\n").keep_alive);
+    check_rejected(400, {"POST /readyz HTTP/1.1\r\n", "POST /readyz HTTP/1.0\n",
+                         "GET /db/query HTTP/1.1\r\n", "GET /readyz2 HTTP/1.0\n",
+                         "GET /readyz HTTP/1.0\r", "GET /readyz HTTP/1.1\r\nContent-Length: 1\r\n",
+                         "GET /readyz HTTP/1.1\r\nHost: a\nTransfer-Encoding: chunked\r\n"});
+}
+
 TEST_CASE("the host of an absolute URL replaces the Host header") {
     http::reader input(http::make_builtin_parser());
     input.append("GET HTTP://b:1?c=d HTTP/1.1\r\nHost: a\r\n\r\n");
