@@ -167,7 +167,15 @@ void describe(const command_row& row, reply_writer& reply) {
     reply.integer(row.step);
     reply.set(1);
     reply.status("@" + std::string(row.group));
-    for (int empty = 0; empty < 3; ++empty) reply.set(0);  // tips, key specifications, subcommands
+    // These tips make a cluster client send the command to every master, as with Redis.
+    const bool sums = row.data == do_dbsize, covers_all_shards = sums || row.data == do_flushall;
+    reply.set(covers_all_shards ? 2 : 0);
+    if (covers_all_shards) {
+        reply.bulk("request_policy:all_shards");
+        reply.bulk(sums ? "response_policy:agg_sum" : "response_policy:all_succeeded");
+    }
+    reply.set(0);  // key specifications
+    reply.set(0);  // subcommands
 }
 
 unsigned key_slot(std::string_view key) {

@@ -53,8 +53,9 @@ struct command_row {
 };
 
 // The codes that need special treatment. `watch_check_code` has no row (see keyspace.hpp).
-inline constexpr std::uint8_t set_code = 2, append_code = 12, extended_set_code = 20,
-                              watch_code = 35, unwatch_code = 36, watch_check_code = 37;
+inline constexpr std::uint8_t get_code = 1, set_code = 2, mget_code = 4, append_code = 12,
+                              extended_set_code = 20, watch_code = 35, unwatch_code = 36,
+                              watch_check_code = 37;
 
 /// Returns true if the command belongs to command version 1, which older nodes cannot execute.
 inline bool needs_agreement(const command_row& row) { return row.code >= extended_set_code; }

@@ -26,6 +26,7 @@ public:
     ~growth() { end(); }
 
     void add(growing_values& in, std::string_view key, std::uint64_t bytes) {
+        if (bytes == 0) return;  // end() erases a key when its count reaches 0.
         in_ = &in;
         mine_.emplace_back(key, bytes);
         in[mine_.back().first] += bytes;

@@ -115,7 +115,7 @@ void keyspace::apply(raftkit::command_range batch, raftkit::reply_sink& out) {
         set_time(each);
         reply_.clear();
         execute(each.body);
-        out.reply(each.at.index, raftkit::as_bytes(reply_));
+        out.reply_if_awaited(each.at.index, raftkit::as_bytes(reply_));
         if (reply_.capacity() > reply_writer::bytes_max) std::string().swap(reply_);
     }
     data_.free_cleared();

@@ -197,6 +197,9 @@ session::flow session::dispatch_once(words args) {
                          line.key.session == last_once_.session &&
                          line.key.number == last_once_.number + 1;
     if (newest != nullptr && (!follows || settles)) return flow::wait;
+    if (waits_for_reply_memory(row != nullptr ? expected_reply_bytes(*row, line.command)
+                                              : expected_reply_bytes(transaction_commands_)))
+        return flow::wait;
     last_once_ = line.key;
 
     start_once(line, row, {.exec = exec, .settles = settles, .in_order = in_order});
@@ -225,6 +228,8 @@ void session::start_once(const once_args& line, const command_row* row, once_for
     if (!commands.empty()) req.slot = slot_of(*commands[0].row, views(commands[0].args));
     req.bytes = op->entry.size();
     server_->writes.add(req.bytes);
+    req.expected_reply_bytes = expected_reply_bytes(commands);
+    server_->replies.add({req.bytes, req.expected_reply_bytes});
     op->client_request = &req;
     op->command = raftkit::as_bytes(op->entry);
     op->deadline = server_->deadline();

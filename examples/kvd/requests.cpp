@@ -66,12 +66,52 @@ bool session::follows_write() const {
     return newest != nullptr && newest->in_log();
 }
 
+// `written` bounds the size of a value that the same transaction has stored.
+raftkit::u64 session::returned_bytes(const command_row& row, words args,
+                                     raftkit::u64 written) const {
+    const auto is_get = [](std::string_view option) { return same_text(option, "get"); };
+    const bool sets_and_gets = (row.code == set_code || row.code == extended_set_code) &&
+                               std::ranges::any_of(args.subspan(3), is_get);
+    if (!sets_and_gets && row.code != get_code && row.code != mget_code) return 0;
+    raftkit::u64 bytes = 0;
+    for (const std::string_view key : args.subspan(1, sets_and_gets ? 1 : args.size() - 1)) {
+        const auto value = group_->data().values().find(key);
+        const auto appended = server_->growing.find(key);
+        bytes += std::max<raftkit::u64>(value ? value->size() : 0,
+                                        server_->replies.largest_entry_bytes());
+        bytes += written + (appended != server_->growing.end() ? appended->second : 0);
+    }
+    return bytes;
+}
+
+raftkit::u64 session::expected_reply_bytes(const std::vector<queued_command>& commands) const {
+    raftkit::u64 bytes = 0, written = 0;
+    for (const queued_command& each : commands) {
+        const std::vector<std::string_view> args = views(each.args);
+        bytes += returned_bytes(*each.row, args, written);
+        const raftkit::u64 size = entry_writer::bytes_of(args);
+        written = each.row->code == append_code ? written + size : std::max(written, size);
+    }
+    return bytes;
+}
+
+// A client that has read all of its replies never waits for a short one.
+bool session::waits_for_reply_memory(raftkit::u64 bytes) {
+    if (bytes == 0 || (!server_->replies.is_full() && !server_->crowded())) return false;
+    held_back_ = bytes > serving::idle_buffer_bytes_max || !requests_.empty() || has_output();
+    return held_back_;
+}
+
 session::flow session::start_write(request::what_for use, std::vector<queued_command>* commands,
                                    const command_row* row, words args) {
     const request* newest = newest_under_way();
     if (newest != nullptr && !newest->in_log()) return flow::wait;
     const bool reads = use == request::what_for::logged_read;
     if (reads && logged_reads_ >= logged_reads_max) return flow::wait;
+    const raftkit::u64 expected =
+        commands != nullptr ? expected_reply_bytes(*commands) : expected_reply_bytes(*row, args);
+    // A transaction has already waited in exec_waits().
+    if (commands == nullptr && waits_for_reply_memory(expected)) return flow::wait;
     logged_reads_ += reads ? 1 : 0;
     request& made = add_request(use);
     entry_.begin(protocol, commands != nullptr);
@@ -89,6 +129,8 @@ session::flow session::start_write(request::what_for use, std::vector<queued_com
     made.bytes = entry_.bytes().size();
     made.deadline = server_->deadline();
     server_->writes.add(made.bytes);
+    made.expected_reply_bytes = expected;
+    server_->replies.add({made.bytes, expected});
     group_->propose(entry_.bytes(), made);
     if (entry_.memory() > serving::idle_buffer_bytes_max) entry_.release();
     return flow::on;
@@ -138,6 +180,7 @@ request& session::add_request(request::what_for use) {
         auto& one = static_cast<request&>(self);
         server& host = *one.host;
         host.writes.remove(one.bytes);
+        host.replies.remove({one.bytes, one.expected_reply_bytes});
         one.appends.end();
         if (one.owner == nullptr) {
             delete &one;
@@ -156,6 +199,7 @@ request& session::add_request(request::what_for use) {
         one.confirmed = !why && one.use == request::what_for::read;
         one.done = !one.confirmed;
         one.owner->reply_bytes_ += one.reply.size();
+        if (one.expected_reply_bytes != 0) host.count_bytes(*one.owner);
         one.owner->finished();
     };
     requests_.push_back(made);

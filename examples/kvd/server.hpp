@@ -17,6 +17,7 @@
 
 #include "backend.hpp"
 #include "growth.hpp"
+#include "reply_window.hpp"
 
 namespace kvd {
 
@@ -125,6 +126,7 @@ public:
     const raftkit::instant begun = raftkit::monotonic_now();
     raftkit::u64 commands_seen = 0;
     serving::write_window writes;
+    reply_window replies;
     growing_values growing;
 
 private:

@@ -72,6 +72,7 @@ struct request : raftkit::any_member::read {
     int protocol = 2;
     unsigned slot = 0;
     raftkit::u64 bytes = 0;
+    raftkit::u64 expected_reply_bytes = 0;  ///< The share of a write in the server's reply_window.
     std::string reply;
     std::vector<queued_command> commands;  // of a read
     growth appends;                        // of a write
@@ -198,6 +199,14 @@ private:
     // `anywhere`: also on a follower, for what that passes on.
     std::string growth_refusal(const command_row& row, words args, bool anywhere = false) const;
     void will_append(growth& by, const command_row& row, words args);
+    raftkit::u64 returned_bytes(const command_row& row, words args, raftkit::u64 written) const;
+    /// Returns an upper bound on the stored values in the reply to a command that enters the log now.
+    raftkit::u64 expected_reply_bytes(const command_row& row, words args) const {
+        return returned_bytes(row, args, 0);
+    }
+    raftkit::u64 expected_reply_bytes(const std::vector<queued_command>& commands) const;
+    /// Returns true, and parks the session, if a write with such a reply cannot be proposed yet.
+    bool waits_for_reply_memory(raftkit::u64 bytes);
     const request* newest_under_way() const;
     bool follows_write() const;
     request& add_request(request::what_for use);

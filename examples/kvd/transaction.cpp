@@ -69,6 +69,7 @@ bool session::exec_waits() {
         select_group(pinned_group_->number);
         if (transaction_has_keys_ && waits_for_leader(*group_)) return true;
     }
+    if (waits_for_reply_memory(expected_reply_bytes(transaction_commands_))) return true;
     return transaction_needs_agreement() && waits_for_agreement();
 }
 

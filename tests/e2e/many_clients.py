@@ -51,6 +51,37 @@ def test_all_clients_memory():
         assert int(info(node)["evicted_clients"]) > 0
 
 
+def test_replies_of_writes():
+    """small writes that return a large value fill the memory neither of the leader nor of a node that replays them"""
+    if SLOW > 1:
+        raise NotRun("sanitizers keep what was freed")
+    size, write = 1_000_000, ("SET", "big", "other", "NX", "GET")
+    with Cluster(1, ["--max-client-memory", 32 * MB]) as cluster:
+        node = cluster.leader()
+        with node.connect() as client:
+            session = client.ask("ONCE", "BEGIN")
+            client.send(encode("SET", "big", "x" * size) + encode(*write) * 250)
+            assert client.read() == "OK"
+            assert all(len(client.read()) == size for _ in range(250))
+            client.send(b"".join(encode("ONCE", session, number + 1, *write) for number in range(250)))
+            assert all(len(client.read()) == size for _ in range(250))
+            assert client.ask("ONCE", session, 251, "INCRBY", "counter", 12345) == 12345
+        assert node.memory("VmHWM") < 200
+        node.kill()
+        cluster.start()
+        node = cluster.leader()
+        assert node.ask("ONCE", session, 251, "SETTLE") == 12345
+        assert "EXECUTED" in str(node.ask("ONCE", session, 250, "SETTLE"))
+        assert node.memory("VmHWM") < 100
+
+
+def test_empty_appends():
+    """several APPENDs of nothing to one key can be in progress at once"""
+    with Cluster(1) as cluster, cluster.leader().connect() as client:
+        client.send(encode("APPEND", "k", "") * 100)
+        assert [client.read() for _ in range(100)] == [0] * 100
+
+
 def test_waiting_client_stays():
     """a client whose large request waits for memory is not disconnected with the clients that do not read"""
     with Cluster(1, ["--max-client-memory", 6 * MB]) as cluster:

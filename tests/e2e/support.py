@@ -341,10 +341,10 @@ class Node:
     def log_text(self):
         return self.log_bytes().decode("utf-8", "replace")
 
-    def memory(self):
-        """Megabytes of the process that are in memory."""
+    def memory(self, field="VmRSS"):
+        """Megabytes of the process that are in memory, or their peak if the field is "VmHWM"."""
         with open("/proc/%d/status" % self.process.pid) as file:
-            return next(int(line.split()[1]) for line in file if line.startswith("VmRSS")) // 1024
+            return next(int(line.split()[1]) for line in file if line.startswith(field)) // 1024
 
     def cpu_seconds(self):
         with open("/proc/%d/stat" % self.process.pid) as file:

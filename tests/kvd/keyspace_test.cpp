@@ -61,3 +61,13 @@ TEST_CASE("what an entry may hold changes only with the number that members agre
           "21:setex 22:psetex 23:delifeq 24:expire 25:pexpire 26:expireat 27:pexpireat 28:persist "
           "29:ttl 30:pttl 31:expiretime 32:pexpiretime 33:type 34:unlink 35:watch 36:unwatch ");
 }
+
+TEST_CASE("COMMAND tells cluster clients which commands to send to all shards") {
+    for (const kvd::command_row& row : kvd::command_table()) {
+        const std::string name = row.name;
+        std::string text;
+        kvd::reply_writer reply(text, 2);
+        kvd::describe(row, reply);
+        CHECK((text.find("all_shards") != text.npos) == (name == "dbsize" || name == "flushall"));
+    }
+}

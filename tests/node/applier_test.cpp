@@ -382,3 +382,20 @@ TEST_CASE("a stale read waits for no other read, and no read for a range behind 
     CHECK_FALSE(b.queue.step(clock, milliseconds(1)));
     CHECK(story == "stale= a second= b c linear= ");
 }
+
+TEST_CASE("a reply that no operation awaits is freed before the next command of its range") {
+    struct inspecting : teller {
+        result<void> apply(const command& asked, reply_sink& replies) noexcept {
+            story += "(" + std::string(as_text(replies.given_for(asked.at.index.previous()))) + ")";
+            return teller::apply(asked, replies);
+        }
+    } machine;
+    bench b;
+    applier<inspecting> queue{machine};
+    run_view entries = b.log.command("a");
+    for (const char* text : {"b", "c"}) entries = b.log.both(entries, b.log.command(text));
+    named second("B");
+    queue.range(entries, true)[1] = &second;
+    CHECK_FALSE(queue.step(nullptr, {}));
+    CHECK(story == "()a ()b (re:b)c B=re:b ");
+}

@@ -197,6 +197,10 @@ private:
     void run(const item& next, clock_fn clock) noexcept;
     void apply(const item& next) noexcept;
     bool is_watched() const noexcept { return listeners_ != nullptr && listeners_->has_watches(); }
+    void await_replies(const item& next) noexcept {
+        replies_.await_only(next.entries.first, {taken_.operations.data() + taken_.next_operation,
+                                                 next.with_operations ? next.entries.count : 0});
+    }
     error apply_watched(const item& next) noexcept;
     error apply_entries(const item& next) noexcept;
     void update_timer() noexcept;
@@ -304,6 +308,7 @@ void applier<Machine>::apply(const item& next) noexcept {
         RAFTKIT_ASSERT(!half_restored_);
         RAFTKIT_ASSERT(entries.first == applied_.next());  // known bug 32: gapless, once each
         replies_.clear();
+        await_replies(next);
         failed_ = is_watched() ? apply_watched(next) : apply_entries(next);
         RAFTKIT_ASSERT(replies_.ordered());
         if (failed_) {
@@ -346,12 +351,15 @@ error applier<Machine>::apply_watched(const item& next) noexcept {
     for (run_view rest = next.entries; !rest.empty();
          rest = rest.slice(rest.first.next(), rest.last())) {
         single.entries = rest.slice(rest.first, rest.first);
+        replies_.await_all();
         if (const error why = apply_entries(single)) return why;
         if (log_.incoming().at() == rest.first) {
             listeners_->report_state(rest.first);  // The entry has completed a replace_state().
         } else {
             listeners_->report_entry(*rest.begin(), replies_.given_for(rest.first));
         }
+        await_replies(next);
+        replies_.discard_unawaited();
     }
     listeners_->remove_cancelled();
     return {};

@@ -180,6 +180,7 @@ public:
 private:
     template <class Commands>
     error call_inner(const Commands& plain, reply_sink& replies) {
+        replies.record_up_to(Bounds.reply_bytes);
         if constexpr (std::is_void_v<decltype(inner_.apply(plain, replies))>) {
             inner_.apply(plain, replies);
             return {};

@@ -3,6 +3,8 @@
 // replies. Chunks are the pieces in which images, stores and restore writers exchange snapshot
 // bytes.
 
+#include <span>
+
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/error.hpp>
 #include <raftkit/base/instant.hpp>
@@ -10,6 +12,8 @@
 #include <raftkit/port/request_key.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+struct operation;
 
 struct command {
     log_id at;
@@ -94,6 +98,19 @@ public:
         arena_.append(bytes.data(), bytes.data() + bytes.size());
     }
 
+    /// Acts like reply(), but does not store a long reply that no caller on this node awaits. Use
+    /// it in a batch state machine whose replies can be much larger than its commands.
+    void reply_if_awaited(index_t at, byte_span bytes) noexcept {
+        const bool is_needed = bytes.size() <= recorded_bytes_max_ || is_awaited(at);
+        // The extra byte shows a wrapper that the reply is too long to record.
+        reply(at, is_needed ? bytes : bytes.first(recorded_bytes_max_ + 1));
+    }
+    /// Makes reply_if_awaited() store every reply of up to `bytes`. A wrapper that records replies,
+    /// such as exactly_once, calls this first, so that all replicas record the same.
+    void record_up_to(std::size_t bytes) noexcept {
+        if (bytes > recorded_bytes_max_) recorded_bytes_max_ = bytes;
+    }
+
     // Instead of a reply: the entry's proposal ends with this error. Requires: indexes rise.
     void refuse(index_t at, error why) noexcept { refusals_.push_back({at, why}); }
 
@@ -137,7 +154,23 @@ public:
         }
         return false;
     }
+    // For the applier: only the entries with a non-null `waiters[index - first]` are awaited, or
+    // none if `waiters` is empty. The view must stay valid until await_all() or clear().
+    void await_only(index_t first, std::span<operation* const> waiters) noexcept {
+        first_ = first;
+        waiters_ = waiters;
+        awaits_all_ = false;
+    }
+    void await_all() noexcept { awaits_all_ = true; }
+    // For the applier: frees the last reply unless it is awaited. Requires: every wrapper and watch
+    // has read it.
+    void discard_unawaited() noexcept {
+        if (replies_.empty() || is_awaited(replies_.back().at)) return;
+        arena_.resize(replies_.back().offset);
+        replies_.back().bytes = 0;
+    }
     void clear() noexcept {
+        await_all();
         refusals_.clear();
         next_refusal_ = 0;
         arena_.clear();
@@ -147,6 +180,11 @@ public:
     }
 
 private:
+    bool is_awaited(index_t at) const noexcept {
+        const u64 offset = at.value - first_.value;
+        return awaits_all_ || (offset < waiters_.size() && waiters_[offset] != nullptr);
+    }
+
     struct entry {
         index_t at;
         std::size_t offset, bytes;
@@ -160,7 +198,10 @@ private:
     detail::lean_vector<std::byte> arena_;
     detail::lean_vector<entry> replies_;
     std::size_t next_ = 0;
-    bool ordered_ = true;
+    index_t first_;
+    std::span<operation* const> waiters_;
+    std::size_t recorded_bytes_max_ = 0;
+    bool ordered_ = true, awaits_all_ = true;
 };
 
 struct chunk {
