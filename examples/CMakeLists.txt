@@ -74,7 +74,7 @@ endif()
 include(backup/keys.cmake)
 
 # A replicated SQLite, where its libraries are.
-find_package(SQLite3 QUIET)
+find_package(SQLite3 3.37 QUIET)
 find_package(nlohmann_json QUIET)
 include(serving/beast.cmake)
 if(SQLite3_FOUND AND nlohmann_json_FOUND AND TARGET serving_beast)
@@ -85,7 +85,7 @@ if(SQLite3_FOUND AND nlohmann_json_FOUND AND TARGET serving_beast)
     add_executable(sqlited sqlited/main.cpp)
     target_link_libraries(sqlited PRIVATE sqlited_parts serving)
 else()
-    message(NOTICE "raftkit: sqlited is not built: it needs SQLite, Boost.Beast and nlohmann-json "
+    message(NOTICE "raftkit: sqlited is not built: it needs SQLite 3.37 or later, Boost.Beast and nlohmann-json "
         "(apt install libsqlite3-dev libboost-dev nlohmann-json3-dev).")
 endif()
 

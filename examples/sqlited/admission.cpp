@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "sql_policy.hpp"
 #include "sql_tokens.hpp"
 #include "statements.hpp"
 #include "write_settings.hpp"
@@ -63,6 +64,15 @@ std::span<const std::string_view> pragma_of(const statement_head& head) {
     return std::span(head).subspan(qualified ? 3 : 1);
 }
 
+// The result of fts5_locale() starts with random bytes that each connection chooses.
+bool calls_fts5_locale(std::string_view sql) {
+    sql_tokens tokens(sql);
+    for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next()) {
+        if (token_equals(token, "fts5_locale") && sql_tokens(tokens).next() == "(") return true;
+    }
+    return false;
+}
+
 // Returns why the statement is rejected, or null.
 const char* check_statement(const json& item, const std::string& sql, statement_use use) {
     if (sql.find('\0') != sql.npos) return nul_in_sql;
@@ -72,6 +82,7 @@ const char* check_statement(const json& item, const std::string& sql, statement_
         }
     }
     if (use == statement_use::query) return nullptr;
+    if (calls_fts5_locale(sql)) return function_refusal;
     return uses_temporary_state(head_of(sql)) ? temporary_state_error : nullptr;
 }
 

@@ -104,7 +104,7 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
         case entry_kind::request: made = execute_request(next.at, *decoded); break;
         case entry_kind::load_piece: made = take_piece(next.at, around.seed, body); break;
         case entry_kind::load_end:
-            made = end_load(next.at, {around.seed, in.take_u64(), sql_rules::of_0_2, {}});
+            made = end_load(next.at, {around.seed, in.take_u64(), sql_rules::of_0_2, around});
             break;
         case entry_kind::load_commit:
             made = end_load(next.at, {in.take_u64(), in.take_u64(), sql_rules::of_0_3, around});
@@ -289,10 +289,18 @@ result<database::loaded> database::assemble_and_check(log_id at, const upload& o
     if (of.rules == sql_rules::of_0_3) {
         if (auto done = on.run("PRAGMA writable_schema = RESET"); !done) return done.why();
     }
-    auto objection = objection_to_file(on, of.rules);
+    // A CHECK constraint may read the time. The `load_end` entries of earlier releases have none.
+    if (of.around.unix_ms != 0) set_entry_time(of.around.unix_ms);
+    auto objection = objection_to_file(on, of.rules, of.around);
+    set_entry_time({});
     if (objection) return loaded{std::move(*filled), std::move(*objection)};
     if (objection.why().code != errc::corrupt) return objection.why();
     const std::string cause = sqlite3_errmsg(on.get());
+    if (cause == "no such table: 1") {  // See passes_integrity_check().
+        return refused(
+            "with SQLite 3.46 or later, loading needs sqlited 0.4: when every member runs it, send "
+            "POST /nodes/level?level=2, and load the file again");
+    }
     const bool is_intact = (sqlite3_errcode(on.get()) & 0xff) == SQLITE_ERROR ||
                            cause.find("unsafe use of") != cause.npos;
     if (!is_intact) return refused("the uploaded database is corrupt");

@@ -47,13 +47,14 @@ public:
         std::shared_ptr<state_file> old_;  // dies with this writer, on the work executor
     };
 
-    /// The command version. Version 1 added the entry kinds from `request` on.
-    static constexpr u32 commands = 1;
-    /// The leader calls this before it appends an entry. Fails with `incompatible` if the entry's
-    /// kind needs a higher command version than the cluster has agreed on.
+    /// The command version. Version 1 added the entry kinds from `request` on, and version 2
+    /// added the rules of 0.4.
+    static constexpr u32 commands = 2;
+    /// The leader calls this before it appends an entry. Fails with `incompatible` if the entry
+    /// needs a higher command version than the cluster has agreed on.
     static constexpr auto check_command = +[](raftkit::byte_span bytes, u32 agreed) noexcept {
         const std::optional<entry> next = decode_entry(bytes);
-        if (next && (next->kind < entry_kind::request || agreed >= 1)) return raftkit::error{};
+        if (next && next->command_version() <= agreed) return raftkit::error{};
         return raftkit::error{raftkit::errc::incompatible, 0, "the feature level is too low"};
     };
 
@@ -89,7 +90,7 @@ private:
     struct upload {
         u64 id, bytes;
         sql_rules rules;
-        surroundings around;  // Applies to an SQL dump.
+        surroundings around;
     };
     struct loaded {
         std::unique_ptr<state_file> file;

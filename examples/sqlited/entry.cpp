@@ -6,7 +6,7 @@ namespace sqlited {
 
 namespace {
 
-constexpr u8 entry_version = 1;
+constexpr u8 first_version = 1, version_of_0_4 = 2;
 constexpr entry_kind newest_kind = entry_kind::load_commit;
 constexpr request_flags newest_flag = request_flags::without_foreign_keys;
 
@@ -16,7 +16,8 @@ void put(std::string& into, Integer value) {
 }
 
 std::string encode(const entry& from) {
-    std::string bytes{static_cast<char>(entry_version), static_cast<char>(from.kind),
+    const u8 version = from.around.rules_of_0_4 ? version_of_0_4 : first_version;
+    std::string bytes{static_cast<char>(version), static_cast<char>(from.kind),
                       static_cast<char>(from.step), '\0'};
     put(bytes, from.flags);
     put(bytes, from.around.unix_ms);
@@ -35,9 +36,11 @@ std::optional<entry> decode_entry(raftkit::byte_span bytes) noexcept {
     in.take_u8();
     const u32 spare = in.take_u32();
     const request_flags flags{kind < entry_kind::request ? 0 : spare};
-    const surroundings around{in.take<raftkit::i64>(), in.take_u64(), in.take_u64()};
+    const bool of_0_4 = version == version_of_0_4 && kind >= entry_kind::request;
+    const surroundings around{in.take<raftkit::i64>(), in.take_u64(), in.take_u64(), of_0_4};
     const raftkit::byte_span body = in.take_bytes(in.left());
-    if (!in.ok() || version != entry_version || kind > newest_kind || flags > newest_flag)
+    if (!in.ok() || (version != first_version && !of_0_4) || kind > newest_kind ||
+        flags > newest_flag)
         return std::nullopt;
     return entry{kind, step, flags, around, body};
 }
@@ -59,10 +62,10 @@ std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes) {
     return entry_of(entry_kind::load_piece, {0, load, 0}, body.append(bytes));
 }
 
-std::string entry_of_end(u64 load, u64 bytes) {
+std::string entry_of_end(u64 load, u64 bytes, raftkit::i64 unix_ms) {
     std::string body;
     put(body, bytes);
-    return entry_of(entry_kind::load_end, {0, load, 0}, body);
+    return entry_of(entry_kind::load_end, {unix_ms, load, 0}, body);
 }
 
 std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes) {

@@ -7,8 +7,11 @@
 // `step` marks the entries of a comparison (comparer.hpp), and has no influence on how an entry
 // executes. 0.2 ignores the bytes of `flags`, so only the kinds added after 0.2 may use them.
 //
+// `version` is 1, or 2 for the rules of 0.4. These add limits on memory and on full-text searches,
+// unistr() in dumps, and an integrity check of loaded files that works with every SQLite version.
+//
 // Once a release has written a kind, the effect of that kind never changes. New behaviour needs a
-// new kind or flag, and a higher `database::commands`.
+// new kind, flag or version, and a higher `database::commands`.
 
 #include <optional>
 #include <string>
@@ -43,6 +46,12 @@ struct entry {
     request_flags flags;
     surroundings around;
     raftkit::byte_span body;
+
+    /// Returns the command version that a node needs to execute the entry.
+    u32 command_version() const noexcept {
+        if (around.rules_of_0_4) return 2;
+        return kind < entry_kind::request ? 0 : 1;
+    }
 };
 
 /// Returns nothing if a later release wrote the entry.
@@ -56,9 +65,9 @@ std::string entry_of_request(const surroundings& around, std::string_view statem
                              request_flags flags = request_flags::none);
 /// Encodes a `load_piece` entry.
 std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
-/// Encodes a `load_end` entry.
-std::string entry_of_end(u64 load, u64 bytes);
-/// Encodes a `load_commit` entry. `around` applies if the upload is an SQL dump.
+/// Encodes a `load_end` entry. The file's constraints are checked at `unix_ms`, unless it is 0.
+std::string entry_of_end(u64 load, u64 bytes, raftkit::i64 unix_ms = 0);
+/// Encodes a `load_commit` entry. `around` applies to a dump and to the file's constraints.
 std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes);
 
 /// Returns the message that `feature` is unavailable until the feature level has been raised.

@@ -18,14 +18,14 @@ constexpr const char* test_arguments =
     "x(k, a, b) AS (SELECT k, (k * 2 + 1) / 2048.0, 1 + (k * k + 1) / 4096.0 FROM n) ";
 
 constexpr const char* conversions[] = {
-    "SELECT CAST(k || '.' || k * 7919 || 'e' || (k * 37 % 600 - 300) AS REAL) AS r, r || '', "
-    "quote(a / 3), printf('%.17g %e %.3f %!.20g', a / 3, b * b, b, b / 7), round(b / 7, 3) FROM x",
+    "SELECT r, r || '', quote(a / 3), printf('%.17g %e %.3f %!.20g', a / 3, b * b, b, b / 7), "
+    "round(b / 7, 3) FROM (SELECT a, b, "
+    "CAST(k || '.' || (k * 7919) || 'e' || (k * 37 % 600 - 300) AS REAL) AS r FROM x)",
     "SELECT sum(a / 3), total(b / 7), avg(b / 3), json_array(1.1, 1e-7, 1e23) FROM x",
     "SELECT strftime('%Y-%m-%d %H:%M:%f %J %j %W', k * 12345678.9, 'unixepoch'), "
     "datetime(k * 12345678, 'unixepoch', 'localtime'), datetime(k * 12345678, 'unixepoch', 'utc') "
     "FROM x",
-    "SELECT upper('a\\u00e4'), lower('A\\u00c4'), '\\u00c4' LIKE '\\u00e4', 'A' LIKE 'a', "
-    "soundex('Robert')"};
+    "SELECT upper(char(97, 228)), lower(char(65, 196)), char(196) LIKE char(228), 'A' LIKE 'a'"};
 
 constexpr const char* compile_options_query =
     "SELECT compile_options FROM pragma_compile_options WHERE compile_options NOT LIKE "
@@ -36,13 +36,14 @@ class result_hasher {
 public:
     explicit result_hasher(const connection& db) : db_(&db) {}
     // Adds the exact bits of the query's results to the checksum. An error message counts as a
-    // result too.
-    void add(const std::string& sql) {
+    // result too. Returns whether the query succeeded.
+    bool add(const std::string& sql) {
         const auto query = db_->prepare(sql);
         while (query && sqlite3_step(query->get()) == SQLITE_ROW) {
             for (int k = 0; k < sqlite3_column_count(query->get()); ++k) add(query->get(), k);
         }
         add_text(sqlite3_errmsg(db_->get()));
+        return sqlite3_errcode(db_->get()) == SQLITE_DONE;
     }
     void add_text(std::string_view text) {
         digest_.update(raftkit::as_bytes(text));
@@ -83,10 +84,12 @@ host_checksums compute_host_checksums() {
                  (each.arguments == 1 ? "(a), " + name + "(b) FROM x"
                                       : "(a, b), " + name + "(b, a) FROM x"));
     }
-    for (const char* sql : conversions) text.add(std::string(test_arguments) + sql);
+    int failures = 0;
+    for (const char* sql : conversions)
+        failures += text.add(std::string(test_arguments) + sql) ? 0 : 1;
     build.add_text(sqlite3_sourceid());
     build.add(compile_options_query);
-    return {math.checksum(), text.checksum(), build.checksum()};
+    return {math.checksum(), text.checksum(), build.checksum(), failures};
 }
 
 }  // namespace sqlited

@@ -10,6 +10,7 @@ struct host_checksums {
     std::string math;   ///< Covers the functions that --inexact-functions can reject.
     std::string text;   ///< Covers number formatting and parsing, rounding, dates and letter case.
     std::string build;  ///< Covers SQLite's source version and compile options.
+    int failed_text_queries = 0;  ///< `text` covers only the error message of such a query.
 };
 host_checksums compute_host_checksums();
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "replay.hpp"
-#include "sql_tokens.hpp"
+#include "search_limit.hpp"
 #include "statements.hpp"
 
 namespace sqlited {
@@ -19,9 +19,11 @@ namespace {
 // SQL functions that return a memory address or SQLite's version, which differ between nodes.
 constexpr sql_function node_specific_functions[] = {
     {"fts3_tokenizer", 1}, {"fts3_tokenizer", 2}, {"fts5_source_id", 0}};
+// FTS5's bm25() calls log(), and so does the hidden column `rank`.
+constexpr sql_function ranking_function{"bm25", -1};
 // The limit on SQLite's virtual machine steps for a schema change in `dry_run_database`. That
 // database has the real schema but only empty tables, so a small limit is enough.
-constexpr surroundings dry_run_limits{0, 0, 1'000'000};
+constexpr surroundings dry_run_limits{0, 0, 1'000'000, true};
 constexpr const char* limit_pages = "PRAGMA max_page_count = 20000";
 
 constexpr const char* inexact_call_error =
@@ -46,23 +48,24 @@ std::string missing_function_name(std::string message) {
         return sqlite3_stricmp(message.c_str() + last, each.name) == 0;
     };
     const bool is_inexact =
+        matches(ranking_function) ||
         std::any_of(std::begin(approximate_functions), std::end(approximate_functions), matches) ||
         std::any_of(std::begin(node_specific_functions), std::end(node_specific_functions),
                     matches);
     return is_inexact && message.find("function") != std::string::npos ? message.substr(last) : "";
 }
 
-// FTS5's bm25() calls log(), and so does the hidden column `rank` of a full-text search.
-bool ranks_search_results(std::string_view sql) {
-    bool searches = false, ranks = false;
-    sql_tokens tokens(sql);
-    for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next()) {
-        if (token.starts_with('\'')) continue;
-        if (token_equals(token, "bm25") && tokens.next() == "(") return true;
-        searches |= token_equals(token, "MATCH");
-        ranks |= token_equals(token, "rank");
-    }
-    return searches && ranks;
+// Returns whether a statement that was compiled in the current `replay` reads FTS5's `rank`.
+bool reads_search_rank(const connection& db) {
+    const std::set<std::string>& tables = replay::tables_with_rank_read();
+    const replay::pause unrestricted;
+    return std::ranges::any_of(tables, [&](const std::string& table) {
+        const auto column = db.prepare(
+            "SELECT 1 FROM temp.pragma_table_xinfo(?) WHERE name = 'rank' AND hidden = 1");
+        if (!column) return true;
+        sqlite3_bind_text(column->get(), 1, table.c_str(), -1, SQLITE_STATIC);
+        return sqlite3_step(column->get()) != SQLITE_DONE;
+    });
 }
 
 // An empty database that has the real schema but lacks the inexact functions, so that SQLite fails
@@ -101,6 +104,7 @@ result<void> dry_run_database::copy_schema(const connection& state) {
     auto opened = connection::open(":memory:", SQLITE_OPEN_READWRITE);
     if (!opened) return opened.why();
     db_ = std::move(*opened);
+    if (auto done = limit_searches(db_); !done) return done;
     const auto objects = state.prepare(
         "SELECT sql, name LIKE 'sqlite\\_%' ESCAPE '\\' FROM sqlite_schema WHERE sql IS NOT NULL "
         "ORDER BY type <> 'table' OR rootpage <> 0, rowid");  // Virtual before shadow tables.
@@ -128,6 +132,7 @@ result<void> dry_run_database::copy_schema(const connection& state) {
     };
     std::for_each(std::begin(approximate_functions), std::end(approximate_functions), remove);
     std::for_each(std::begin(node_specific_functions), std::end(node_specific_functions), remove);
+    remove(ranking_function);
     auto all = schema();
     if (!all) return all.why();
     known_objects_ = std::move(*all);
@@ -145,7 +150,9 @@ result<std::set<dry_run_database::object>> dry_run_database::schema() const {
 }
 
 std::string dry_run_database::inexact_call_in(const std::string& sql) const {
-    return db_.prepare(sql) ? "" : missing_function_name(sqlite3_errmsg(db_.get()));
+    const replay scope(db_, dry_run_limits, sql_rules::of_0_3);
+    if (!db_.prepare(sql)) return missing_function_name(sqlite3_errmsg(db_.get()));
+    return reads_search_rank(db_) ? ranking_function.name : "";
 }
 
 // Returns the name of an inexact function that reading or writing `table` would call, or "". SQLite
@@ -168,18 +175,20 @@ result<std::string> dry_run_database::inexact_call_via_table(const std::string& 
 }
 
 result<std::string> dry_run_database::check_calls(const std::string& sql) {
-    if (ranks_search_results(sql)) return "bm25" + std::string(inexact_call_error);
     std::string called;
     bool changes = false, controls_transaction = false;
     {
         const replay scope(db_, dry_run_limits, sql_rules::of_0_3);
         const auto prepared = db_.prepare(sql);
+        if (prepared && reads_search_rank(db_))
+            return ranking_function.name + std::string(inexact_call_error);
         controls_transaction = replay::control().what != control_statement::type::none;
         // Execute schema changes, because later statements may depend on them.
         changes = prepared && replay::changed_schema() && replay::refusal().empty();
         changed_ |= changes;
         const int step = changes ? sqlite3_step(prepared->get()) & 0xff : SQLITE_DONE;
-        if (step == SQLITE_INTERRUPT || step == SQLITE_FULL) return std::string(too_costly_error);
+        if (step == SQLITE_INTERRUPT || step == SQLITE_FULL || step == SQLITE_NOMEM)
+            return std::string(too_costly_error);
         if (!prepared || step == SQLITE_ERROR)
             called = missing_function_name(sqlite3_errmsg(db_.get()));
     }

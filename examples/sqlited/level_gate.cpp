@@ -21,19 +21,34 @@ surroundings current_surroundings() {
 
 // The leader decides, by `database::check_command`. It holds the entry while an agreement is
 // imminent, so the first request to a new cluster does not fall back to the rules of 0.2.
-void propose_statements(server& host, std::string statements, request_flags flags,
-                        server::answered then) {
-    const std::string entry = entry_of_request(current_surroundings(), statements, flags);
-    host.propose(entry, host.values().request,
-                 [&host, statements = std::move(statements), flags, then = std::move(then)](
+void propose_with_newest_rules(server& host, std::function<std::string(surroundings)> encode,
+                               raftkit::duration timeout, server::answered then) {
+    surroundings newest = current_surroundings();
+    newest.rules_of_0_4 = true;
+    const std::string entry = encode(newest);
+    host.propose(entry, timeout,
+                 [&host, encode = std::move(encode), timeout, then = std::move(then)](
                      error why, std::string reply) {
                      if (why.code != errc::incompatible) return then(why, std::move(reply));
-                     if (flags != request_flags::none)
-                         return then({}, error_json(needs_raised_level("this kind of request")));
-                     host.propose(
-                         entry_of(entry_kind::statements, current_surroundings(), statements),
-                         host.values().request, then);
+                     host.propose(encode(current_surroundings()), timeout, then);
                  });
+}
+
+void propose_statements(server& host, std::string statements, request_flags flags,
+                        server::answered then) {
+    const auto text = std::make_shared<const std::string>(std::move(statements));
+    const auto encode = [text, flags](surroundings around) {
+        return entry_of_request(around, *text, flags);
+    };
+    propose_with_newest_rules(
+        host, encode, host.values().request,
+        [&host, text, flags, then = std::move(then)](error why, std::string reply) {
+            if (why.code != errc::incompatible) return then(why, std::move(reply));
+            if (flags != request_flags::none)
+                return then({}, error_json(needs_raised_level("this kind of request")));
+            host.propose(entry_of(entry_kind::statements, current_surroundings(), *text),
+                         host.values().request, then);
+        });
 }
 
 }  // namespace sqlited

@@ -73,12 +73,12 @@ server::answered answer_when_done(session& client, const request& req,
     });
 }
 
-// Nodes of 0.2 support feature level 2 but not the SQL of 0.3, so raising the level can succeed
-// without enabling that SQL.
+// Older nodes may support the feature level but not the newest command version, so raising the
+// level can succeed without enabling that version.
 std::string raised_level_body(const server& host) {
     const raftkit::configuration* const members = host.members();
     if (members == nullptr || members->commands >= database::commands) return "{}";
-    return R"({"warning":"the feature level was raised, but the SQL features of 0.3 are still )"
+    return R"({"warning":"the feature level was raised, but the newest SQL features are still )"
            R"(disabled, because a member runs an older sqlited: upgrade every member, then send )"
            R"(this request again"})";
 }

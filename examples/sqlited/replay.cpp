@@ -20,6 +20,9 @@ using raftkit::prng;
 
 namespace {
 
+// The page cache and the buffers for the WAL differ between nodes, but consist of smaller blocks.
+constexpr u64 counted_block_bytes_min = 128u << 10;
+
 struct running_entry {
     surroundings of;
     prng random;
@@ -29,6 +32,9 @@ struct running_entry {
     sql_rules rules = sql_rules::of_0_2;
     control_statement control{};
     bool must_abort = false, allowed_by_0_3 = false;
+    std::set<std::string> tables_with_rank_read{};
+    memory_budget memory{{.bytes_max = of.rules_of_0_4 ? request_memory_max : ~u64{0},
+                          .block_bytes_min = counted_block_bytes_min}};
 };
 struct end_of_node {
     const std::atomic<raftkit::instant>& until;
@@ -161,6 +167,8 @@ int authorize_by_0_3(const sql_action& action) {
     const bool may_only_connect =
         action.code == SQLITE_UPDATE && action.first == std::string_view("sqlite_master");
     running->changed_schema |= !may_only_connect && changes_schema(action.code, action.first);
+    if (action.code == SQLITE_READ && sqlite3_stricmp(action.second, "rank") == 0)
+        running->tables_with_rank_read.insert(action.first);
     sql_verdict verdict =
         running->rules == sql_rules::of_dump ? check_dump(action) : check_write(action);
     if (verdict.control.what != control_statement::type::none)
@@ -290,10 +298,18 @@ void replay::start_statement(std::size_t index) {
     running->control = {};
 }
 const control_statement& replay::control() { return running->control; }
-bool replay::must_abort() { return running->must_abort; }
+bool replay::must_abort() { return running->must_abort || running->memory.was_exceeded(); }
 bool replay::is_allowed_by_0_3() { return running->allowed_by_0_3; }
+bool replay::predates_0_4() { return running != nullptr && !running->of.rules_of_0_4; }
+bool replay::used_memory_budget() { return running->memory.was_used(); }
+const std::set<std::string>& replay::tables_with_rank_read() {
+    return running->tables_with_rank_read;
+}
 
-const std::string& replay::refusal() { return running->refusal; }
+const std::string& replay::refusal() {
+    if (running->memory.was_exceeded()) running->refusal = memory_refusal;
+    return running->refusal;
+}
 bool replay::changed_schema() { return running->changed_schema; }
 bool replay::charge(u64 bytes) {
     return !running || take_steps(steps_a_call + bytes / bytes_a_step);

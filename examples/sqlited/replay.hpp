@@ -4,19 +4,22 @@
 // else differs between nodes is refused.
 
 #include <atomic>
+#include <set>
 #include <string>
 
 #include <raftkit/base/instant.hpp>
 
 #include "connection.hpp"
+#include "memory_budget.hpp"
 #include "sql_policy.hpp"
 
 namespace sqlited {
 
 struct surroundings {
-    raftkit::i64 unix_ms = 0;  // what 'now' and CURRENT_TIMESTAMP are
-    u64 seed = 0;              // of random() and randomblob()
-    u64 steps_max = 0;         // of SQLite's machine; more is an error, also the same everywhere
+    raftkit::i64 unix_ms = 0;   // what 'now' and CURRENT_TIMESTAMP are
+    u64 seed = 0;               // of random() and randomblob()
+    u64 steps_max = 0;          // of SQLite's machine; more is an error, also the same everywhere
+    bool rules_of_0_4 = false;  ///< Whether the entry has version 2; see entry.hpp.
 };
 
 // No value that a statement makes may be longer. Each entry of the log is shorter by far.
@@ -67,6 +70,7 @@ public:
 
     private:
         void* paused_;
+        memory_budget unlimited_{{}};
     };
 
     /// Forgets the findings about the previous statement, and seeds random() for the statement
@@ -78,6 +82,12 @@ public:
     static bool must_abort();
     /// Returns whether the rules of 0.3 allow the operation that the rules of 0.2 have rejected.
     static bool is_allowed_by_0_3();
+    /// Returns whether this thread is executing an entry to which the limits of 0.4 do not apply.
+    static bool predates_0_4();
+    /// Returns whether the entry has made an allocation that counts against the memory limit.
+    static bool used_memory_budget();
+    /// Returns the tables whose column `rank` the compiled statements read, even through a view.
+    static const std::set<std::string>& tables_with_rank_read();
 
     // Why a statement was not allowed, in words; empty if it was, or failed by itself.
     static const std::string& refusal();

@@ -83,8 +83,9 @@ public:
         return reply + "]}";
     }
 
-    // Returns whether the connection may now behave differently from a new one.
-    bool changed_connection() const { return changed_connection_; }
+    // Returns whether the connection may now behave differently from a new one. A large block
+    // may have filled a cache, which would lower the memory that the next entry is charged.
+    bool changed_connection() const { return changed_connection_ || replay::used_memory_budget(); }
 
 private:
     enum class progress { done, rolled_back };

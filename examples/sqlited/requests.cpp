@@ -18,6 +18,7 @@
 #include "json_text.hpp"
 #include "level_gate.hpp"
 #include "membership.hpp"
+#include "memory_budget.hpp"
 #include "request_body.hpp"
 #include "rqlite_api.hpp"
 #include "sql_dump.hpp"
@@ -130,10 +131,12 @@ http_reply look_up(const database& in, const statement_call& call, raftkit::inst
     };
     sqlite3_progress_handler(on->get(), 1'000, look,
                              const_cast<void*>(static_cast<const void*>(&too_late)));
+    const memory_budget memory({.bytes_max = request_memory_max});
     const answer made =
         call.independent
             ? run_independent_queries(*on, call.statements, result_bytes_max)
             : run_statements(*on, call.statements, result_bytes_max, value_format::typed);
+    if (memory.was_exceeded()) return call.format(error_json(memory_refusal));
     if (made.failed != SQLITE_INTERRUPT) return call.format(made.json);
     if (raftkit::monotonic_now() > deadline) return late_query();
     return node_stops_reply();
@@ -144,7 +147,7 @@ void query_now(session& from, const statement_call& call) {
     if (host.removed()) return from.answer(503, error_json(host.removal_text()));
     auto made = std::make_shared<http_reply>(node_stops_reply());
     const raftkit::instant deadline = raftkit::monotonic_now() + host.values().request;
-    const bool level_raised = host.is_level_raised();
+    const bool level_raised = host.has_agreed_on(1);
     host.read_apart([=, &host] { *made = look_up(host.data(), call, deadline, level_raised); },
                     after_work(from, [made](session& to) { respond(to, *made); }));
 }

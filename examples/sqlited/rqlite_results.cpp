@@ -117,7 +117,10 @@ std::string to_rfc3339(std::string_view text) {
     const std::string_view seconds = take_match(text, ":00");
     result.append("T").append(minutes.substr(1)).append(seconds.empty() ? ":00" : seconds);
     std::string_view digits = seconds.empty() ? "" : take_match(text, ".0");
-    for (; !digits.empty(); digits = take_match(text, "0")) result += digits;
+    std::string fraction;
+    for (; !digits.empty(); digits = take_match(text, "0")) fraction += digits;
+    result.append(fraction, 0,
+                  fraction.find_last_not_of(".0") + 1);  // rqlite omits trailing zeros.
     if (text.empty() || text == "Z") return result + "Z";
     result += take_match(text, text.starts_with('-') ? "-00:00" : "+00:00");
     return text.empty() ? result : "";

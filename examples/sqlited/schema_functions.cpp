@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "replay.hpp"
@@ -128,8 +129,48 @@ void call_scalar(sqlite3_context* call, int count, sqlite3_value** arguments) {
 
 // json_group_array() and json_group_object() call the built-in aggregate on one row at a time, and
 // join the elements that it returns.
+//
+// Above the limit for one value, the oldest elements are only counted. A window may still remove
+// them before the result is needed.
+class json_elements {
+public:
+    void push_back(std::string_view element) {
+        text_.append(element).push_back(',');
+        sizes_.push_back(static_cast<u32>(element.size() + 1));
+        for (; text_.size() - start_ > value_bytes_max; ++dropped_) {
+            dropped_bytes_ = (dropped_ != 0 ? dropped_bytes_ : 0) + sizes_.front();
+            erase_first();
+        }
+    }
+    void pop_front() {
+        if (dropped_ != 0) {
+            --dropped_;
+        } else if (!sizes_.empty()) {
+            erase_first();
+        }
+    }
+    bool is_too_large() const { return dropped_ != 0; }
+    bool is_far_too_large() const { return is_too_large() && dropped_bytes_ > 2 * value_bytes_max; }
+    std::string_view joined() const {
+        if (sizes_.empty()) return {};
+        return std::string_view(text_).substr(start_, text_.size() - start_ - 1);
+    }
+
+private:
+    void erase_first() {
+        start_ += sizes_.front();
+        sizes_.pop_front();
+        if (start_ > text_.size() / 2) text_.erase(0, std::exchange(start_, 0));
+    }
+
+    std::string text_;  // From `start_` on, it holds each stored element and a comma.
+    std::deque<u32> sizes_;
+    std::size_t start_ = 0;
+    u64 dropped_ = 0, dropped_bytes_ = 0;
+};
+
 struct aggregate_state {
-    std::deque<std::string>* elements;
+    json_elements* elements;
 };
 
 aggregate_state* state_of(sqlite3_context* call, bool create) {
@@ -140,20 +181,22 @@ aggregate_state* state_of(sqlite3_context* call, bool create) {
 void add_row(sqlite3_context* call, int count, sqlite3_value** arguments) {
     aggregate_state* const state = state_of(call, true);
     if (state == nullptr) return sqlite3_result_error_nomem(call);
-    if (state->elements == nullptr) state->elements = new std::deque<std::string>;
+    if (state->elements == nullptr) state->elements = new json_elements;
+    if (state->elements->is_far_too_large() && !replay::predates_0_4())
+        return sqlite3_result_error_toobig(call);
     const wrapper& self = wrapper::of(call);
-    self.builtins->call(call, self.name, {arguments, static_cast<std::size_t>(count)},
-                        [&](sqlite3_value* value) {
-                            const auto* text = sqlite3_value_text(value);
-                            const int bytes = sqlite3_value_bytes(value);
-                            if (bytes < 2) return sqlite3_result_error_nomem(call);
-                            state->elements->emplace_back(text + 1, text + bytes - 1);
-                        });
+    self.builtins->call(
+        call, self.name, {arguments, static_cast<std::size_t>(count)}, [&](sqlite3_value* value) {
+            const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(value));
+            const int bytes = sqlite3_value_bytes(value);
+            if (bytes < 2) return sqlite3_result_error_nomem(call);
+            state->elements->push_back({text + 1, text + bytes - 1});
+        });
 }
 
 void remove_first_row(sqlite3_context* call, int, sqlite3_value**) {
     const aggregate_state* const state = state_of(call, false);
-    if (state != nullptr && !state->elements->empty()) state->elements->pop_front();
+    if (state != nullptr) state->elements->pop_front();
 }
 
 void return_elements(sqlite3_context* call) {
@@ -161,8 +204,8 @@ void return_elements(sqlite3_context* call) {
     const bool is_array = wrapper::of(call).name.ends_with("array");
     std::string text = is_array ? "[" : "{";
     if (const aggregate_state* const state = state_of(call, false)) {
-        for (const std::string& element : *state->elements)
-            text.append(text.size() > 1 ? "," : "").append(element);
+        if (state->elements->is_too_large()) return sqlite3_result_error_toobig(call);
+        text += state->elements->joined();
     }
     text += is_array ? "]" : "}";
     sqlite3_result_text64(call, text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);

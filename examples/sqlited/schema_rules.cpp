@@ -134,6 +134,16 @@ result<std::string> objection_to_json_indexes(const connection& on) {
     return std::string();
 }
 
+// SQLite 3.46 and later take the limit "(1)" for a table name, so the check fails. The entries of
+// earlier releases must keep that result.
+result<bool> passes_integrity_check(const connection& on, const surroundings& around) {
+    const auto problems =
+        on.number(std::string("SELECT count(*) FROM temp.pragma_integrity_check") +
+                  (around.rules_of_0_4 ? "" : "(1)") + " WHERE integrity_check <> 'ok'");
+    if (!problems) return problems.why();
+    return *problems == 0;
+}
+
 }  // namespace
 
 result<std::string> objection_to_unsafe_objects(const connection& on) {
@@ -160,11 +170,11 @@ result<std::string> objection_to_schema(const connection& on, sql_rules rules) {
     return of_0_2 ? std::string() : objection_to_unsafe_objects(on);
 }
 
-result<std::string> objection_to_file(const connection& on, sql_rules rules) {
-    const auto damages = on.number(
-        "SELECT count(*) FROM temp.pragma_integrity_check(1) WHERE integrity_check <> 'ok'");
-    if (!damages) return damages.why();
-    if (*damages != 0) return std::string("the uploaded database is corrupt");
+result<std::string> objection_to_file(const connection& on, sql_rules rules,
+                                      const surroundings& around) {
+    const result<bool> intact = passes_integrity_check(on, around);
+    if (!intact) return intact.why();
+    if (!*intact) return std::string("the uploaded database is corrupt");
     const auto virtual_tables = count_virtual_tables(on);
     if (!virtual_tables) return virtual_tables.why();
     if (*virtual_tables != 0 && rules == sql_rules::of_0_2)

@@ -17,7 +17,8 @@ inline constexpr const char* load_table =
 // Why not, in words; empty if it is as it must be. An error: it can't be read.
 raftkit::result<std::string> objection_to_schema(const connection& on, sql_rules rules);
 // The same of a database that somebody else made, with all that is in it.
-raftkit::result<std::string> objection_to_file(const connection& on, sql_rules rules);
+raftkit::result<std::string> objection_to_file(const connection& on, sql_rules rules,
+                                               const surroundings& around);
 
 /// Returns why a later statement could corrupt the database through a trigger or an index of this
 /// schema, or "". `objection_to_schema` includes this check under the rules of 0.3.

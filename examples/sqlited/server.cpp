@@ -155,7 +155,7 @@ void server::propose(const std::string& entry, raftkit::duration patience, answe
     writes_.add(entry.size());
     asked->late = {errc::outcome_unknown, 0, "", static_cast<u64>(errc::timed_out)};
     wait_for(*asked, patience);
-    if (!leading() || is_level_raised())
+    if (!leading() || has_agreed_on(database::commands))
         return host_->node.propose(raftkit::as_bytes(entry), *asked);
     // A leader that is about to raise the feature level holds this kind of proposal until it has.
     asked->held_entry = entry;
@@ -164,16 +164,16 @@ void server::propose(const std::string& entry, raftkit::duration patience, answe
     host_->node.propose(*asked);
 }
 
-bool server::is_level_raised() {
-    if (!level_raised_) level_raised_ = status().commands >= database::commands;
-    return level_raised_;
+bool server::has_agreed_on(u32 command_version) {
+    if (agreed_commands_ < command_version) agreed_commands_ = status().commands;
+    return agreed_commands_ >= command_version;
 }
 
 void server::confirm_leader(answered then) {
     auto* asked = new proposed(*this, 0, std::move(then));
     asked->late = {errc::timed_out, 0, ""};
     wait_for(*asked, options_.request);
-    asked->waits_for_leader = leading() && !is_level_raised();  // See propose().
+    asked->waits_for_leader = leading() && !has_agreed_on(database::commands);  // See propose().
     host_->node.read(*asked);
 }
 

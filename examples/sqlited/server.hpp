@@ -46,8 +46,8 @@ public:
     using answered = std::function<void(raftkit::error, std::string reply)>;
     // What is not answered in time is answered as unknown, and still under way.
     void propose(const std::string& entry, raftkit::duration patience, answered then);
-    /// Returns whether this node knows that the cluster has agreed on the entry kinds of 0.3.
-    bool is_level_raised();
+    /// Returns whether this node knows that the cluster has agreed on `command_version`.
+    bool has_agreed_on(u32 command_version);
     void confirm_leader(answered then);  // a round with the majority
     void change_members(raftkit::configuration next, bool force, answered then);
     void replace_member(raftkit::node_id gone, raftkit::node_id fresh, std::string address,
@@ -139,7 +139,8 @@ private:
     serving::write_window writes_;
     raftkit::u64 next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
-    bool alarm_set_ = false, level_raised_ = false;
+    bool alarm_set_ = false;
+    u32 agreed_commands_ = 0;
     raftkit::u64 cleaned_term_ = 0;  // The last term in which abandoned uploads were looked for.
     raftkit::instant retry_cleanup_at_{};
     comparison comparison_;

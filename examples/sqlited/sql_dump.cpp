@@ -1,8 +1,10 @@
 #include "sql_dump.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 #include "schema_functions.hpp"
+#include "search_limit.hpp"
 #include "sql_tokens.hpp"
 #include "writer_files.hpp"
 
@@ -18,6 +20,43 @@ constexpr std::size_t statement_bytes_max = 3 * std::size_t{value_bytes_max};
 // Unlike `token_equals`, this does not match a quoted name.
 bool is_keyword(std::string_view token, std::string_view keyword) {
     return token.size() == keyword.size() && token_equals(token, keyword);
+}
+
+// Recent versions of sqlite3 dump a text that has control characters as unistr('a\u000ab\\c'). This
+// function decodes those escapes for an SQLite that lacks unistr().
+void decode_dumped_text(sqlite3_context* call, int, sqlite3_value** arguments) {
+    if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
+    const auto* escaped = reinterpret_cast<const char*>(sqlite3_value_text(arguments[0]));
+    if (escaped == nullptr) return sqlite3_result_error_nomem(call);
+    std::string_view rest(escaped, static_cast<std::size_t>(sqlite3_value_bytes(arguments[0])));
+    std::string text;
+    while (!rest.empty()) {
+        if (rest[0] != '\\' || rest.starts_with("\\\\")) {
+            text += rest[0];
+            rest.remove_prefix(rest[0] == '\\' ? 2 : 1);
+            continue;
+        }
+        unsigned code = 0;
+        if (rest.size() < 6 || rest[1] != 'u' ||
+            std::from_chars(rest.data() + 2, rest.data() + 6, code, 16).ptr != rest.data() + 6 ||
+            code > 0x7f) {
+            return sqlite3_result_error(
+                call, "this SQLite lacks that escape of unistr(): load a file from .backup instead",
+                -1);
+        }
+        text += static_cast<char>(code);
+        rest.remove_prefix(6);
+    }
+    sqlite3_result_text64(call, text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+}
+
+result<void> provide_unistr(const connection& db) {
+    if (db.prepare("SELECT unistr('')")) return {};
+    // The schema must not use the function, because other connections lack it.
+    const int code = sqlite3_create_function(db.get(), "unistr", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY,
+                                             nullptr, decode_dumped_text, nullptr, nullptr);
+    if (code != SQLITE_OK) return error_of(code);
+    return {};
 }
 
 }  // namespace
@@ -60,6 +99,8 @@ result<std::unique_ptr<dump_loader>> dump_loader::open(const std::string& path,
                 ";PRAGMA max_page_count = " +
                 std::to_string(std::min<u64>(around.steps_max / steps_per_page, 1u << 30)) +
                 ";PRAGMA user_version = 0");  // This writes the first page.
+    if (done && around.rules_of_0_4) done = provide_unistr(*db);
+    if (done) done = limit_searches(*db);
     if (done) done = prepare_replay(*db);
     if (done) done = allow_extensions_in_schema(*db);
     if (done) done = disable_unreplicated_tables(*db);
@@ -94,6 +135,8 @@ result<void> dump_loader::execute(std::string_view sql) {
         return db_.last_error();
     objection_ = "the dump fails at line " + std::to_string(line_) + ": " +
                  (replay::refusal().empty() ? sqlite3_errmsg(db_.get()) : replay::refusal());
+    if (objection_.ends_with("no such function: unistr"))
+        objection_ += ". Load a file from sqlite3's .backup instead";
     return {};
 }
 

@@ -5,6 +5,7 @@
 
 #include "schema_functions.hpp"
 #include "schema_rules.hpp"
+#include "search_limit.hpp"
 #include "writer_files.hpp"
 
 namespace sqlited {
@@ -143,6 +144,7 @@ result<void> state_file::reconnect(sql_rules rules) {
     constexpr int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     auto opened = connection::open(path_, flags, writer_files());
     if (!opened) return opened.why();
+    if (auto done = limit_searches(*opened); !done) return done;
     set_position_.reset();
     const connection previous = std::exchange(writer_, std::move(*opened));
     sqlite3_busy_timeout(writer_.get(), 5000);  // of a reader that recovers SQLite's log
@@ -190,7 +192,9 @@ state_file::~state_file() {
 
 result<connection> state_file::reader() const {
     auto made = connection::open(path_, SQLITE_OPEN_READONLY);
-    if (made) sqlite3_busy_timeout(made->get(), 5000);
+    if (!made) return made;
+    if (auto done = limit_searches(*made); !done) return done.why();
+    sqlite3_busy_timeout(made->get(), 5000);
     return made;
 }
 

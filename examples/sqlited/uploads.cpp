@@ -47,17 +47,20 @@ u64 new_upload_id(const server& host, bool is_dump) {
 bool is_dump_upload(u64 upload) noexcept { return (upload & dump_bit) != 0; }
 
 void commit_upload(server& host, u64 upload, u64 bytes, server::answered then) {
-    surroundings around = current_surroundings();
-    around.steps_max += bytes * steps_per_dump_byte;
-    host.propose(entry_of_commit(around, upload, bytes), load_timeout,
-                 [&host, upload, bytes, then = std::move(then)](error why, std::string reply) {
-                     if (why.code != raftkit::errc::incompatible)
-                         return then(why, std::move(reply));
-                     if (!is_dump_upload(upload))
-                         return host.propose(entry_of_end(upload, bytes), load_timeout, then);
-                     discard_upload(host, upload);
-                     then({}, error_json(needs_raised_level("loading an SQL dump")));
-                 });
+    const auto encode = [upload, bytes](surroundings around) {
+        around.steps_max += bytes * steps_per_dump_byte;
+        return entry_of_commit(around, upload, bytes);
+    };
+    propose_with_newest_rules(
+        host, encode, load_timeout,
+        [&host, upload, bytes, then = std::move(then)](error why, std::string reply) {
+            if (why.code != raftkit::errc::incompatible) return then(why, std::move(reply));
+            if (!is_dump_upload(upload))
+                return host.propose(entry_of_end(upload, bytes, raftkit::unix_ms()), load_timeout,
+                                    then);
+            discard_upload(host, upload);
+            then({}, error_json(needs_raised_level("loading an SQL dump")));
+        });
 }
 
 // Every release deletes the chunks of an upload that ends with the wrong length.

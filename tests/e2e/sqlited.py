@@ -618,6 +618,23 @@ def test_costly_statement():
         assert status == 504, (status, said)
 
 
+def test_requests_that_would_exhaust_a_node():
+    """a request that would overflow the stack or fill the memory gets a response, and the node keeps serving"""
+    search = "SELECT * FROM docs('apple' || replace(hex(zeroblob(200000)), '00', ' NOT a'))"
+    gather = ("WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n LIMIT 700) "
+              "SELECT length(json_group_array(?)) FROM n")
+    with SqlCluster(1) as cluster:
+        node = cluster.leader()
+        node.execute("CREATE VIRTUAL TABLE docs USING fts5(body)")
+        for path in "/db/query", "/db/execute":
+            for statement in search, [gather, "x" * 1_000_000]:
+                status, reply = node.post(path, [statement])
+                assert status == 400 and "too large" in reply["error"], (path, reply)
+        assert node.memory("VmHWM") < 500 * SLOW
+        # Each tokenizer calls the next one, which takes more than the usual 8 MiB of stack.
+        node.execute("CREATE VIRTUAL TABLE deep USING fts5(a, tokenize = '%s ascii')" % ("porter " * 200_000))
+
+
 def test_temporary_files():
     """a large statement needs no /tmp: in a container only the data directory may be writable"""
     read_only = ('for each in /var/tmp /usr/tmp /tmp "$0"; do [ ! -d $each ] || mount --bind $each $each; done && '

@@ -18,14 +18,14 @@ if(OPENSSL_FOUND)
 endif()
 
 # Without these libraries sqlited is not built, and the target `sql` checks nothing.
-find_package(SQLite3 QUIET)
+find_package(SQLite3 3.37 QUIET)
 find_package(nlohmann_json QUIET)
 if(SQLite3_FOUND AND nlohmann_json_FOUND)
     raftkit_example_library(raftkit_sql_components sqlited/admission sqlited/connection
         sqlited/functions sqlited/inexact_functions sqlited/replay sqlited/request_body sqlited/sql_tokens
         sqlited/rqlite_results sqlited/rqlite_statements sqlited/url_parameters
         sqlited/sql_values sqlited/statements sqlited/writer_files
-        sqlited/schema_functions sqlited/sql_dump sqlited/sql_policy)
+        sqlited/schema_functions sqlited/sql_dump sqlited/sql_policy sqlited/memory_budget sqlited/search_limit)
     target_link_libraries(raftkit_sql_components PUBLIC raftkit_server_components SQLite::SQLite3
         nlohmann_json::nlohmann_json)
     target_link_libraries(raftkit_fuzz_targets PUBLIC raftkit_sql_components)

@@ -106,6 +106,27 @@ TEST_CASE("an inexact function is detected when the schema calls it indirectly")
     }
 }
 
+TEST_CASE(
+    "the rank of a search is detected in every form, and other columns of that name are not") {
+    folder place("inexact-rank");
+    member here(place.path);
+    here.request("CREATE VIRTUAL TABLE docs USING fts5(body)", "CREATE TABLE t(rank)",
+                 "CREATE VIEW ranked AS SELECT rank AS r FROM docs('a')",
+                 "CREATE VIEW scored AS SELECT bm25(docs) FROM docs('a')");
+    for (const std::string query :
+         {"rank FROM docs WHERE docs MATCH 'a'", "rank FROM docs WHERE docs = 'a'",
+          "bm25(docs, 2) FROM docs('a')", "body FROM docs('a') ORDER BY RANK", "* FROM ranked",
+          "* FROM scored"}) {
+        CAPTURE(query);
+        CHECK(is_rejection_of(rejection_for(here, "INSERT INTO t SELECT " + query), "bm25", 0));
+        CHECK(is_rejection_of(rejection_for(here, "CREATE VIEW v AS SELECT " + query), "bm25", 0));
+    }
+    CHECK(rejection_for(here, "SELECT t.rank FROM t, docs WHERE docs MATCH 'a'",
+                        "UPDATE docs SET body = 'b' WHERE docs MATCH 'a'",
+                        "INSERT INTO docs(docs, rank) VALUES('automerge', 2)",
+                        "CREATE VIRTUAL TABLE more USING fts5(body)") == "");
+}
+
 TEST_CASE("the check uses the current schema") {
     folder place("inexact-moment"), elsewhere("inexact-elsewhere");
     member here(place.path), there(elsewhere.path);
@@ -146,6 +167,7 @@ TEST_CASE("entries that are already in the log may still call inexact functions"
 TEST_CASE("a host's sample results are repeatable and depend on the time zone") {
     const host_checksums one = compute_host_checksums(), again = compute_host_checksums();
     CHECK(one.math.size() == 16);
+    CHECK(one.failed_text_queries == 0);
     CHECK(one.math == again.math);
     CHECK(one.text == again.text);
     CHECK(one.build == again.build);

@@ -45,6 +45,8 @@ inline std::string rows(const database& of, const std::string& sql) {
 
 inline constexpr surroundings then{1'700'000'000'000, 42, 100'000'000};
 
+inline constexpr surroundings then_in_0_4{then.unix_ms, then.seed, then.steps_max, true};
+
 // A node as its machine sees it: entries get their places here.
 struct member {
     explicit member(const std::string& where) : directory(where) { start(); }

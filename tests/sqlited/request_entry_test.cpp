@@ -1,6 +1,7 @@
 // The entries of 0.3: settings, transactions, VACUUM, virtual tables and dumps. The differential
 // test covers the results of ordinary SQL.
 
+#include <sqlited/admission.hpp>
 #include <sqlited/sql_dump.hpp>
 
 #include <fstream>
@@ -25,10 +26,11 @@ sqlite3_int64 value_of(const member& node, const std::string& sql) {
     return *value;
 }
 
-std::string upload(member& node, const std::string& bytes, std::size_t chunk = 100) {
+std::string upload(member& node, const std::string& bytes, std::size_t chunk = 100,
+                   const surroundings& around = then) {
     for (std::size_t offset = 0; offset < bytes.size(); offset += chunk)
         node.entry(entry_of_piece(7, offset, bytes.substr(offset, chunk)));
-    return node.entry(entry_of_commit(then, 7, bytes.size()));
+    return node.entry(entry_of_commit(around, 7, bytes.size()));
 }
 
 std::string backup_of(member& node) {
@@ -80,6 +82,9 @@ TEST_CASE("only the entry kinds of 0.3 have flags, and an unknown flag stops the
     CHECK_FALSE(database::check_command(raftkit::as_bytes(old), 0));
     CHECK(database::check_command(raftkit::as_bytes(current), 0));
     CHECK_FALSE(database::check_command(raftkit::as_bytes(current), 1));
+    const std::string newest = entry_of_request(then_in_0_4, "[]");
+    CHECK(database::check_command(raftkit::as_bytes(newest), 1));
+    CHECK_FALSE(database::check_command(raftkit::as_bytes(newest), 2));
     old[4] = current[4] = 4;
     CHECK(decode_entry(raftkit::as_bytes(old))->flags == request_flags::none);
     CHECK_FALSE(decode_entry(raftkit::as_bytes(current)));
@@ -287,4 +292,84 @@ TEST_CASE(
     CHECK(value_of(node, "SELECT count(*) FROM sqlite_schema WHERE name = 'kept'") == 1);
     CHECK(value_of(node, "SELECT count(*) FROM sqlite_schema WHERE name = 'raftkit_load'") == 0);
     CHECK_FALSE(is_sql_dump("DELETE FROM t;"));
+}
+
+TEST_CASE("the constraints of a loaded database are checked at the time of the entry") {
+    const folder place("load-time");
+    member node(place.path);
+    const std::string sql =
+        "CREATE TABLE t(a CHECK (a = CURRENT_DATE)); INSERT INTO t VALUES('2023-11-14');";
+    const std::string file = foreign_file("PRAGMA ignore_check_constraints = ON;" + sql);
+    CHECK(upload(node, file, 4096, then_in_0_4) == "{}");
+    CHECK(upload(node, "BEGIN;" + sql + "COMMIT;", 4096, then_in_0_4) == "{}");
+    surroundings next_day = then_in_0_4;
+    next_day.unix_ms += 86'400'000;
+    CHECK(mentions(upload(node, file, 4096, next_day), "corrupt"));
+
+    const char* const by_older_rules =
+        sqlite3_libversion_number() < 3'046'000 ? "{}" : "sqlited 0.4";
+    CHECK(mentions(upload(node, file, 4096), by_older_rules));
+    node.entry(entry_of_piece(1, 0, file));
+    CHECK(mentions(node.entry(entry_of_end(1, file.size(), then.unix_ms)), by_older_rules));
+}
+
+TEST_CASE("a dump may use unistr() under the rules of 0.4") {
+    const folder place("unistr");
+    member node(place.path);
+    const auto dump_of = [](const std::string& text) {
+        return "BEGIN; CREATE TABLE t(a); INSERT INTO t VALUES(unistr('" + text + "')); COMMIT;";
+    };
+    CHECK(upload(node, dump_of(R"(a\u000ab\\u)"), 100, then_in_0_4) == "{}");
+    CHECK(mentions(rows(*node.machine, "SELECT hex(a) FROM t"), "610A625C75"));
+    for (const char* malformed : {R"(\)", R"(\u00)", R"(\u00zz)"})
+        CHECK(mentions(upload(node, dump_of(malformed), 100, then_in_0_4), "the dump fails"));
+    CHECK(mentions(upload(node, dump_of("a")), "error"));
+}
+
+TEST_CASE("a deep full-text search is rejected, and an entry of 0.3 keeps its result") {
+    const folder place("long-search");
+    member node(place.path);
+    node.request("CREATE VIRTUAL TABLE docs USING fts5(body)", "INSERT INTO docs VALUES('apple')",
+                 "CREATE VIRTUAL TABLE terms USING fts5vocab(docs, row)");
+    const std::string deep =
+        "SELECT * FROM docs('apple' || replace(hex(zeroblob(200000)), '00', ' NOT a'))";
+    CHECK(mentions(node.entry(entry_of_request(then_in_0_4, list_of(deep))), "too large"));
+    CHECK(mentions(rows(*node.machine, deep), "too large"));
+    const std::string dump = "BEGIN; CREATE VIRTUAL TABLE docs USING fts5(a);" + deep + "; COMMIT;";
+    CHECK(mentions(upload(node, dump, 100, then_in_0_4), "too large"));
+    CHECK(mentions(node.request("SELECT * FROM docs(printf('%99999s', 'apple'))"), "apple"));
+    CHECK(mentions(rows(*node.machine, "SELECT * FROM docs(printf('%65536s', 'apple'))"), "apple"));
+    CHECK(mentions(rows(*node.machine, "SELECT term FROM terms"), "apple"));
+}
+
+TEST_CASE(
+    "a write that needs too much memory is rolled back, and an entry of 0.3 keeps its result") {
+    const folder place("memory");
+    member node(place.path);
+    node.request("CREATE TABLE t(a)", "INSERT INTO t VALUES(zeroblob(15000000))");
+    std::string wide = "SELECT length(max(a";
+    for (int copy = 0; copy < 20; ++copy) wide += ", a";
+    wide += ")) FROM t";
+    const std::string statements = list_of("INSERT INTO t VALUES(1)", wide);
+    for (const request_flags flags : {request_flags::none, request_flags::independent})
+        CHECK(mentions(node.entry(entry_of_request(then_in_0_4, statements, flags)), "256 MiB"));
+    CHECK(value_of(node, "SELECT count(*) FROM t") == 1);
+    CHECK(succeeded(node.request(wide)));
+}
+
+TEST_CASE("a JSON aggregate fails only if its result exceeds the limit for one value") {
+    const folder place("aggregate");
+    member node(place.path);
+    node.request(
+        "CREATE TABLE t AS SELECT printf('%9000000d', value) AS a FROM json_each('[1,2,3]')");
+    CHECK(mentions(node.request("SELECT length(json_group_array(a)) FROM t"), "too large"));
+    CHECK(mentions(node.request("SELECT length(json_group_array(a) OVER "
+                                "(ROWS BETWEEN 1 FOLLOWING AND 1 FOLLOWING)) FROM t"),
+                   "[[9000004],[9000004],[2]]"));
+}
+
+TEST_CASE("a write may not call fts5_locale(), whose result is random") {
+    std::string body = list_of("SELECT FTS5_LOCALE ('de', 'a')");
+    CHECK(mentions(admit_statements(body, statement_use::write), "can differ between nodes"));
+    CHECK(admit_statements(body, statement_use::query).empty());
 }

@@ -78,7 +78,8 @@ TEST_CASE("cells are written as rqlite writes them") {
     CHECK(translate_cell("text", R"("2004-02-14")") == R"("2004-02-14")");
     CHECK(translate_cell("date", R"("2004-02-14")") == R"("2004-02-14T00:00:00Z")");
     CHECK(translate_cell("datetime", R"("2004-02-14 07:15:01.50+02:00")") ==
-          R"("2004-02-14T07:15:01.50+02:00")");
+          R"("2004-02-14T07:15:01.5+02:00")");
+    CHECK(translate_cell("timestamp", "1700000000000") == R"("2023-11-14T22:13:20Z")");
     CHECK(translate_cell("timestamp", "86401") == R"("1970-01-02T00:00:01Z")");
     CHECK(translate_cell("timestamp", "1700000000007") == R"("2023-11-14T22:13:20.007Z")");
     for (const char* other : {R"("2004-02-14 soon")", "null", "2.5", "9223372036854775807"})

@@ -1,0 +1,80 @@
+#include "memory_budget.hpp"
+
+#include <atomic>
+#include <cstdlib>
+#include <utility>
+
+namespace sqlited {
+
+namespace {
+
+thread_local memory_budget* active_budget = nullptr;
+std::atomic<u64> last_budget_id{0};
+
+}  // namespace
+
+struct counting_allocator {
+    struct header {
+        u64 bytes;
+        u64 budget;  // The id of the budget that counted the block, or 0.
+    };
+
+    static header* header_of(void* block) {
+        return block != nullptr ? static_cast<header*>(block) - 1 : nullptr;
+    }
+    static u64 counted_bytes(const header* block) {
+        return block != nullptr && block->budget == active_budget->id_ ? block->bytes : 0;
+    }
+
+    static void* resize(void* block, int size) {
+        header wanted{static_cast<u64>(size), 0};
+        memory_budget* const budget = active_budget;
+        u64 total = 0;
+        if (budget != nullptr) {
+            if (wanted.bytes >= budget->limits_.block_bytes_min) wanted.budget = budget->id_;
+            budget->used_ |= wanted.budget != 0;
+            total = budget->bytes_ - counted_bytes(header_of(block)) + counted_bytes(&wanted);
+            if (total > budget->limits_.bytes_max) {
+                budget->exceeded_ = true;
+                return nullptr;
+            }
+        }
+        auto* const moved =
+            static_cast<header*>(std::realloc(header_of(block), sizeof(header) + wanted.bytes));
+        if (moved == nullptr) return nullptr;
+        if (budget != nullptr) budget->bytes_ = total;
+        *moved = wanted;
+        return moved + 1;
+    }
+
+    static void release(void* block) {
+        if (active_budget != nullptr) active_budget->bytes_ -= counted_bytes(header_of(block));
+        std::free(header_of(block));
+    }
+
+    static bool install() {
+        sqlite3_mem_methods methods{};
+        methods.xMalloc = [](int size) { return resize(nullptr, size); };
+        methods.xFree = release;
+        methods.xRealloc = resize;
+        methods.xSize = [](void* block) {
+            return block != nullptr ? static_cast<int>(header_of(block)->bytes) : 0;
+        };
+        methods.xRoundup = [](int size) { return (size + 7) & ~7; };
+        methods.xInit = [](void*) { return SQLITE_OK; };
+        methods.xShutdown = [](void*) {};
+        return sqlite3_config(SQLITE_CONFIG_MALLOC, &methods) == SQLITE_OK;
+    }
+};
+
+// SQLite accepts an allocator only before its first use, so this runs before main().
+const bool is_allocator_installed = counting_allocator::install();
+
+memory_budget::memory_budget(options limits) noexcept
+    : limits_(limits), suspended_(std::exchange(active_budget, this)), id_(++last_budget_id) {
+    RAFTKIT_ASSERT(is_allocator_installed);
+}
+
+memory_budget::~memory_budget() { active_budget = suspended_; }
+
+}  // namespace sqlited
