@@ -68,6 +68,11 @@ inline constexpr struct host_error_group : error_group {
     message removal_pending{"group: removal pending",
         "the removal of group # has not finished in time, but continues",
         "Check the host's disk, and repeat the call to learn the outcome"};
+    message over_budget{"group: over the log's budget",
+        "the group has used up its share of the host's log, and accepts no entries until the host "
+        "has compacted that log",
+        "Try again. If this lasts, look for groups that are closed or whose snapshots fail or "
+        "hang. The budget is live_log_bytes_max, or less on a nearly full disk"};
     message stopped{"host: stopped",
         "the host has stopped", "Destroy it, and call open_host() again"};
     message snapshots_without_log{"host: snapshots without a log",

@@ -136,8 +136,10 @@ private:
         return measured == problem::ok && is_full_ ? problem::no_space : measured;
     }
 
-    static error reason_for(problem found) noexcept {
-        if (found == problem::no_space) return {errc::no_space, 0, node_errors.no_space};
+    error reason_for(problem found) const noexcept {
+        if (found == problem::no_space)
+            return {errc::no_space, 0,
+                    admission_.shortage_cause(admission_.missing_bytes(), node_errors.no_space)};
         if (found == problem::slow_log) return {errc::timed_out, 0, node_errors.slow_log};
         if (found == problem::slow_apply) return {errc::timed_out, 0, node_errors.slow_apply};
         return {errc::timed_out, 0, node_errors.slow_network};

@@ -5,6 +5,7 @@
 // Invariant: the storage knows only the entries that it has been given, so every check includes
 // the bytes admitted since the last batch was written. Event loop only.
 
+#include <raftkit/base/detail/errors/hosts.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
@@ -35,6 +36,16 @@ public:
     bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
         return true;
+    }
+    /// Returns the `where` of the error for `bytes` that has_space_for() has rejected. That is
+    /// `disk_full`, unless the bytes fit on the disk and only a host's budget rejects them.
+    const char* shortage_cause([[maybe_unused]] u64 bytes, const char* disk_full) const noexcept {
+        if constexpr (need::storage_ready_despite_budget<Storage>) {
+            const u64 total = batch_bytes_ + bytes;
+            if (storage_.ready_despite_budget(total) && !storage_can_hold(total))
+                return host_errors.over_budget;
+        }
+        return disk_full;
     }
     /// Returns true if `bytes` are known to fit without asking the storage.
     bool is_reserved(u64 bytes) const noexcept { return batch_bytes_ + bytes < reserved_bytes_; }

@@ -54,7 +54,8 @@ public:
                     u64(errc::timed_out)};
         }
         if (appends && !idempotent && state_.leads() && !admission_.has_space_for(bytes))
-            return {errc::busy, 0, request_errors.no_space, u64(errc::no_space)};
+            return {errc::busy, 0, admission_.shortage_cause(bytes, request_errors.no_space),
+                    u64(errc::no_space)};
         if (reads && state_.phase != node_phase::serving)
             return {errc::not_started, 0, "node: not serving yet"};
         return {};
@@ -132,7 +133,9 @@ public:
     /// replacement has ended.
     result<log_id> append_state_chunk(byte_span chunk) noexcept {
         if (chunk.size() > replacement_header_bytes && !admission_.has_space_for(chunk.size()))
-            return error{errc::busy, 0, snapshot_errors.replace_no_space, u64(errc::no_space)};
+            return error{errc::busy, 0,
+                         admission_.shortage_cause(chunk.size(), snapshot_errors.replace_no_space),
+                         u64(errc::no_space)};
         // The time before the replacement must not be added to the clock of the new state.
         if (chunk.size() > replacement_header_bytes && timers_enabled(state_)) {
             if (const error why = append_clock_entry(state_, admission_, clock_resolution))
