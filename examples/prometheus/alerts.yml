@@ -1,6 +1,8 @@
 # Prometheus alert rules for raftkit nodes. Validate this file with `promtool check rules alerts.yml`.
 # tests/prometheus checks each rule against series that must fire it and series that must not.
 # Scrape each cluster with a separate job: the rules tell clusters apart by the label `job`.
+# A host of many groups labels its series with the group 0. The rules at the end of this file cover the
+# conditions that a host reports through its own metrics.
 groups:
   - name: raftkit
     rules:
@@ -21,6 +23,36 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} of group {{ $labels.group }} has failed. Its log output gives the cause"
 
+      # A node that has exited, or whose event loop is blocked, reports no metrics. The second term selects the
+      # jobs that have scraped a raftkit node within a day.
+      - alert: RaftNodeDown
+        expr: up == 0 and on (job) last_over_time(raftkit_wal_writes_total[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The node at {{ $labels.instance }} does not answer scrapes. Check that it runs, and read its log output"
+
+      - alert: RaftNodeStalled
+        expr: raftkit_health != 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} makes no progress. The field health of its status gives the cause"
+
+      - alert: RaftNodeNotReady
+        expr: raftkit_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} has not been ready for 10 minutes. The field readiness of its status gives the cause"
+
+      # The minimum ignores a node that has only caught up with the term of the others.
+      - alert: RaftLeaderChangesOften
+        expr: min by (job, group) (raftkit_term - raftkit_term offset 10m) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has had {{ $value }} elections in 10 minutes. Check its disks and its network"
+
       # Snapshots can be an hour or 100,000 entries apart, so the absence of a snapshot is not an error.
       # A single failure leaves the 15-minute window before the alert fires. The `unless` term counts a series
       # that begins with a failure, such as that of a custom cause; increase() would miss that failure.
@@ -32,7 +64,7 @@ groups:
         for: 20m
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.node }} of group {{ $labels.group }} keeps failing to take snapshots, so its log cannot be compacted"
+          summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} keeps failing to take snapshots, so its log cannot be compacted"
 
       # The threshold is three times the default trigger::interval of one hour, and applies only if there are new
       # entries. Remove this rule if only the number of entries triggers snapshots, as in kvd.
@@ -59,14 +91,14 @@ groups:
         expr: raftkit_damage_found_total > 0
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.node }} of group {{ $labels.group }} found corruption on its disk (part: {{ $labels.part }})"
+          summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} found corruption on its disk (part: {{ $labels.part }})"
 
       # Either state may be the wrong one. Compare the digests in every member's status().
       - alert: RaftStatesDiffer
         expr: increase(raftkit_divergences_total[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The state of node {{ $labels.node }} of group {{ $labels.group }} differs from the leader's state"
+          summary: "The state of node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} differs from the leader's state"
 
       # The node retains unarchived entries up to snapshot_hold_bytes_max. Beyond that limit, the archive gets a gap.
       - alert: RaftArchiveFails
@@ -74,7 +106,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of group {{ $labels.group }} cannot write to its log archive"
+          summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} cannot write to its log archive"
 
       # The next snapshot needs as much space as the last one, and the log grows while it is written.
       - alert: RaftDiskNearlyFull
@@ -94,7 +126,7 @@ groups:
           - sum by (job, group, node) (increase(raftkit_apply_duration_seconds_bucket{le=~"1|1[.]0"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The state machine of node {{ $labels.node }} of group {{ $labels.group }} took more than a second to apply a batch of commands"
+          summary: "The state machine of node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} took more than a second to apply a batch of commands"
 
       # Autopilot needs help: it may not add a wiped node back (2, 3), or a voter has failed and there is no
       # standby learner (7).
@@ -142,7 +174,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The nodes of group {{ $labels.group }} have different users files. Copy the correct file to every node"
+          summary: "The nodes{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} have different users files. Copy the correct file to every node"
 
       - alert: RaftPortOpenToAll
         expr: raftkit_port_open_to_all == 1
@@ -156,3 +188,75 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} has allowed unencrypted peer connections for a week. Restart it with --tls-cluster yes"
+
+  - name: raftkit-hosts
+    rules:
+      # Either those groups have no quorum, or this host cannot reach their leaders.
+      - alert: RaftNoLeader
+        expr: raftkit_host_leaderless_groups > 0
+        for: 30s
+        labels: {severity: critical, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} knows no leader in {{ $value }} of its groups. Its log output names one"
+
+      - alert: RaftNodeFailed
+        expr: raftkit_host_failed_groups > 0
+        for: 1m
+        labels: {severity: critical, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} has failed in {{ $value }} of its groups. Its log output gives the cause"
+
+      - alert: RaftNodeStalled
+        expr: raftkit_host_unhealthy_groups > 0
+        for: 1m
+        labels: {severity: critical, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} makes no progress in {{ $value }} of its groups. The field health of their status gives the cause"
+
+      - alert: RaftNodeNotReady
+        expr: raftkit_host_unready_groups > 0
+        for: 10m
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} is not ready in {{ $value }} of its groups. The field readiness of their status gives the cause"
+
+      - alert: RaftLeaderChangesOften
+        expr: raftkit_host_unstable_groups > 0
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} sees frequent elections in {{ $value }} of its groups. Check the disks and the network"
+
+      # Remove this rule if only the number of entries triggers snapshots, as in kvd.
+      - alert: RaftSnapshotTooOld
+        expr: raftkit_host_snapshot_age_seconds > 3 * 3600
+        for: 10m
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} has a group that took its last snapshot {{ $value | humanizeDuration }} ago"
+
+      - alert: RaftSnapshotStalled
+        expr: raftkit_host_snapshot_step_seconds > 300
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} has snapshot work that has been blocked for {{ $value | humanizeDuration }}. Its log output names the group"
+
+      - alert: RaftDiskNearlyFull
+        expr: raftkit_disk_free_bytes < 2 * raftkit_host_snapshot_bytes + raftkit_wal_bytes + 1e9
+        for: 5m
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} has only {{ $value | humanize1024 }}B of free disk space"
+
+      - alert: RaftMemberNeedsOperator
+        expr: raftkit_host_operator_needed_groups > 0
+        for: 5m
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} is missing a voter that autopilot cannot restore in {{ $value }} of its groups. The field care of their status gives the cause"
+
+      - alert: RaftVoterStaysAway
+        expr: raftkit_host_pending_voter_groups > 0
+        for: 30m
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} still has a pending voter in {{ $value }} of its groups after 30 minutes. Check that the new member runs and has opened them"

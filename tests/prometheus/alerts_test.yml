@@ -268,18 +268,6 @@ tests:
           - exp_labels: {severity: warning, group: "1", node: "2"}
             exp_annotations: {summary: "Node 2 accepts unauthenticated changes from the network. Its status page names the port"}
 
-  - name: a move to TLS may take a week
-    interval: 4m
-    input_series:
-      - {series: 'raftkit_tls_cluster_both{group="1",node="1"}', values: '1x2600'}
-    alert_rule_test:
-      - {eval_time: 6d, alertname: RaftPeersStayPlain, exp_alerts: []}
-      - eval_time: 169h
-        alertname: RaftPeersStayPlain
-        exp_alerts:
-          - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "Node 1 has allowed unencrypted peer connections for a week. Restart it with --tls-cluster yes"}
-
   # Node 1 of cluster a is slow and has a pending voter. Cluster b has a healthy node with the same id.
   - name: alerts name their cluster, and accept the bucket labels of Prometheus 3
     interval: 1m
@@ -326,3 +314,125 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: a, group: "1", node: "1"}
             exp_annotations: {summary: "Node 1 of group 1 keeps failing to take snapshots, so its log cannot be compacted"}
+
+  # Host 1 has every problem. Host 2 has none, or has had it for less than the rule waits.
+  - name: the alerts fire for hosts of many groups
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_host_leaderless_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_leaderless_groups{group="0",node="2"}', values: '0x39 2'}
+      - {series: 'raftkit_host_failed_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_failed_groups{group="0",node="2"}', values: '0x39 2'}
+      - {series: 'raftkit_host_unhealthy_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_unhealthy_groups{group="0",node="2"}', values: '0x39 2'}
+      - {series: 'raftkit_host_unready_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_unready_groups{group="0",node="2"}', values: '0x39 2'}
+      - {series: 'raftkit_host_unstable_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_unstable_groups{group="0",node="2"}', values: '0x40'}
+      - {series: 'raftkit_host_snapshot_age_seconds{group="0",node="1"}', values: '14400x40'}
+      - {series: 'raftkit_host_snapshot_age_seconds{group="0",node="2"}', values: '3600x39 14400'}
+      - {series: 'raftkit_host_snapshot_step_seconds{group="0",node="1"}', values: '600x40'}
+      - {series: 'raftkit_host_snapshot_step_seconds{group="0",node="2"}', values: '20x40'}
+      - {series: 'raftkit_disk_free_bytes{group="0",node="1"}', values: '3221225472x40'}
+      - {series: 'raftkit_disk_free_bytes{group="0",node="2"}', values: '5000000000x39 3221225472'}
+      - {series: 'raftkit_host_operator_needed_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_operator_needed_groups{group="0",node="2"}', values: '0x39 2'}
+      - {series: 'raftkit_host_pending_voter_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_pending_voter_groups{group="0",node="2"}', values: '0x39 2'}
+      - {series: 'raftkit_host_snapshot_bytes{group="0",node="1"}', values: '1000000000x40'}
+      - {series: 'raftkit_host_snapshot_bytes{group="0",node="2"}', values: '1000000000x40'}
+      - {series: 'raftkit_wal_bytes{group="0",node="1"}', values: '1000000000x40'}
+      - {series: 'raftkit_wal_bytes{group="0",node="2"}', values: '1000000000x40'}
+      - {series: 'raftkit_damage_found_total{group="0",node="1",part="log"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: RaftNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 knows no leader in 2 of its groups. Its log output names one"}
+      - eval_time: 40m
+        alertname: RaftNodeFailed
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 has failed in 2 of its groups. Its log output gives the cause"}
+      - eval_time: 40m
+        alertname: RaftNodeStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 makes no progress in 2 of its groups. The field health of their status gives the cause"}
+      - eval_time: 40m
+        alertname: RaftNodeNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 is not ready in 2 of its groups. The field readiness of their status gives the cause"}
+      - eval_time: 40m
+        alertname: RaftLeaderChangesOften
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 sees frequent elections in 2 of its groups. Check the disks and the network"}
+      - eval_time: 40m
+        alertname: RaftSnapshotTooOld
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 has a group that took its last snapshot 4h 0m 0s ago"}
+      - eval_time: 40m
+        alertname: RaftSnapshotStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 has snapshot work that has been blocked for 10m 0s. Its log output names the group"}
+      - eval_time: 40m
+        alertname: RaftDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 has only 3GiB of free disk space"}
+      - eval_time: 40m
+        alertname: RaftMemberNeedsOperator
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 is missing a voter that autopilot cannot restore in 2 of its groups. The field care of their status gives the cause"}
+      - eval_time: 40m
+        alertname: RaftVoterStaysAway
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 still has a pending voter in 2 of its groups after 30 minutes. Check that the new member runs and has opened them"}
+      - eval_time: 40m
+        alertname: RaftDamageFound
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "0", node: "1", part: log}
+            exp_annotations: {summary: "Node 1 found corruption on its disk (part: log)"}
+
+  - name: lasting faults alert, but brief ones, a new member and the targets of other jobs do not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kvd",instance="db1"}', values: '1 0x40'}
+      - {series: 'up{job="kvd",instance="db2"}', values: '1x40'}
+      - {series: 'up{job="web",instance="web1"}', values: '0x40'}
+      - {series: 'raftkit_wal_writes_total{job="kvd",instance="db1"}', values: '1'}
+      - {series: 'raftkit_health{group="1",node="1"}', values: '1x40'}
+      - {series: 'raftkit_health{group="1",node="2"}', values: '0x39 1'}
+      - {series: 'raftkit_ready{group="1",node="1"}', values: '0x40'}
+      - {series: 'raftkit_ready{group="1",node="2"}', values: '1x35 0x5'}
+      - {series: 'raftkit_term{group="1",node="1"}', values: '1+2x40'}
+      - {series: 'raftkit_term{group="2",node="1"}', values: '50x40'}
+      - {series: 'raftkit_term{group="2",node="2"}', values: '0x35 50x5'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: RaftNodeDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kvd, instance: db1}
+            exp_annotations: {summary: "The node at db1 does not answer scrapes. Check that it runs, and read its log output"}
+      - eval_time: 40m
+        alertname: RaftNodeStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 of group 1 makes no progress. The field health of its status gives the cause"}
+      - eval_time: 40m
+        alertname: RaftNodeNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 of group 1 has not been ready for 10 minutes. The field readiness of its status gives the cause"}
+      - eval_time: 40m
+        alertname: RaftLeaderChangesOften
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1"}
+            exp_annotations: {summary: "Group 1 has had 20 elections in 10 minutes. Check its disks and its network"}

@@ -18,6 +18,6 @@ check "the metrics" metrics "$1"
 check "the metrics under other names as well" metrics "$1" aliases
 check "the alerts" promtool check rules "$2"
 check "the example configuration" promtool check config "$(dirname "$2")/prometheus.yml"
-check "the alerts over recorded series" promtool test rules "$here/alerts_test.yml"
+check "the alerts over recorded series" promtool test rules "$here"/*_test.yml
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string>
 
+#include <raftkit/node/status.hpp>
 #include <raftkit/policy/observe/prometheus.hpp>
 
 using namespace raftkit;
@@ -18,7 +19,7 @@ int main(int count, char**) {
     tell_all(one, observed_events{});
     tell(one, snapshot_published{.bytes = 5000, .cause = "a \"quoted\" cause\n", .unix_ms = 1});
     tell(one, disk_measured{1u << 30});
-    core::status now;
+    node_status now;
     now.peer_count = 2;
     now.peers[0].id = {2};
     now.peers[1].id = {3};

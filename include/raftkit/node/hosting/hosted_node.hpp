@@ -62,6 +62,8 @@ public:
     }
     /// Returns node::status(). Thread-safe.
     node_status status() const noexcept { return calls_->status(node_); }
+    /// Returns node::options(). Call it on the event loop, or before scheduler::add().
+    const node_options& options() const noexcept { return calls_->options(node_); }
     /// Returns node::members(). Call it on the event loop.
     const configuration* members() const noexcept { return calls_->members(node_); }
 

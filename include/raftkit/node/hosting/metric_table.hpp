@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include <raftkit/node/hosting/detail/group_survey.hpp>
 #include <raftkit/node/hosting/scheduler.hpp>
 #include <raftkit/policy/observe/metric_table.hpp>
 
@@ -18,6 +19,8 @@ struct host_readings {
     group_counts groups;
     shared_log_counters log;
     router_counters network;
+    raftkit::detail::group_totals totals{};
+    u64 snapshot_step_seconds = 0;
 };
 
 }  // namespace hosting
@@ -43,6 +46,33 @@ inline constexpr host_metric host_metrics[] = {
      RAFTKIT_VALUE(network.idle_leaders)},
     {"host_leaderless_groups", exposition::gauge,
      "Open groups for which this host knows no leader.", RAFTKIT_VALUE(groups.leaderless)},
+    {"host_failed_groups", exposition::gauge,
+     "Groups that have failed on this host and have not been reopened or removed since.",
+     RAFTKIT_VALUE(totals.failed)},
+    {"host_unready_groups", exposition::gauge, "Open groups that are not ready on this host.",
+     RAFTKIT_VALUE(totals.unready)},
+    {"host_unhealthy_groups", exposition::gauge,
+     "Open groups whose pending work makes no progress on this host.",
+     RAFTKIT_VALUE(totals.unhealthy)},
+    {"host_unstable_groups", exposition::gauge,
+     "Open groups that recently had more than 10 new terms within 10 minutes.",
+     RAFTKIT_VALUE(totals.unstable)},
+    {"host_operator_needed_groups", exposition::gauge,
+     "Open groups whose autopilot needs an operator to restore a voter.",
+     RAFTKIT_VALUE(totals.needing_operator)},
+    {"host_pending_voter_groups", exposition::gauge,
+     "Open groups with a new or wiped member that is waiting to be promoted.",
+     RAFTKIT_VALUE(totals.with_pending_voters)},
+    {"host_snapshot_bytes", exposition::gauge,
+     "Total size of the newest snapshots of the open groups.",
+     RAFTKIT_VALUE(totals.snapshot_bytes)},
+    {"host_snapshot_age_seconds", exposition::gauge,
+     "Age of the oldest snapshot whose group has applied entries since. Counts only the newest "
+     "snapshot that each group took or received after it was opened.",
+     RAFTKIT_VALUE(totals.snapshot_age_seconds)},
+    {"host_snapshot_step_seconds", exposition::gauge,
+     "Time for which the oldest unfinished step of snapshot work has been running.",
+     RAFTKIT_VALUE(snapshot_step_seconds)},
     {"host_log_live_bytes", exposition::gauge, "Bytes of the shared log that a restart needs.",
      RAFTKIT_VALUE(log.live_bytes)},
     {"host_log_records_total", exposition::counter, "Records written to the shared log.",
@@ -97,8 +127,10 @@ inline constexpr std::string_view summed_metrics[] = {"role_changes_total",
                                                       "snapshot_remove_errors_total",
                                                       "archive_errors_total",
                                                       "snapshot_restores_total",
+                                                      "snapshot_restore_duration_seconds",
                                                       "snapshot_receipts_total",
                                                       "snapshot_installs_total",
+                                                      "disk_free_bytes",
                                                       "damage_found_total",
                                                       "divergences_total"};
 

@@ -50,6 +50,8 @@ public:
     void on_group_event(u64 group, const Event& event) noexcept {
         const std::lock_guard hold(mutex_);
         raftkit::tell(counters_, event);
+        if constexpr (requires { survey_.on(group, event, instant{}); })
+            survey_.on(group, event, clock_());
         begin_group_lines(group);
         raftkit::tell(lines_, event);
         end_group_lines();
@@ -63,6 +65,18 @@ public:
         const std::lock_guard hold(mutex_);
         join_steps_ = steps;
     }
+    /// Sets the free space on the host's disk, which may be `unmeasured`.
+    void set_free_bytes(u64 bytes) noexcept {
+        const std::lock_guard hold(mutex_);
+        counters_.on(disk_measured{bytes});
+    }
+    /// Stops counting `group` as failed, unless it has failed after `time`.
+    void forget_failure(u64 group, instant time) noexcept {
+        const std::lock_guard hold(mutex_);
+        survey_.forget_failure(group, time);
+    }
+    /// Counts the groups of `host` by their condition. The time grows with the number of groups.
+    detail::group_totals survey(const scheduler& host);
     /// Writes the log lines that are due, and returns when to call it again.
     instant advance(instant now, const scheduler& host);
 
@@ -94,6 +108,7 @@ private:
 
     std::mutex mutex_;  // Protects the remaining members. Reading `counters_` needs no lock.
     counters counters_;
+    detail::group_survey survey_;
     presets::log_lines lines_;
     detail::join_steps join_steps_;
     logger_settings application_settings_{};  // Valid while a group's event is being logged.

@@ -109,6 +109,9 @@ public:
     group_counts counts() const noexcept;
     /// Returns the status of the first open group that knows no leader, if there is one.
     std::optional<node_status> first_leaderless() const;
+    /// Advances `group` to the next higher id of an open group, and returns that group's status.
+    /// Returns nothing if there is no such group. Thread-safe.
+    std::optional<node_status> next_status(u64& group) const;
     /// Returns how many groups have closed so far.
     u64 closed_count() const noexcept { return closed_count_; }
 

@@ -11,9 +11,16 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace exposition {
 
+/// The fields of a `node_status` that core::status lacks. `known` is false without such a status.
+struct node_condition {
+    bool known = false, ready = false;
+    u64 health = 0;
+};
+
 struct reading {
     const counters& counted;
     const core::status& now;
+    node_condition node{};
 };
 
 struct metric {
@@ -100,6 +107,12 @@ inline constexpr metric metrics[] = {
      "Lifecycle phase: 0 recovering, 1 restoring, 2 replaying, 3 serving, 4 needs_install, 5 "
      "failed, 6 stopped.",
      gauge, unit::number, RAFTKIT_SAMPLES(out.add(of.counted.phase))},
+    {"ready", "1 if the node is ready, otherwise 0.", gauge, unit::number,
+     RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.ready}))},
+    {"health",
+     "What holds up the node's pending work: 0 nothing, 1 slow_log, 2 slow_apply, 3 slow_network, "
+     "4 no_space, 5 no_quorum, 6 blocked.",
+     gauge, unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(of.node.health))},
     {"first_index", "First index in the log.", gauge, unit::number,
      RAFTKIT_SAMPLES(out.add(of.now.first.value))},
     {"last_index", "Last index in the log.", gauge, unit::number,

@@ -46,16 +46,21 @@ struct prometheus {
     /// `group` are taken from that status. Thread-safe.
     template <detail::status_with_identity Status>
     std::size_t write(std::span<char> into, const Status& now) const noexcept {
-        return write_labelled(into, now, labels_for(now));
+        return write_labelled(into, now, labels_for(now), condition_of(now));
     }
     /// Replaces the content of `into` with the metrics for a `node_status`. Unless `self` names a
     /// node, the labels `node` and `group` are taken from that status. Thread-safe.
     template <detail::status_with_identity Status>
     void write(std::string& into, const Status& now) const {
-        write_labelled(into, now, labels_for(now));
+        write_labelled(into, now, labels_for(now), condition_of(now));
     }
 
 private:
+    static exposition::node_condition condition_of(const auto& now) noexcept {
+        if constexpr (requires { now.readiness; })
+            return {true, now.ready(), static_cast<u64>(now.health)};
+        return {};
+    }
     identity labels_for(const auto& now) const noexcept {
         identity labels = self;
         if (self.self) return labels;
@@ -64,26 +69,29 @@ private:
         return labels;
     }
     std::size_t write_labelled(std::span<char> into, const core::status& now,
-                               const identity& labels) const noexcept;
-    void write_labelled(std::string& into, const core::status& now, const identity& labels) const;
+                               const identity& labels,
+                               const exposition::node_condition& condition) const noexcept;
+    void write_labelled(std::string& into, const core::status& now, const identity& labels,
+                        const exposition::node_condition& condition) const;
 };
 
 inline std::size_t prometheus::write(std::span<char> into, const core::status& now) const noexcept {
-    return write_labelled(into, now, self);
+    return write_labelled(into, now, self, {});
 }
 
 inline void prometheus::write(std::string& into, const core::status& now) const {
-    write_labelled(into, now, self);
+    write_labelled(into, now, self, {});
 }
 
-inline std::size_t prometheus::write_labelled(std::span<char> into, const core::status& now,
-                                              const identity& labels) const noexcept {
+inline std::size_t prometheus::write_labelled(
+    std::span<char> into, const core::status& now, const identity& labels,
+    const exposition::node_condition& condition) const noexcept {
     exposition::text_writer out(into);
     for (const exposition::metric& each : exposition::metrics) {
         const auto write_as = [&](std::string_view before, std::string_view name) {
             exposition::samples under(
                 out, {prefix, before, name, each.help, each.type, each.in, labels});
-            each.write({counted, now}, under);
+            each.write({counted, now, condition}, under);
         };
         write_as("raftkit_", each.name);
         std::string_view others = aliases ? each.aliases : "";
@@ -97,11 +105,12 @@ inline std::size_t prometheus::write_labelled(std::span<char> into, const core::
 }
 
 inline void prometheus::write_labelled(std::string& into, const core::status& now,
-                                       const identity& labels) const {
+                                       const identity& labels,
+                                       const exposition::node_condition& condition) const {
     // Numbers that grow meanwhile may make it longer than it was.
     for (std::size_t size = into.capacity();;) {
         into.resize(size);
-        size = write_labelled(std::span(into), now, labels);
+        size = write_labelled(std::span(into), now, labels, condition);
         if (size <= into.size()) return into.resize(size);
     }
 }

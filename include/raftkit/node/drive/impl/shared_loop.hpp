@@ -15,6 +15,7 @@
 #include <raftkit/io/thread.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/node/hosting/components.hpp>
+#include <raftkit/node/hosting/detail/free_space_probe.hpp>
 #include <raftkit/node/hosting/log_scrub_task.hpp>
 #include <raftkit/node/hosting/monitor.hpp>
 #include <raftkit/node/hosting/snapshot_files.hpp>
@@ -61,6 +62,7 @@ public:
             monitor_.log("the log was corrupt and has been salvaged. The original is kept in " +
                          log_->set_aside_in());
         }
+        free_space_.measure();
         listening_at_ = network_->listening_at();
         is_open_ = true;
         return {};
@@ -99,6 +101,7 @@ private:
             const result<identity> removed = self.host.scheduler_.remove(self.replica.group, self);
             if (!removed) return self.complete(removed.why());
             self.replica = *removed;
+            self.host.monitor_.forget_failure(self.replica.group, monotonic_now());
         }
         static void on_durable(operation& step, error why, byte_span) noexcept {
             auto& self = static_cast<removal&>(step);
@@ -173,7 +176,28 @@ private:
         }
         if (std::exchange(closed_count_, scheduler_.closed_count()) != scheduler_.closed_count())
             group_closed_.notify_all();
-        return std::min({deadline, scrub.advance(now), monitor_.advance(now, scheduler_)});
+        if (now >= next_check_) check_disk_and_workers(now);
+        return std::min(
+            {deadline, next_check_, scrub.advance(now), monitor_.advance(now, scheduler_)});
+    }
+
+    void check_disk_and_workers(instant now) noexcept {
+        next_check_ = now + check_interval;
+        free_space_.start();
+        const detail::work_pool::running_job job = workers_->oldest_job();
+        if (job.began > now - check_interval) return;
+        const std::string time = std::to_string(seconds_since(job.began)) + " s";
+        monitor_.log(job.queue == 0
+                         ? "a read of the data directory has not returned for " + time +
+                               ". Check the disk"
+                         : "a step of the snapshot work of group " + std::to_string(job.queue) +
+                               " has not returned for " + time +
+                               ", so that group cannot compact its log. Check its state machine "
+                               "and its snapshot store");
+    }
+    static u64 seconds_since(instant time) noexcept {
+        const instant now = monotonic_now();
+        return time < now ? static_cast<u64>((now - time).ns / seconds(1).ns) : 0;
     }
 
     // Stops the host, which can neither sleep nor receive without its poller.
@@ -192,6 +216,7 @@ private:
                      ". Correct the member's address, or call add_peer() if the host has moved");
     }
 
+    static constexpr duration check_interval = minutes(1);
     static inline thread_local const impl* running_here = nullptr;
 
     const bool has_custom_log_;
@@ -208,6 +233,7 @@ private:
     hook turn_end_ = nullptr;
     void* turn_end_context_ = nullptr;
     u64 closed_count_ = 0;
+    instant next_check_ = monotonic_now() + check_interval;
 
     // Protects `network_counters_` and the wait for `group_closed_`.
     mutable std::mutex mutex_;
@@ -216,6 +242,7 @@ private:
     std::mutex joining_;
     thread thread_;
     std::unique_ptr<detail::work_pool, detail::work_pool::release> workers_{new detail::work_pool};
+    detail::free_space_probe free_space_{snapshot_root_, monitor_, executor_of(0)};
 };
 
 RAFTKIT_INLINE shared_loop::shared_loop(const host_options& options)
@@ -252,7 +279,11 @@ RAFTKIT_INLINE result<hosting::group_parts> shared_loop::prepare(const group_opt
                                  .observer = {impl_->monitor_, group.id}}};
 }
 RAFTKIT_INLINE result<void> shared_loop::add(hosting::hosted_node& node) {
-    return impl_->scheduler_.add(node);
+    const instant began = monotonic_now();
+    const u64 group = node.options().who.group;
+    const result<void> added = impl_->scheduler_.add(node);
+    if (added) impl_->monitor_.forget_failure(group, began);
+    return added;
 }
 RAFTKIT_INLINE void shared_loop::stop(hosting::hosted_node& node, duration timeout) noexcept {
     hosting::scheduler::close(node, timeout);
@@ -303,6 +334,8 @@ RAFTKIT_INLINE void shared_loop::metrics(std::string& text) const {
         const std::lock_guard hold(impl_->mutex_);
         readings.network = impl_->network_counters_;
     }
+    readings.totals = impl_->monitor_.survey(impl_->scheduler_);
+    readings.snapshot_step_seconds = impl::seconds_since(impl_->workers_->oldest_job().began);
     impl_->monitor_.write_metrics(text, readings);
 }
 RAFTKIT_INLINE const std::string& shared_loop::listening_at() const noexcept {

@@ -109,6 +109,19 @@ RAFTKIT_INLINE void monitor::log_leaderless_groups(const scheduler& host) {
                 static_cast<unsigned long long>(example->group), reason.c_str());
 }
 
+// The locks are released after each group, so that a survey does not hold up the event loop.
+RAFTKIT_INLINE detail::group_totals monitor::survey(const scheduler& host) {
+    detail::group_totals totals;
+    const instant now = clock_();
+    for (u64 group = 0; const std::optional<node_status> status = host.next_status(group);) {
+        const std::lock_guard hold(mutex_);
+        survey_.count(*status, now, totals);
+    }
+    const std::lock_guard hold(mutex_);
+    totals.failed += survey_.closed_by_failure();
+    return totals;
+}
+
 RAFTKIT_INLINE void monitor::write_metrics(std::string& text, const host_readings& readings) const {
     // A counter that grows between two attempts can make the text longer.
     for (std::size_t size = text.capacity();;) {

@@ -431,6 +431,14 @@ RAFTKIT_INLINE std::vector<group_info> scheduler::groups() const {
     return all;
 }
 
+RAFTKIT_INLINE std::optional<node_status> scheduler::next_status(u64& group) const {
+    const std::lock_guard hold(mutex_);  // Keeps the node from being closed and destroyed.
+    const auto next = open_.upper_bound(group);
+    if (next == open_.end()) return std::nullopt;
+    group = next->first;
+    return next->second->status();
+}
+
 RAFTKIT_INLINE std::optional<node_status> scheduler::first_leaderless() const {
     std::unique_lock hold(mutex_);
     const auto found = std::find_if(open_.begin(), open_.end(),
