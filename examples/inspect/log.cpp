@@ -1,5 +1,6 @@
 // show: who a data directory belongs to, its log frame by frame, its snapshots.
 
+#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/shared/offline.hpp>
 #include <raftkit/storage/wal/scan.hpp>
@@ -136,6 +137,9 @@ void print_identity(posix_files& files, const std::string& path) {
                 n(found->self.group), n(found->self.incarnation >> 16),
                 n(found->self.incarnation & 0xffff), found->peers.joined ? "joined" : "not joined");
     for (const auto& [id, incarnation] : found->peers.incarnations) {
+        if (id == server_tools::history_key)
+            std::printf("    history=%012llx\n", n(incarnation >> 16));
+        if (server_tools::is_annotation(incarnation)) continue;
         std::printf("    knows node=%llu incarnation=%012llx.%llu\n", n(id.value),
                     n(incarnation >> 16), n(incarnation & 0xffff));
     }

@@ -185,7 +185,9 @@ result<std::vector<recovered_group>> plan_groups(const std::vector<survivor>& su
 
         const member* const known = data->members.find(self.self);
         configuration members;
-        members.members = {{self.self, member_role::voter, member_role::none, 0,
+        // A directory that once replaced a wiped one is no founder, and votes only if it is named.
+        const u64 named = core::asks_to_return(self.incarnation) ? self.incarnation : 0;
+        members.members = {{self.self, member_role::voter, member_role::none, named,
                             known != nullptr ? known->address : std::string()}};
         core::copy_level(data->members, members);
         members.index = data->last().index.next();

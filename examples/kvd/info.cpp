@@ -269,6 +269,11 @@ void raft_lines(server& of, lines& out) {
     out.add("first_release_fits", now.level == 1 && !now.holds_overwritten_raise ? 1 : 0);
     out.add("wire", unsigned{now.speaks});
     out.add("wire_1_members", wire_1_members(now));
+    char history[17] = "none";
+    if (now.history != 0)
+        std::snprintf(history, sizeof history, "%012llx",
+                      static_cast<unsigned long long>(now.history));
+    out.add("history_id", history);
     if (now.role == raftkit::role_kind::leader) {
         out.add("silent_members", silent_members(group));
         out.add("spare_voters", now.spare_voters);  // how many more may fail

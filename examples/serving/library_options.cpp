@@ -44,6 +44,7 @@ raftkit::node_options make_node_options(const options& opts, raftkit::u64 comman
     out.heartbeat_interval = opts.heartbeat;
     out.priority = static_cast<raftkit::u32>(opts.priority);
     out.founds_cluster = !opts.founds_on_request;
+    out.resume_superseded = opts.resume_superseded;
     if (opts.heal) out.first_start = raftkit::start_rule::returns;
     out.care.takes_back = out.care.promotes = opts.heal;
     out.care.stands_by = opts.stand_by;

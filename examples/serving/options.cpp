@@ -248,6 +248,10 @@ constexpr option_row first_start_rows[] = {
          if (o.founds_on_request || t == "automatic") return std::string();
          return "expected automatic or on-request, " + not_this(t);
      }},
+    {"resume-superseded", "yes|no",
+     "open a data directory that another cluster with the same id has stopped. Stop that cluster "
+     "first, and give this option for one start only (default: no)",
+     [](options& o, const std::string& t) { return take_yes_or_no(t, o.resume_superseded); }},
 };
 
 constexpr option_row storage_rows[] = {

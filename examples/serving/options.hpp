@@ -72,6 +72,7 @@ struct options {
     raftkit::u64 snapshot_free_min = 128u << 20;
     /// The server's own request that founds a cluster, for use in messages.
     const char* found_request = "the bootstrap request";
+    bool resume_superseded = false;
 };
 
 struct option_row {

@@ -4,6 +4,7 @@
 // says otherwise, a function is thread-safe and does not block, and a class is not thread-safe.
 
 #include <raftkit/base/detail/typed_lines.hpp>
+#include <raftkit/core/detail/history.hpp>
 #include <raftkit/io/detail/error_output.hpp>
 #include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/detail/resolver.hpp>
@@ -49,6 +50,11 @@ using detail::utc_text;
 using detail::number_in;
 /// Returns a description of the corruption that the given `error::where` string reports.
 inline constexpr auto& corruption_text = detail::corruption_text;
+
+/// `is_annotation(value)` returns whether an entry of a `peer_book` describes no peer's directory.
+using detail::is_annotation;
+/// The key of the `peer_book` entry whose upper 48 bits are the history id.
+using detail::history_key;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;

@@ -269,3 +269,14 @@ TEST_CASE("a recovery that is cut off anywhere leaves the new directory whole or
     CHECK(seen.why() == "");
     CHECK(seen.calls > 60);
 }
+
+TEST_CASE("a survivor that once replaced a wiped directory may vote in the recovered cluster") {
+    sim_disk disk(2);
+    plant(left_by(false).files, disk);
+    node_identity healed = *decode_identity(disk.content("log/node.identity"));
+    healed.self.incarnation |= core::return_mark;
+    disk.plant("log/node.identity", encode_identity(healed));
+    REQUIRE(recover_offline(disk.files(), as_asked()));
+    std::vector<u32> written;
+    CHECK(opens(disk, written, true) == "");
+}

@@ -209,6 +209,7 @@ private:
     // ---- one round ----
 
     void run_round(bool first) noexcept {
+        if (parts_.core) messages_.check_histories();
         if (parts_.core) requests_.reads.flush(first);
         more_work_ = parts_.core && run_effects();
         // A follower acknowledges entries before it applies any, because its leader is waiting.

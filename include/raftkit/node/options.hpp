@@ -59,6 +59,9 @@ struct node_options : core::options, snapshot_options {
     /// The memory and quota that the groups of a host share. The host sets this, and reconfigure()
     /// keeps the initial value. Null for a single node.
     hosting::group_resources* resources = nullptr;
+    /// Opens a data directory that was stopped as the founder of a second cluster, and clears that
+    /// mark. The other cluster can stop the node again. Set this option for one start only.
+    bool resume_superseded = false;
 
     // invalid_option; `where` names the row.
     result<void> validate() const noexcept;

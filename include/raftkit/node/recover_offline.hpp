@@ -273,6 +273,11 @@ error offline_salvage<Files>::choose_members() {
     }
     if (next.find(self) == nullptr)
         return {errc::invalid_option, 0, node_errors.recover_not_member, self.value};
+    for (member& each : next.members) {
+        // A directory that once replaced a wiped one is no founder, and votes only if it is named.
+        if (each.id == self && core::asks_to_return(found.was.incarnation))
+            each.incarnation = found.was.incarnation;
+    }
     found.members_become = std::move(next);
     found.members_become.index = found.last.index.next();
     // As if it had led a term of its own. The upper half of a cluster's id is that of its name.

@@ -83,6 +83,11 @@ struct node_status : core::status {
     bool caught_up_after_start = false;
     /// What holds up this node's pending work, or `ok` (docs/reference/status.md).
     node_health::state health = node_health::state::ok;
+    /// The random id of this cluster's history, or 0 while the data directory is empty. Unrelated
+    /// clusters have different history ids even if their cluster ids are equal.
+    u64 history = 0;
+    /// A node of another history that was in contact with this node in the last 30 seconds, or 0.
+    node_id foreign_peer;
 
     node_status() noexcept = default;
 

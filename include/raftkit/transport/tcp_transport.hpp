@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/transport/tcp_options.hpp>
@@ -84,6 +85,8 @@ public:
     void know(node_id peer, u64 incarnation) noexcept;
     // Our own from now on. Every connection ends, so that the next hello says it.
     void begin_again(u64 incarnation) noexcept;
+    /// Borrows the node's record of data directories until close(). Only the node calls this.
+    void use_evidence(detail::directory_evidence& shared) noexcept;
 
     // Inside drain: what this peer's message says under a right frame is damaged. Its connection
     // ends.

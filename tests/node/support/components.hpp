@@ -21,6 +21,9 @@ using namespace raftkit;
 
 // The events and messages recorded for one node, and the switches of its transport.
 struct recorder {
+    detail::directory_evidence* evidence = nullptr;  // Borrowed from the running node.
+    // The address at which the node reaches its peers, unless it only accepts their connections.
+    std::optional<std::string> dialled_address = "";
     std::vector<role_changed> roles;
     bool leads = false;  // The last reported role was leader.
     std::vector<node_phase> phases;
@@ -147,6 +150,9 @@ struct directory_filter {
         const auto bound = transport->known.find(mail.peer.value);
         const bool unexpected =
             bound != transport->known.end() && bound->second >> 16 != mail.incarnation >> 16;
+        const recorder& own = *transport->to;
+        if (!unexpected && own.evidence != nullptr && own.dialled_address)
+            own.evidence->on_reached(mail.incarnation, *own.dialled_address);
         unexpected ? void(++transport->refused) : (*sink)(mail);
     }
     void operator()(peer_state seen) noexcept { (*sink)(seen); }
@@ -163,6 +169,7 @@ struct recording_transport : inproc_transport {
         : inproc_transport(network), hub(&network), to(&by) {}
     result<void> open(const identity& who, completion_port port) {
         to->self = who;
+        to->evidence = nullptr;
         hub->wake_all();
         return inproc_transport::open(who, port);
     }
@@ -171,6 +178,7 @@ struct recording_transport : inproc_transport {
         inproc_transport::close();
     }
     void begin_again(u64 incarnation) noexcept { to->self.incarnation = incarnation; }
+    void use_evidence(detail::directory_evidence& shared) noexcept { to->evidence = &shared; }
     bool try_connect(node_id peer) {
         recorder* other = to->recorder_of_peer ? to->recorder_of_peer(peer) : nullptr;
         const auto bound = known.find(peer.value);
@@ -180,6 +188,9 @@ struct recording_transport : inproc_transport {
         to->refusals.push_back(
             {peer, refusal_reason::other_incarnation, false, {}, 0, answered_as});
         other->refusals.push_back({to->self.self, refusal_reason::other_incarnation, true});
+        if (to->evidence != nullptr)
+            other->refusals.back().peer_details =
+                to->evidence->details_for(bound->second, to->dialled_address);
         hub->wake(to->self.self);
         return false;
     }

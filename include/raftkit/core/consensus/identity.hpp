@@ -27,6 +27,13 @@ inline bool names_other_directory(const configuration& members, node_id id,
 // ---- voting and founding ----
 
 template <class Unused>
+inline bool basic_consensus<Unused>::has_entries() const noexcept {
+    if (log_.last_index() > log_.base().index || members_.latest().index) return true;
+    const bool imported = newest_ && newest_->origin == snapshot_origin::imported;
+    return log_.base().index && !imported && !waits_to_bootstrap();
+}
+
+template <class Unused>
 inline bool basic_consensus<Unused>::named_in(const configuration& members) const noexcept {
     const member* self = members.find(who_.self);
     return self != nullptr && self->incarnation != 0 &&
@@ -171,6 +178,7 @@ template <class Unused>
 [[gnu::noinline]] inline bool basic_consensus<Unused>::accepts_new_incarnation(
     const envelope& mail) noexcept {
     const u64 known = book_.find(mail.peer);
+    if (mail.peer == detail::history_key || detail::is_annotation(mail.incarnation)) return false;
     const bool other = known != 0
                            ? !same_directory(known, mail.incarnation)
                            : names_other_directory(members_.latest(), mail.peer, mail.incarnation);
@@ -378,6 +386,16 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
 
 // ---- the peer book ----
 
+template <class Unused>
+inline void basic_consensus<Unused>::annotate(node_id key, u64 value) noexcept {
+    value |= detail::annotation_mark;
+    if (!running() || book_.find(key) == value) return;
+    detail::drop_few(book_.incarnations,
+                     [&](const auto& each) { return each.first == key || each.second == value; });
+    if (book_.incarnations.size() < book_entries_max || evict_oldest_non_member())
+        register_directory(key, value);
+}
+
 // Removes the oldest non-member from the peer book, the table of the peers' data directories.
 // Returns false if there is none. The book is bounded because any sender that knows the cluster id
 // can claim any node id. Members, leaving members, the leader and the recipient of this node's vote
@@ -390,7 +408,7 @@ inline bool basic_consensus<Unused>::evict_oldest_non_member() noexcept {
     for (const node_id id : book_order_) {
         const bool bound = now.find(id) != nullptr || before.find(id) != nullptr ||
                            id == leader() || id == hard_.voted_for;
-        if (bound) continue;
+        if (bound || detail::is_annotation(book_.find(id))) continue;
         detail::drop_few(book_.incarnations, [id](const auto& known) { return known.first == id; });
         book_order_.erase_if([&](node_id each) { return each == id; });
         return true;
@@ -413,6 +431,12 @@ inline void basic_consensus<Unused>::forget_removed() noexcept {
     if (now.index && !now.votes(who_.self) && !std::exchange(book_.newcomer, true)) book_changed();
     const bool agreed = !now.joint && now.index <= commit_;
     const std::size_t gone = detail::drop_few(book_.incarnations, [&](const auto& known) {
+        if (detail::is_annotation(known.second)) {
+            return known.first != detail::history_key &&
+                   !detail::some_of(now.members, [&](const member& each) {
+                       return same_directory(each.incarnation, known.second);
+                   });
+        }
         const member* named = now.find(known.first);
         if (named == nullptr) return agreed && known.first != leader();
         return named->incarnation != 0 && !same_directory(named->incarnation, known.second);

@@ -22,7 +22,8 @@ result<void> driver<Parts>::open() {
     if (!messages_.conflicts.can_rejoin && parts_.options.first_start == start_rule::returns)
         return error{errc::invalid_option, 0, detail::option_errors.returns_unsupported};
     if (const error why = bootstrap_.read_disk()) return why;
-    if (const error why = messages_.conflicts.check_superseded(bootstrap_.log().peers)) return why;
+    const error superseded = messages_.conflicts.check_superseded(bootstrap_.log().peers);
+    if (superseded && !parts_.options.resume_superseded) return superseded;
     duties_.set_stored_level(bootstrap_.log().highest_level);
     result<std::vector<snapshot_manifest>> listing = bootstrap_.recover();
     if (!listing) return listing.why();
@@ -86,6 +87,7 @@ void driver<Parts>::start_core() noexcept {
     parts_.core.emplace(parts_.self, parts_.options.for_core(), bootstrap_.take_state(), seed,
                         shared != nullptr ? &shared->blocks : nullptr);
     peers_.share_with_core();
+    messages_.histories.start();
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);

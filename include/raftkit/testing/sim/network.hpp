@@ -46,6 +46,10 @@ struct mail_slot {
     void (*not_let_in)(void* who, node_id peer, u64 answered_as) = nullptr;
     /// Called when `bytes` more of an unfinished frame have arrived on the control lane.
     void (*deliver_progress)(void* who, node_id peer, u64 bytes) = nullptr;
+    /// Returns the details that accompany the rejection of `peer`, which a wrong address may have
+    /// led to. `take_details` passes them to the rejected node, directly after `not_let_in`.
+    u64 (*rejection_details)(void* who, node_id peer, bool misdirected) = nullptr;
+    void (*take_details)(void* who, u64 details) = nullptr;
 };
 
 // What a partition stops, as those inside see it.
@@ -276,7 +280,11 @@ private:
             if (judge == nullptr || judged == nullptr || judge->lets_in == nullptr) return true;
             if (judge->lets_in(judge->who, other, judged->incarnation)) continue;
             judge->not_let_in(judge->who, other, judged->incarnation);
-            if (misdirected || connected(one, other)) judged->not_let_in(judged->who, one, 0);
+            if (!misdirected && !connected(one, other)) return false;
+            judged->not_let_in(judged->who, one, 0);
+            if (judge->rejection_details != nullptr && judged->take_details != nullptr)
+                judged->take_details(judged->who,
+                                     judge->rejection_details(judge->who, other, misdirected));
             return false;
         }
         return true;

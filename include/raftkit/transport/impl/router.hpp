@@ -113,6 +113,10 @@ RAFTKIT_INLINE void group_transport::know(node_id peer, u64 incarnation) noexcep
 RAFTKIT_INLINE void group_transport::begin_again(u64 incarnation) noexcept {
     if (group_->is_open) group_->router.set_incarnation(*group_, incarnation);
 }
+RAFTKIT_INLINE void group_transport::use_evidence(
+    raftkit::detail::directory_evidence& shared) noexcept {
+    if (group_->is_open) group_->router.use_evidence(*group_, shared);
+}
 RAFTKIT_INLINE void group_transport::distrust(node_id peer) noexcept {
     if (group_->is_adopted) group_->router.distrust(*group_, peer);
 }

@@ -89,6 +89,10 @@ void basic_tcp_transport<Stream, Setup>::begin_again(u64 incarnation) noexcept {
     state_->begin_again(incarnation);
 }
 template <class Stream, class Setup>
+void basic_tcp_transport<Stream, Setup>::use_evidence(detail::directory_evidence& shared) noexcept {
+    state_->use_evidence(shared);
+}
+template <class Stream, class Setup>
 void basic_tcp_transport<Stream, Setup>::distrust(node_id peer) noexcept {
     state_->distrust(peer);
 }

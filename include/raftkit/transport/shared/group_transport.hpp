@@ -6,6 +6,7 @@
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/transport/detail/router/group_input.hpp>
 
@@ -54,6 +55,8 @@ public:
     void know(node_id peer, u64 incarnation) noexcept;
     /// Changes the incarnation that this node's messages carry.
     void begin_again(u64 incarnation) noexcept;
+    /// Borrows the node's record of data directories until close(). Only the node calls this.
+    void use_evidence(raftkit::detail::directory_evidence& shared) noexcept;
     /// Reports through drain() that `peer` sent corrupt entries. The connection stays open, because
     /// other groups use it and its framing is intact.
     void distrust(node_id peer) noexcept;

@@ -53,6 +53,7 @@ public:
     instant opened{};         // when it was
     u64 large_bytes = 0;      // of the last frame that some peers might refuse for its size
     instant large_sent{};
+    instant read_at{};  // When bytes last arrived. Only a host of many groups records this.
     bool brought_append = false;
     bool marked = false;              // our marker went out: frames of version 2 may come
     bool accepts_tags = false;        // between hosts: frames of version 3 may come
@@ -66,6 +67,10 @@ public:
     [[no_unique_address]] Stream stream;
 
     bool dialled() const noexcept { return dialled_; }
+    /// Returns the configured address that was dialled, without the result of its name lookup.
+    std::string_view dialled_address() const noexcept {
+        return std::string_view(called).substr(0, called.find(" ("));
+    }
     bool is_closed() const noexcept { return phase == connection_phase::closed; }
     bool is_open() const noexcept { return phase == connection_phase::open; }
     const tcp_socket& socket() const noexcept { return socket_; }

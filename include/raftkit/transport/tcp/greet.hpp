@@ -68,10 +68,14 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     from.peer = greeting.from;
     from.lane = greeting.lane;
     from.incarnation = greeting.incarnation;
+    if (from.dialled() && evidence_ != nullptr)
+        evidence_->on_reached(from.incarnation, from.dialled_address());
     from.give_up = never;
     from.opened = monotonic_now();
     tcp_link& link = peer->link(greeting.lane);
     if (!from.dialled()) {
+        if (is_host() && is_live_host(link, from))
+            return reject(from, greeting.from, refusal_reason::own_id, transport_errors.duplicate);
         if (link.accepted != nullptr && detect_duplicate_id(link, from)) {
             constexpr const char* place = transport_errors.duplicate;
             const bool better = is_from_configured_host(link, from);
@@ -105,6 +109,21 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     if (from.is_closed()) return;
     update_reachability(greeting.from, *peer);
     send_queued_chunks(link);
+}
+
+// Returns whether the host that answers at the peer's address is still sending on the connection
+// that it dialled. A host's hello names no data directory, so a host of an unrelated cluster could
+// otherwise displace that connection, and disconnect all groups.
+template <class Stream>
+bool tcp_state<Stream>::is_live_host(const tcp_link& link, const tcp_connection& next) noexcept {
+    if (link.accepted == nullptr || link.dialled == nullptr) return false;
+    if constexpr (Stream::secures) {  // A peer that switches to TLS replaces its own connection.
+        if (next.stream.secured() && !link.accepted->stream.secured()) return false;
+    }
+    const auto &caller = link.accepted->said, &at_address = link.dialled->said;
+    return caller && at_address && caller->process == at_address->process &&
+           next.opened - link.accepted->read_at < seconds(1) &&
+           !hung_up_on(link.accepted->socket());
 }
 
 // Records that `next` is about to replace the connection that the same peer dialled earlier.
@@ -155,6 +174,15 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
     }
     encoded_frame made;
     encode(refusal{reason}, made);
+    if (reason == refusal_reason::other_incarnation && evidence_ != nullptr) {
+        // The details follow in the same write. Older releases stop reading after the refusal.
+        (void)from.send(made, true);
+        std::optional<std::string_view> address;
+        if (from.dialled()) address = from.dialled_address();
+        hello details;
+        details.incarnation = evidence_->details_for(peer_for(who).incarnation, address);
+        encode(details, made);
+    }
     (void)from.send(made, false);
     if (!from.is_closed()) close(from);
 }

@@ -28,7 +28,8 @@ inline constexpr struct storage_error_group : error_group {
         "Keep every directory, and check which cluster has your data. If the cluster of node # has "
         "it, remove this member on that cluster's leader, then add it again with a new directory "
         "and the cluster id. If this directory has writes that you need, run inspect recover to "
-        "make a new cluster from it"};
+        "make a new cluster from it. To run this node again as it was, stop the other cluster, "
+        "then start this node once with resume_superseded (--resume-superseded yes)"};
     message other_cluster{"node.identity: the directory belongs to another cluster",
         "the data directory[ @] belongs to another cluster",
         "Start the node with the cluster name and the members that the directory was created with. "

@@ -109,7 +109,8 @@ inline constexpr struct transport_error_group : error_group {
         "Upgrade raftkit one release at a time, and finish each step on every member"};
     message rejected_duplicate{"transport: refused, runs twice",
         "[@|a member] rejected this node, because another process is running with the same id",
-        "Stop the duplicate, which may have been started on a copy of the data directory"};
+        "Stop the duplicate, which may have been started on a copy of the data directory. If it "
+        "belongs to another cluster, correct the wrong address in that cluster instead"};
     message rejected_directory{"transport: refused, with another directory",
         "[@|a member] rejected this node, because it knows this node by a different data "
         "directory. This node has lost its data or uses a replaced directory, or that member has "
@@ -119,7 +120,8 @@ inline constexpr struct transport_error_group : error_group {
         "has succeeded, add this node again with a new directory"};
     message duplicate{"transport: runs twice",
         "[@|a member] is running twice: two processes with the same id are connecting to this node",
-        "Stop the duplicate, which may have been started on a copy of the data directory"};
+        "Stop the duplicate, which may have been started on a copy of the data directory. If it "
+        "belongs to another cluster, correct the wrong address in that cluster instead"};
     message unexpected_peer{"transport: the peer is another than it was",
         "a peer was rejected, because its id, cluster or data directory is not the expected one"};
     message rejected{"transport: the peer refuses this node", "a peer rejected this node",
@@ -127,10 +129,16 @@ inline constexpr struct transport_error_group : error_group {
     message other_directory{"transport: with another directory",
         "[@|a member] was rejected, because it has a different data directory than before. Either "
         "it has lost its data, including its vote, or it uses a directory that has since been "
-        "replaced",
+        "replaced, or a wrong address connects this node to another cluster",
+        "If the member itself is healthy, correct that address. "
         "If its newest directory still exists, start that node with it. Otherwise, unless that "
         "node logs \"asks to be taken back\", remove the member on the leader. After the removal "
         "has succeeded, add the node again with a new directory"};
+    message other_history{"transport: of another history",
+        "two unrelated clusters have the same cluster id, and reject each other[: @]",
+        "Correct the member's address if it leads to the wrong cluster. If one of the two nodes "
+        "runs on a directory of an earlier cluster, keep that directory and restart the node on a "
+        "new one"};
     message metadata_too_large{"transport/tcp.announce_metadata",
         "the metadata for announce_metadata() is longer than 1024 bytes", "Shorten it"};
 } transport_errors;

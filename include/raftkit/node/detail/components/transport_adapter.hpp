@@ -7,6 +7,7 @@
 #include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/transport.hpp>
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/transport/refusal.hpp>
 
@@ -43,6 +44,7 @@ struct rejection {
     bool by_peer = false, other_cluster = false, other_directory = false;
     // The peer's cluster id, and the id of its data directory. Each is 0 if unknown.
     u64 cluster = 0, incarnation = 0;
+    rejection_details details{};
 };
 
 rejection read_rejection(const rejection_report auto& report) noexcept {
@@ -53,6 +55,8 @@ rejection read_rejection(const rejection_report auto& report) noexcept {
         read.other_directory = report.reason == refusal_reason::other_incarnation;
         read.incarnation = report.answered_as;
     }
+    if constexpr (requires { rejection_details::unpack(report.peer_details); })
+        read.details = rejection_details::unpack(report.peer_details);
     if constexpr (requires { error(report.why); }) read.event.why = error(report.why);
     if constexpr (requires { rejected{report.peer, report.why, 1, report.text}; }) {
         if (read.event.why) read.event.text = report.text;

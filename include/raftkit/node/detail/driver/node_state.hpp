@@ -95,7 +95,7 @@ struct node_state {
     listener_list listeners;
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
-    // True if this process wrote the bootstrap configuration to an empty data directory.
+    // True if this node is a founder whose log held no command when this process started.
     bool founded_here = false;
     node_phase phase = node_phase::recovering;
     bool closing = false, storage_open = false, transport_open = false;

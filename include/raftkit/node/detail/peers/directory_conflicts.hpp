@@ -11,6 +11,7 @@
 #include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/concepts/transport.hpp>
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,14 +37,16 @@ public:
         return {errc::foreign, 0, storage_errors.superseded, reported_by};
     }
 
-    void on_rejected_by(node_id peer) noexcept {
+    void on_rejected_by(node_id peer, rejection_details details) noexcept {
+        // The other founders may still need this node's answers to complete their first start.
+        if (details.founding) return;
         if (!state_.core || rejoining_ || core::asks_to_return(state_.self.incarnation)) return;
         const bool rejoins = can_rejoin && state_.options.first_start == start_rule::returns;
         const bool is_second_cluster = reveals_second_cluster(peer);
         if (!rejoins && !is_second_cluster) return;
         if (state_.core->forget_first_list()) {
             rejoining_ = rejoins;
-        } else if (is_second_cluster && state_.core->peers().joined) {
+        } else if (is_second_cluster && details.replaced && state_.core->peers().joined) {
             state_.core->mark_superseded(peer);
         }
     }
@@ -68,10 +71,11 @@ public:
     }
 
 private:
-    // Returns true if the rejection by `peer` shows that this node has bootstrapped a second
+    // Returns true if the rejection by `peer` suggests that this node has bootstrapped a second
     // cluster (node/README.md, rule M8). That is so if `peer` is outside the bootstrap
     // configuration and this node's cluster has never recorded the data directory of such a member,
-    // because `peer` must then know this node's id from another cluster.
+    // because `peer` must then know this node's id from another cluster. Only
+    // `rejection_details::replaced` rules out an unrelated cluster with a wrong address.
     //
     // A rejection by a peer inside the bootstrap configuration proves nothing. That peer may itself
     // be wiped, and may have met a node that was started on an empty disk by mistake.

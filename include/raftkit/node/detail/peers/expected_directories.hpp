@@ -13,6 +13,9 @@
 // because it may have missed the peer's replacement. This lasts until the node has caught up or the
 // admission expires.
 //
+// Neither case applies to an id under which a node of another history has recently connected,
+// because its connections would displace those of the real member.
+//
 // Event-loop thread only.
 //
 // Invariant: the transport is never told to expect a data directory under this node's own id.
@@ -50,7 +53,8 @@ public:
     /// Handles the transport's rejection of `peer` for an unexpected data directory. If this node
     /// may have missed the peer's replacement, the peer is admitted temporarily.
     void on_rejected(node_id peer) noexcept {
-        if (!state_.core || state_.core->membership_is_current() || admits_any_directory(peer))
+        if (!state_.core || state_.core->membership_is_current() || !is_voter() ||
+            lists(admitted_, peer))
             return;
         admitted_.push_back(
             {peer, state_.now + state_.options.election_timeout_max * admission_timeouts});
@@ -59,14 +63,26 @@ public:
         changed_ = true;
     }
 
+    /// Handles the discovery that a node of another history uses the id `peer`.
+    void on_foreign(node_id peer) noexcept {
+        const auto is_peer = [peer](const admission& each) { return each.peer == peer; };
+        if (state_.core->members().find(peer) == nullptr || some_of(contested_, is_peer)) return;
+        contested_.push_back(
+            {peer, state_.now + state_.options.election_timeout_max * admission_timeouts});
+        changed_ = true;
+    }
+
     /// Ends the temporary admission of peers with an unexpected data directory, once it has expired
     /// or this node has caught up. Requires that the core has started.
     void advance() noexcept {
-        if (admitted_.empty()) return;
+        if (admitted_.empty() && contested_.empty()) return;
         const bool current = state_.core->membership_is_current();
         const std::size_t ended = admitted_.erase_if([&](const admission& each) {
             return current || (state_.now >= each.until && each.peer != state_.core->leader());
         });
+        changed_ |= contested_.erase_if([&](const admission& each) {
+            return !current && state_.now >= each.until;
+        }) != 0;
         if (std::exchange(changed_, false) || ended != 0)
             update(state_.core->peers(), state_.core->members());
     }
@@ -87,14 +103,16 @@ private:
                (!core.peers().newcomer || core.status().joined);
     }
     bool admits_any_directory(node_id peer) const noexcept {
-        return (state_.core && !is_voter()) ||
-               some_of(admitted_, [peer](const admission& each) { return each.peer == peer; });
+        return !lists(contested_, peer) && ((state_.core && !is_voter()) || lists(admitted_, peer));
+    }
+    static bool lists(const lean_vector<admission>& peers, node_id peer) noexcept {
+        return some_of(peers, [peer](const admission& each) { return each.peer == peer; });
     }
 
     const node_state& state_;
     Transport& transport_;
     std::vector<node_id> bound_peers_;
-    lean_vector<admission> admitted_;
+    lean_vector<admission> admitted_, contested_;
     bool changed_ = false;
 };
 
@@ -109,6 +127,7 @@ void expected_directories<Transport>::update(const peer_book& recorded,
             bound.push_back(peer);
         };
         for (const auto& [peer, incarnation] : recorded.incarnations) {
+            if (is_annotation(incarnation)) continue;
             // A removed member is not bound to its old data directory, because it may return with a
             // new one.
             if (members.members.empty() || members.find(peer) != nullptr) bind(peer, incarnation);

@@ -13,6 +13,7 @@
 #include <raftkit/node/detail/peers/changed_directories.hpp>
 #include <raftkit/node/detail/peers/directory_conflicts.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
+#include <raftkit/node/detail/peers/history_guard.hpp>
 #include <raftkit/node/status.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -31,6 +32,7 @@ public:
                    typename Types::requests& requests, typename Types::notify notify) noexcept
         : expected(state, transport),
           conflicts(state, transport, initial, notify),
+          histories(state, transport, expected, notify),
           state_(state),
           transport_(transport),
           peers_(peers),
@@ -73,10 +75,16 @@ public:
 
     expected_directories<transport_type> expected;
     directory_conflicts<transport_type, typename Types::storage, typename Types::notify> conflicts;
+    history_guard<transport_type, typename Types::notify> histories;
+
+    /// Completes the checks of peers' histories. Requires that the core has started.
+    void check_histories() noexcept {
+        histories.advance([this](const envelope& held) { pass_to_core(held); });
+    }
 
     /// Handles a Raft message, such as AppendEntries or RequestVote.
     void on_message(const envelope& message) noexcept {
-        if (!state_.core) return;
+        if (!state_.core || !histories.admits(message)) return;
         const auto* append = std::get_if<append_request>(&message.body);
         if (append == nullptr) return pass_to_core(message);
         state_.refresh_time();  // The message may have arrived after this iteration began.
@@ -93,7 +101,7 @@ public:
     /// Handles the data transfer of an InstallSnapshot: either a request for snapshot chunks, or a
     /// chunk.
     void on_bulk_message(const bulk_envelope& message) noexcept {
-        if (!state_.core) return;
+        if (!state_.core || !histories.trusts(message.peer, message.incarnation)) return;
         dispatch(message.body,
                  overloaded{[&](const snapshot_want& request) {
                                 snapshots_->shipper.handle_chunk_request(message.peer, request);
@@ -112,24 +120,32 @@ public:
         // Reject its reads and forwarded requests, because it would wait for log entries that it
         // never receives.
         const u64 recorded = state_.core ? state_.core->peers().find(from) : 0;
-        const bool known = recorded == 0 || message.incarnation == 0 ||
-                           same_directory(recorded, message.incarnation);
+        const bool trusted = !state_.core || histories.trusts(from, message.incarnation);
+        const bool may_ask = trusted || state_.core->members().find(from) == nullptr;
+        const bool known = may_ask && (recorded == 0 || message.incarnation == 0 ||
+                                       same_directory(recorded, message.incarnation));
         auto& reads = requests_.reads;
         auto& idempotent = requests_.idempotent;
         dispatch(
             message.body,
             overloaded{
-                [&](const core::about& announced) { on_announcement(from, announced); },
+                [&](const core::about& announced) {
+                    if (!histories.is_foreign(from, message.incarnation))
+                        on_announcement(from, announced);
+                },
                 [&](const core::read_ask& request) {
                     if (known) return reads.on_read_index_request(from, request);
                     peers_.send(from, core::read_tell{request.number, {}, {}, errc::not_member});
                 },
-                [&](const core::read_tell& reply) { reads.on_read_index_reply(from, reply); },
+                [&](const core::read_tell& reply) {
+                    if (trusted) reads.on_read_index_reply(from, reply);
+                },
                 [&](const core::pass_ask& request) {
                     if (known) on_progress(from, request.entry.size);
-                    idempotent.on_forwarded_request(from, known, request);
+                    idempotent.on_forwarded_request(from, known && trusted, request);
                 },
                 [&](const core::pass_tell& reply) {
+                    if (!trusted) return;
                     on_progress(from, reply.reply.size);
                     if (state_.core) idempotent.on_forwarded_reply(from, reply);
                 }});
@@ -150,6 +166,7 @@ public:
         into.members_here = mismatch_.own_members;
         into.cluster_there = mismatch_.peer_cluster;
         changed_directories_.describe(state_, into);
+        histories.describe(into);
     }
 
 private:
@@ -170,7 +187,7 @@ private:
         const auto* introduction = std::get_if<introduce>(&message.body);
         if (introduction != nullptr && core::verdict_of(*introduction, state_.self.incarnation) ==
                                            core::verdict::other_directory)
-            on_directory_rejected(message.peer);
+            on_directory_rejected(message.peer, {});
         if (state_.core->rejected() != dropped) return check_for_corruption(message);
         if (const auto* done = std::get_if<snapshot_done>(&message.body))
             snapshots_->shipper.handle_response(message.peer, *done);
@@ -212,7 +229,13 @@ private:
         // never sees the cluster's id. It learns of the mismatch only when a member rejects its
         // connection.
         if (report.other_cluster && report.by_peer && !mismatch_.peer) mismatch_.peer = peer;
-        if (report.other_directory && report.by_peer) on_directory_rejected(peer);
+        if (report.other_directory && report.by_peer && state_.core) {
+            if (const error why = histories.on_rejected_by(peer, report.details.history)) {
+                conflicts.on_rejected_by(peer, report.details);
+                return notify_(rejected{peer, why});
+            }
+            on_directory_rejected(peer, report.details);
+        }
         if (report.other_directory && !report.by_peer) {
             duties_.on_other_directory(peer, report.incarnation);
             changed_directories_.record(peer, report.incarnation);
@@ -221,9 +244,9 @@ private:
         notify_(report.event);
     }
 
-    void on_directory_rejected(node_id by) noexcept {
+    void on_directory_rejected(node_id by, rejection_details details) noexcept {
         duties_.on_rejected_by(by);
-        conflicts.on_rejected_by(by);
+        conflicts.on_rejected_by(by, details);
     }
 
     node_state& state_;

@@ -94,6 +94,11 @@ public:
     std::array<persist_batch, 2> initial_writes() {
         core::recovered& start = *recovered_;
         persist_batch peers_write, base_write;
+        peers_write.peers = &start.peers;
+        // An entry for the node's own id marks it as superseded, which the operator has overruled.
+        const auto is_mark = [&](const auto& each) { return each.first == parts_.self.self; };
+        if (drop_few(start.peers.incarnations, is_mark) != 0) peers_write.id = {1};
+        parts_.founded_here = is_still_founding(start);
         if (!is_blank(start) && !after_import_) return {peers_write, base_write};
         // A repair may leave the log empty. A member that was added to a running cluster must not
         // then act as one of its founders (node/README.md, rule M2).
@@ -104,7 +109,6 @@ public:
         const bool newcomer = !has_configuration || (repaired && start.peers.newcomer);
         const bool stores_configuration = after_import_ || !newcomer;
         parts_.founded_here = stores_configuration && !repaired;
-        peers_write.peers = &start.peers;
         base_write.reset = &start.base;
         if (after_import_) base_write.hard = &start.hard;
         if (std::exchange(start.peers.newcomer, newcomer) != newcomer) peers_write.id = {1};
@@ -114,6 +118,18 @@ public:
     }
 
 private:
+    // Returns whether a founder restarts before its cluster has logged anything but the first entry
+    // of each term. A cluster that an older release has led stores no history id, and is not new.
+    static bool is_still_founding(const core::recovered& start) noexcept {
+        const log_id base = start.base.at;
+        const bool imported = start.snapshot && start.snapshot->id.at == base &&
+                              start.snapshot->origin == snapshot_origin::imported;
+        if (start.peers.newcomer || start.fence || (base.index && !imported)) return false;
+        const u64 entries = start.last.index.value - base.index.value;
+        return entries == 0 ||
+               (entries == start.term_runs.size() && start.peers.find(history_key) != 0);
+    }
+
     auto open_import(auto& source) {
         if constexpr (requires { source.open_backup_for(parts_.snapshots); }) {
             return source.open_backup_for(parts_.snapshots);

@@ -108,6 +108,9 @@ public:
         by_->incarnation = incarnation;
         inner_.begin_again(incarnation);
     }
+    void use_evidence(raftkit::detail::directory_evidence& shared) noexcept {
+        inner_.use_evidence(shared);
+    }
     void close() noexcept { inner_.close(); }
 
     void send(const envelope& mail) noexcept { send_and_copy(mail); }

@@ -67,7 +67,10 @@ public:
             witness_->id,
             {witness_.get(), &on_message, incarnation, capabilities_, &on_extension_message,
              &on_connection_refused, checks ? &accepts_incarnation : nullptr,
-             &on_incarnation_rejected, &on_progress});
+             &on_incarnation_rejected, &on_progress, &rejection_details, &take_details});
+    }
+    void use_evidence(raftkit::detail::directory_evidence& shared) noexcept {
+        witness_->evidence = &shared;
     }
     void know(node_id peer, u64 incarnation) noexcept { witness_->known[peer] = incarnation; }
     void send(const envelope& mail) noexcept {
@@ -100,7 +103,10 @@ public:
             witness_->notes_leaving.emplace_back(mail);
     }
     void members(const configuration&) noexcept {}
-    void close() noexcept { witness_->in->net.detach(witness_->id); }
+    void close() noexcept {
+        witness_->evidence = nullptr;
+        witness_->in->net.detach(witness_->id);
+    }
     result<void> attach(poller&) { return {}; }
     template <class Sink>
     void drain(Sink& sink) noexcept {
@@ -143,6 +149,7 @@ private:
         if (!witness_->disk->crashed()) witness_->leaving.emplace_back(mail);
     }
     static void queue_peer_capabilities(sim_witness& by, node_id peer, u64 incarnation) {
+        if (by.evidence != nullptr) by.evidence->on_reached(incarnation, "");
         const core::about* peer_capabilities = by.in->net.program_at(peer);
         const core::about* known = by.programs.find(peer);
         if (by.speaks_1 || peer_capabilities == nullptr ||
@@ -209,6 +216,15 @@ private:
         by->refusals.push_back(
             {peer, refusal_reason::other_incarnation, answered_as == 0, {}, 0, answered_as});
         by->wake(by->seat);
+    }
+    static u64 rejection_details(void* who, node_id peer, bool misdirected) {
+        const auto* by = static_cast<sim_witness*>(who);
+        if (by->evidence == nullptr) return 0;
+        return by->evidence->details_for(*by->known.find(peer),
+                                         misdirected ? "a wrong address" : "");
+    }
+    static void take_details(void* who, u64 details) {
+        static_cast<sim_witness*>(who)->refusals.back().peer_details = details;
     }
 
     witness_handle witness_;

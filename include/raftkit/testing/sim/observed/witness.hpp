@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/testing/sim/disk.hpp>
 #include <raftkit/testing/sim/world.hpp>
 #include <raftkit/transport/tcp_options.hpp>
@@ -45,6 +46,7 @@ struct sim_witness {
     flat_map<node_id, u64> known;
     std::vector<peer_refused> refusals;
     // True if this process has rejected a peer for having a different data directory than expected.
+    raftkit::detail::directory_evidence* evidence = nullptr;  // Borrowed from the running node.
     bool rejected_a_directory = false;
     u64 contacted = 0;  // one bit for each peer contacted since the faults ended
     std::string snapshot_directory = "snap";

@@ -28,7 +28,8 @@ inline void router_state::update_heartbeat_entry(routed_group& group, group_peer
     const bool follows = state.role == kind::follower && state.leader == peer.id;
     const kind role = peer.reachable && (leads || follows) ? state.role : kind::none;
     collect_heartbeat(group, peer);
-    const kind before = std::exchange(peer.heartbeat_role, role);
+    const kind before = peer.heartbeat_role;
+    peer.heartbeat_role = role;
     if (before != kind::none && before != role)
         hosts_.at(peer.id).heartbeats_of(before).erase(group.self.group);
     if (role == kind::none) return;

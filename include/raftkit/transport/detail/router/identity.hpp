@@ -56,8 +56,33 @@ inline void router_state::reject(routed_group& group, group_peer& peer, refusal_
                                  answered ? tag.sender : 0},
                     {}});
     const identity& self = group.self;
-    send_frame(peer.id, hosting::route::control,
-               {self.group, self.cluster, self.incarnation, tag.sender}, refusal{reason});
+    // No release reads the sender's incarnation in a refusal, so that field carries the details.
+    const u64 details = !other_cluster && group.evidence != nullptr
+                            ? group.evidence->details_for(peer.expected, answering_address(peer.id))
+                            : self.incarnation;
+    send_frame(peer.id, hosting::route::control, {self.group, self.cluster, details, tag.sender},
+               refusal{reason});
+}
+
+// Returns the dialled address of a host, if the connected process has answered there.
+inline std::optional<std::string_view> router_state::answering_address(
+    node_id host) const noexcept {
+    const peer_host* const connected = hosts_.find(host);
+    if (connected == nullptr || !connected->is_at_address) return std::nullopt;
+    const host_address* const known = addresses_.find(host);
+    return known != nullptr ? std::string_view(known->current) : std::string_view();
+}
+
+inline void router_state::use_evidence(routed_group& group, directory_evidence& shared) noexcept {
+    group.evidence = &shared;
+    for (group_peer& peer : group.peers) record_location(group, peer);
+}
+
+inline void router_state::record_location(routed_group& group, group_peer& peer) noexcept {
+    if (peer.located || !peer.reachable || group.evidence == nullptr) return;
+    const std::optional<std::string_view> address = answering_address(peer.id);
+    peer.located = address.has_value();
+    if (address) group.evidence->on_reached(peer.incarnation, *address);
 }
 
 inline void router_state::on_refusal(routed_group& group, node_id from, const frame_tag& tag,
@@ -71,7 +96,9 @@ inline void router_state::on_refusal(routed_group& group, node_id from, const fr
     if (other_cluster) place = router_errors.rejected_cluster;
     if (reason == refusal_reason::other_incarnation) place = rejection_text(reason, true);
     const error why = peer_error(errc::foreign, place, from, {});
-    enqueue(group, {peer_refused{from, reason, true, why, other_cluster ? tag.cluster : 0}, {}});
+    enqueue(group, {peer_refused{from, reason, true, why, other_cluster ? tag.cluster : 0, 0, "",
+                                 tag.sender},
+                    {}});
 }
 
 inline void router_state::expect(routed_group& group, node_id id, u64 incarnation) noexcept {
@@ -96,17 +123,21 @@ inline void router_state::distrust(routed_group& group, node_id id) noexcept {
 // counts as a reconnection, as it does between single nodes.
 inline bool router_state::mark_reachable(routed_group& group, group_peer& peer,
                                          u64 incarnation) noexcept {
-    if (peer.reachable && peer.incarnation == incarnation) return false;
+    if (peer.reachable && peer.incarnation == incarnation) {
+        record_location(group, peer);
+        return false;
+    }
     mark_unreachable(group, peer);
     peer.reachable = true;
     peer.incarnation = incarnation;
+    record_location(group, peer);
     update_heartbeat_entry(group, peer);
     enqueue(group, {peer_state{peer.id, true}, {}});
     return true;
 }
 
 inline void router_state::mark_unreachable(routed_group& group, group_peer& peer) noexcept {
-    peer.announced = false;
+    peer.announced = peer.located = false;
     if (!std::exchange(peer.reachable, false)) return;
     update_heartbeat_entry(group, peer);
     enqueue(group, {peer_state{peer.id, false}, {}});

@@ -71,6 +71,7 @@ inline void router_state::detach(routed_group& group) noexcept {
         if (peer.listed) unlist(group, peer);
     }
     group.peers.clear();
+    group.evidence = nullptr;
     for (group_input discarded; inputs_.pop_front(group.inputs, discarded);) {
     }
     groups_.erase(group.self.group);
@@ -150,8 +151,8 @@ inline void router_state::on_disconnected(node_id id, peer_host& host) noexcept 
     for_each_group_of(id, [&](routed_group& group, group_peer& peer) {
         peer.announcement_owed = false;
         mark_unreachable(group, peer);
-        if (std::exchange(peer.flow, flow_state::open) != flow_state::open)
-            enqueue(group, {core::peer_congested{id, false}, {}});
+        if (peer.flow != flow_state::open) enqueue(group, {core::peer_congested{id, false}, {}});
+        peer.flow = flow_state::open;
     });
     report_host(id, false, {});
 }

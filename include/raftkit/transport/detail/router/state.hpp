@@ -15,6 +15,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/base/flat_map.hpp>
 #include <raftkit/base/ring.hpp>
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/transport/detail/router/group_table.hpp>
 #include <raftkit/transport/detail/router/input_queues.hpp>
@@ -44,15 +45,17 @@ struct group_peer {
     term_t heard_term;
     bool reachable = false;
     bool listed = false;             // The peer is in the configuration.
-    bool announced = false;          // The node has the peer's current announcement.
     bool announcement_owed = false;  // The group is in the host's `owed_announcements`.
+    bool located : 1 = false;    // The node knows that the reachable peer answers at its address.
+    bool announced : 1 = false;  // The node has the peer's current announcement.
     // The peer's host has an entry for this group in the table of this role, unless it is `none`.
-    core::heartbeat_state::kind heartbeat_role = core::heartbeat_state::kind::none;
-    flow_state flow = flow_state::open;
-    bool has_turn = false;  // The group has resumed after a congestion, and has sent no entry yet.
-    u32 sequence = 0;       // The sequence number of the peer's last announcement.
-    u64 process = 0;        // The process id in that announcement, or 0.
-    u64 expected = 0;       // The incarnation that the peer must present, or 0 to accept any.
+    core::heartbeat_state::kind heartbeat_role : 2 = core::heartbeat_state::kind::none;
+    flow_state flow : 2 = flow_state::open;
+    bool has_turn : 1 =
+        false;         // The group has resumed after a congestion, and has sent no entry yet.
+    u32 sequence = 0;  // The sequence number of the peer's last announcement.
+    u64 process = 0;   // The process id in that announcement, or 0.
+    u64 expected = 0;  // The incarnation that the peer must present, or 0 to accept any.
     // The rate limit for rejections: the same incarnation is not answered again before this time.
     u64 rejected_incarnation = 0;
     instant reject_again_at;
@@ -80,7 +83,8 @@ struct routed_group {
     completion_port port;
     input_queues::queue inputs;
     core::about program;
-    u32 sequence = 0;  // The number of announcements so far.
+    directory_evidence* evidence = nullptr;  // Borrowed from the node, if there is one.
+    u32 sequence = 0;                        // The number of announcements so far.
     // The router's close() clears this flag, possibly while another thread closes the handle.
     std::atomic<bool> is_open{false};
     bool is_adopted = false;
@@ -176,6 +180,7 @@ public:
 
     // ---- identity.hpp
     void expect(routed_group& group, node_id id, u64 incarnation) noexcept;
+    void use_evidence(routed_group& group, directory_evidence& shared) noexcept;
     void distrust(routed_group& group, node_id id) noexcept;
     void set_incarnation(routed_group& group, u64 incarnation) noexcept;
     void announce_to_all(routed_group& group) noexcept;
@@ -247,6 +252,8 @@ private:
 
     // ---- identity.hpp
     group_peer* admit(routed_group& group, node_id from, const frame_tag& tag) noexcept;
+    std::optional<std::string_view> answering_address(node_id host) const noexcept;
+    void record_location(routed_group& group, group_peer& peer) noexcept;
     bool may_reject(group_peer& peer, u64 incarnation) const noexcept;
     void reject(routed_group& group, group_peer& peer, refusal_reason reason,
                 const frame_tag& tag) noexcept;

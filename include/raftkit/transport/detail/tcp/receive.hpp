@@ -72,6 +72,7 @@ void tcp_state<Stream>::read_from(tcp_connection& from, Sink& sink) noexcept {
                                                        : on_connection_lost(from);
         }
         if constexpr (requires { sink.on_control_bytes(from.peer, *taken); }) {
+            from.read_at = monotonic_now();
             if (from.said) sink.on_control_bytes(from.peer, *taken);
         }
         current_connection_ = &from;
@@ -138,6 +139,10 @@ void tcp_state<Stream>::handle_rejection(tcp_connection& from, refusal_reason re
     rejections_.push_back(
         {from.peer, reason, true,
          peer_error(errc::foreign, place, from.peer, address_of(from.peer, from))});
+    (void)from.take_frames(frame_body_max, [this](const wire_frame& next) {
+        if (const auto* details = std::get_if<hello>(&next))
+            rejections_.back().peer_details = details->incarnation;
+    });
     disconnect(from);
 }
 

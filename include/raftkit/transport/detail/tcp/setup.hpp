@@ -62,6 +62,7 @@ template <class Stream>
 void tcp_state<Stream>::close() noexcept {
     if (loop_ == nullptr) return;
     open_ = false;
+    evidence_ = nullptr;
     if (listener_.fd >= 0) loop_->remove(listener_);
     if (timer_watcher_.fd >= 0) loop_->remove(timer_watcher_);
     if (resolver_watcher_.fd >= 0) loop_->remove(resolver_watcher_);
@@ -113,6 +114,15 @@ void tcp_state<Stream>::begin_again(u64 incarnation) noexcept {
     self_.incarnation = incarnation;
     for (const auto& each : connections_) disconnect(*each);
     if (open_) rearm_timer();
+}
+
+template <class Stream>
+void tcp_state<Stream>::use_evidence(directory_evidence& shared) noexcept {
+    evidence_ = &shared;
+    for (const auto& each : connections_) {
+        if (each->is_open() && each->dialled())
+            shared.on_reached(each->incarnation, each->dialled_address());
+    }
 }
 
 // Sets the incarnation (data directory id) that a peer must present, and rejects the peer's open

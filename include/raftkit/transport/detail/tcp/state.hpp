@@ -17,6 +17,7 @@
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/base/detail/time_share.hpp>
+#include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/io/timer.hpp>
@@ -62,6 +63,7 @@ public:
     void pin_address(node_id peer, const std::string& address);
     void know(node_id peer, u64 incarnation) noexcept;
     void begin_again(u64 incarnation) noexcept;
+    void use_evidence(directory_evidence& shared) noexcept;
     void distrust(node_id peer) noexcept;
 
     // ---- host.hpp
@@ -178,6 +180,7 @@ private:
     void reject(tcp_connection& from, node_id who, refusal_reason reason,
                 const char* place = nullptr) noexcept;
     bool detect_duplicate_id(tcp_link& link, const tcp_connection& next) noexcept;
+    static bool is_live_host(const tcp_link& link, const tcp_connection& next) noexcept;
     bool is_from_configured_host(const tcp_link& link,
                                  const tcp_connection& connection) const noexcept;
     std::string address_of(node_id id, const tcp_connection& connection) const;
@@ -260,7 +263,8 @@ private:
     lean_vector<peer_unreached> unreachable_events_;
     // The capabilities that this node announces. Empty if it offers only protocol version 1.
     std::optional<core::about> own_capabilities_;
-    std::string own_metadata_;  // Sent together with the capabilities.
+    directory_evidence* evidence_ = nullptr;  // Borrowed from the node, if there is one.
+    std::string own_metadata_;                // Sent together with the capabilities.
     lean_vector<core::note_envelope> capability_events_;
     struct peer_process {
         node_id peer;

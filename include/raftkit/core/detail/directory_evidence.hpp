@@ -1,0 +1,99 @@
+#pragma once
+// The facts about data directories that a node shares with a built-in transport. The transport
+// records which directory answers at each address that it dials, and attaches the node's history to
+// its rejections. Rules H4, M7 and M8 in node/README.md depend on both. Event loop only.
+
+#include <optional>
+#include <string_view>
+
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/core/detail/history.hpp>
+#include <raftkit/core/persist.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// The details that accompany the rejection of an unexpected data directory.
+struct rejection_details {
+    u64 history = 0;        ///< The history id of the rejecting node, or 0 if it has none.
+    bool founding = false;  ///< The rejecting node has not received any entry from a leader yet.
+    /// The rejecting node is a voter, and reached the expected directory earlier at the very
+    /// address where the rejected one answers now. A wrong address cannot produce this.
+    bool replaced = false;
+
+    constexpr u64 pack() const noexcept {
+        return history << 16 | mark | u64{founding} | u64{replaced} << 1;
+    }
+    /// Returns the defaults if `word` is not a result of pack(), such as 0 or an incarnation.
+    static constexpr rejection_details unpack(u64 word) noexcept {
+        if ((word & mark) != mark) return {};
+        return {word >> 16, (word & 1) != 0, (word & 2) != 0};
+    }
+
+    static constexpr u64 mark = 0xfff0;
+};
+
+class directory_evidence {
+public:
+    // The node keeps these fields current.
+    const peer_book* book = nullptr;
+    u64 history = 0;
+    bool founding = true, is_voter = false;
+
+    /// Records that the directory `incarnation` has answered at `address`, which was dialled.
+    void on_reached(u64 incarnation, std::string_view address) noexcept {
+        const node_id key = key_of(incarnation, address);
+        if (location_of(incarnation) == key) return;
+        reached_.erase_if([&](const location& each) { return each.is_of(incarnation); });
+        if (reached_.size() == locations_max) reached_.erase(reached_.begin());
+        reached_.push_back({incarnation, key});
+        changed_ = true;
+    }
+
+    /// Returns the packed details for the rejection of a peer that should have presented the
+    /// directory `expected`. `address` is set if the peer has answered at that dialled address.
+    u64 details_for(u64 expected, std::optional<std::string_view> address) const noexcept {
+        if (book == nullptr) return 0;
+        const bool replaced = is_voter && address && book->find(key_of(expected, *address)) != 0;
+        return rejection_details{history, founding, replaced}.pack();
+    }
+
+    /// Returns a hash of a directory and the address at which this process last reached it, or 0.
+    /// The node makes that fact durable by storing the hash as a key in its peer book.
+    node_id location_of(u64 incarnation) const noexcept {
+        const auto* found =
+            first_where(reached_, [&](const location& each) { return each.is_of(incarnation); });
+        return found != reached_.end() ? found->key : node_id{};
+    }
+
+    /// Returns whether a location was recorded since the last call.
+    bool take_change() noexcept { return std::exchange(changed_, false); }
+
+    /// Returns the hash of a directory and an address.
+    static node_id key_of(u64 incarnation, std::string_view address) noexcept {
+        u64 hash = hash_with(0, incarnation >> 16);
+        for (const char each : address) hash = hash_with(hash, static_cast<u8>(each));
+        return {hash | u64{1} << 63};
+    }
+
+private:
+    static constexpr std::size_t locations_max = 2 * peers_max;
+
+    struct location {
+        u64 incarnation = 0;
+        node_id key;
+        bool is_of(u64 other) const noexcept { return same_directory(incarnation, other); }
+    };
+
+    lean_vector<location> reached_;
+    bool changed_ = false;
+};
+
+/// A transport that borrows a node's `directory_evidence` until it is closed.
+template <class Transport>
+concept collects_evidence =
+    requires(Transport& transport, directory_evidence& shared) { transport.use_evidence(shared); };
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

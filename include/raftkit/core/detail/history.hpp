@@ -1,0 +1,112 @@
+#pragma once
+// The rules that keep unrelated clusters apart even if their cluster ids are equal (rules H1 to H4
+// in node/README.md). A *history* is one cluster's sequence of log entries, from its founding on.
+// These functions are pure, and tests/models/history_test.cpp checks them exhaustively.
+
+#include <optional>
+
+#include <raftkit/base/prng.hpp>
+#include <raftkit/core/message.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+// The peer book also holds the history id and the addresses of rule M8, as *annotations*. Every
+// Storage therefore keeps them, and older releases discard them as entries of removed members. The
+// value of an annotation ends in 16 bits that no real incarnation has.
+inline constexpr u64 annotation_mark = 0xffff;
+inline constexpr node_id history_key{~u64{0}};
+constexpr bool is_annotation(u64 value) noexcept {
+    return (value & annotation_mark) == annotation_mark;
+}
+
+/// Combines a value with a running hash.
+constexpr u64 hash_with(u64 hash, u64 value) noexcept {
+    hash ^= value;
+    return prng::scramble(hash);
+}
+
+/// Derives a history id of 48 bits from the random ids of the voters' data directories (rule H1).
+/// `directory_of(id)` returns a voter's incarnation, or 0 if it is unknown. The result is never 0.
+u64 derive_history(u64 cluster, const configuration& members, const auto& directory_of) noexcept {
+    u64 hash = cluster;
+    for (const member& each : members.members) {
+        if (members.votes(each.id)) hash = hash_with(hash, directory_of(each.id) >> 16);
+    }
+    return hash >> 16 | u64{1} << 47;
+}
+
+/// Describes how a node's configuration lists the id of a peer.
+enum class peer_listing : u8 {
+    absent,       ///< The id is not a member, or the node cannot vouch for its configuration.
+    known,        ///< The id is a member whose data directory is known.
+    unmet_voter,  ///< The id is a bootstrap voter that the node has never had contact with.
+    new_learner   ///< The id was added, and no data directory has been accepted for it yet.
+};
+
+/// A node's statement to one peer about its own history.
+struct history_claim {
+    /// The sender's history id. If `empty` is set, this is the id that founding would give it, or 0
+    /// until the sender has heard from every other founder.
+    u64 history = 0;
+    bool empty = false;  ///< The sender's data directory belongs to no history yet.
+    peer_listing listing = peer_listing::absent;
+    u64 directory = 0;  ///< With `known`: the incarnation that the sender expects of the peer.
+    bool answer = false;
+
+    constexpr bool names(u64 incarnation) const noexcept {
+        return listing == peer_listing::known && same_directory(directory, incarnation);
+    }
+};
+
+/// Returns whether two directories that are not empty belong to one history (rule H2). Each claim
+/// is about the other node.
+///
+/// The ids of two members can differ until both have heard from the same leader, for example after
+/// an upgrade. A configuration that knows the other directory is therefore also a proof.
+constexpr bool share_history(const history_claim& own, u64 own_directory,
+                             const history_claim& theirs, u64 their_directory) noexcept {
+    if (own.history == theirs.history) return true;
+    if (own.names(their_directory) || theirs.names(own_directory)) return true;
+    // After start_rule::trusted, two founders may meet for the first time when both have entries.
+    const auto is_open = [](peer_listing listing) {
+        return listing == peer_listing::absent || listing == peer_listing::unmet_voter;
+    };
+    return is_open(own.listing) && is_open(theirs.listing) &&
+           (own.listing != peer_listing::absent || theirs.listing != peer_listing::absent);
+}
+
+/// Returns whether an empty directory may join the history of the leader that made this claim (rule
+/// H3). It may not if the leader expects another directory under its id.
+constexpr bool may_adopt_history(const history_claim& leader, u64 own_directory) noexcept {
+    return !leader.empty && (leader.listing != peer_listing::known || leader.names(own_directory));
+}
+
+// A claim travels as a PreVote for term 0, which no candidate sends. Every Transport can carry it.
+// A node of 0.3 or earlier denies that PreVote in any state, and thereby reveals its version.
+inline constexpr u64 claim_round = 0x7473'6968'6b74'7200;  // "rtkhist"; the low byte holds flags.
+constexpr bool is_claim_round(u64 round) noexcept { return round >> 8 == claim_round >> 8; }
+
+constexpr vote_request as_message(const history_claim& claim) noexcept {
+    const u64 flags =
+        u64{claim.answer} | u64{claim.empty} << 1 | static_cast<u64>(claim.listing) << 2;
+    return {{}, {{claim.history}, {claim.directory >> 16}}, claim_round | flags, true, false};
+}
+
+/// Returns the claim that `body` carries, if any.
+inline std::optional<history_claim> claim_in(const message& body) noexcept {
+    const auto* carrier = std::get_if<vote_request>(&body);
+    if (carrier == nullptr || carrier->term || !is_claim_round(carrier->round)) return std::nullopt;
+    return history_claim{carrier->last.index.value << 16 >> 16, (carrier->round & 2) != 0,
+                         static_cast<peer_listing>(carrier->round >> 2 & 3),
+                         carrier->last.term.value << 16, (carrier->round & 1) != 0};
+}
+
+/// Returns whether `body` is the reply of a release without history ids to a claim.
+inline bool denies_claim(const message& body) noexcept {
+    const auto* reply = std::get_if<vote_reply>(&body);
+    return reply != nullptr && is_claim_round(reply->round);
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,288 @@
+#pragma once
+// Keeps the messages of unrelated clusters away from the core (rules H2 to H4 in node/README.md).
+// A member whose data directory is known passes at once. Any other sender is first asked for its
+// history, and Raft repeats the messages that are dropped meanwhile.
+//
+// Invariant: the core never records the directory of another history for a member, and stores no
+// entry of that history. Event loop only, and only after the core has started.
+
+#include <cstdio>
+#include <optional>
+
+#include <raftkit/base/detail/errors/transport.hpp>
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/concepts/observer.hpp>
+#include <raftkit/node/detail/peers/expected_directories.hpp>
+#include <raftkit/node/detail/peers/own_history.hpp>
+#include <raftkit/node/status.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Transport, class Notify>
+class history_guard {
+public:
+    history_guard(node_state& state, Transport& transport,
+                  expected_directories<Transport>& expected, Notify notify) noexcept
+        : state_(state), transport_(transport), expected_(expected), notify_(notify), own_(state) {}
+
+    /// Lends the evidence to the transport. Call it when the core has started.
+    void start() noexcept {
+        if constexpr (collects_evidence<Transport>) transport_.use_evidence(own_.evidence);
+        if (state_.self.incarnation != 0) (void)own_.advance();
+    }
+
+    /// Returns whether the sender is known to share this node's history, or cannot be checked.
+    bool trusts(node_id peer, u64 incarnation) noexcept {
+        if (incarnation == 0 || state_.self.incarnation == 0) return true;
+        const u64 known = own_.directory_of(peer);
+        if (known != 0 && same_directory(known, incarnation)) return true;
+        const contact* sender = find(peer, incarnation);
+        return sender != nullptr && sender->is == relation::trusted;
+    }
+    bool is_foreign(node_id peer, u64 incarnation) noexcept {
+        const contact* sender = find(peer, incarnation);
+        return sender != nullptr && sender->is == relation::foreign;
+    }
+
+    /// Returns whether the core may receive `mail`. Claims and their answers are handled here.
+    bool admits(const envelope& mail) noexcept {
+        const bool is_vote = std::holds_alternative<vote_request>(mail.body) ||
+                             std::holds_alternative<vote_reply>(mail.body);
+        return (!is_vote && trusts(mail.peer, mail.incarnation)) || examine(mail);
+    }
+
+    /// Does the work that is due, and calls `deliver(envelope)` for each message that was held until
+    /// its sender had been checked.
+    void advance(const auto& deliver) noexcept {
+        if (state_.self.incarnation == 0) return;
+        if (std::exchange(has_news_, false)) release_held(deliver);
+        if (own_.advance()) release_held(deliver);
+        if (joining_ && state_.core->peer_book_is_durable()) {
+            send_claim(std::exchange(joining_, {}), true);
+            for (contact& each : contacts_) {
+                if (each.is == relation::joined) each.is = relation::trusted;
+            }
+        }
+        if (confirmed_term_ != state_.core->term()) ask_leader();
+    }
+
+    /// Handles a rejection by `peer`, whose history id is `theirs`. Returns the error to report if
+    /// that is another history.
+    error on_rejected_by(node_id peer, u64 theirs) noexcept {
+        if (theirs == 0 || own_.id() == 0 || theirs == own_.id()) return {};
+        return record_foreign(peer, theirs);
+    }
+
+    void describe(node_status& into) const noexcept {
+        into.rejected += rejected_;
+        into.history = own_.evidence.history;
+        if (state_.now < foreign_until_) into.foreign_peer = foreign_peer_;
+    }
+
+private:
+    static constexpr std::size_t contacts_max = 2 * peers_max;
+    static constexpr duration foreign_shown_for = seconds(30);
+
+    enum class relation : u8 {
+        unknown,
+        empty,      // The peer has no history, and this node has one.
+        cofounder,  // This node has no history, and may register the peer as a founder.
+        joined,     // This node has adopted the peer's history, but that is not durable yet.
+        trusted,
+        foreign
+    };
+    struct contact {
+        node_id peer;
+        u64 incarnation = 0;
+        relation is = relation::unknown;
+        bool leads = false;
+        instant ask_at = core::long_ago, report_at = core::long_ago;
+        // The last RequestVote or introduction that was dropped. Its sender would repeat it late.
+        owned<message> held{};
+    };
+
+    contact* find(node_id peer, u64 incarnation) noexcept {
+        contact* found = first_where(contacts_, [&](const contact& each) {
+            return each.peer == peer && same_directory(each.incarnation, incarnation);
+        });
+        return found != contacts_.end() ? found : nullptr;
+    }
+    contact& contact_of(const envelope& mail) noexcept {
+        if (contact* known = find(mail.peer, mail.incarnation)) return *known;
+        if (contacts_.size() == contacts_max) contacts_.erase(contacts_.begin());
+        contacts_.push_back({mail.peer, mail.incarnation});
+        return contacts_.back();
+    }
+
+    [[gnu::noinline]] bool examine(const envelope& mail) noexcept {
+        if (!mail.peer || mail.peer == state_.self.self) return true;  // The core counts these.
+        if (state_.failure || mail.incarnation == 0 || state_.self.incarnation == 0)
+            return !denies_claim(mail.body);
+        if (const std::optional<history_claim> theirs = claim_in(mail.body)) {
+            if (!joining_) on_claim(contact_of(mail), *theirs);
+            return false;
+        }
+        if (denies_claim(mail.body)) {
+            set_trusted(contact_of(mail));
+            return false;
+        }
+        if (trusts(mail.peer, mail.incarnation)) return true;
+        if (joining_) return false;
+        const bool introduces = std::holds_alternative<introduce>(mail.body);
+        if (introduces && admits_introduction(mail.peer, mail.incarnation)) return true;
+
+        contact& sender = contact_of(mail);
+        sender.leads = std::holds_alternative<append_request>(mail.body) ||
+                       std::holds_alternative<snapshot_offer>(mail.body);
+        if (introduces || std::holds_alternative<vote_request>(mail.body)) {
+            sender.incarnation = mail.incarnation;
+            sender.held = make_owned<message>(mail.body);
+        }
+        // An older release would take the question for the instruction to found the cluster.
+        const bool may_ask = !introduces || !state_.core->status().awaits_founding;
+        if (may_ask && state_.now >= sender.ask_at) {
+            sender.ask_at = state_.now + duration{state_.options.heartbeat_interval.ns / 2};
+            send_claim(mail.peer, false);
+        }
+        return false;
+    }
+
+    // An introduction makes the core record the sender's directory.
+    bool admits_introduction(node_id peer, u64 incarnation) noexcept {
+        const contact* sender = find(peer, incarnation);
+        const relation is = sender != nullptr ? sender->is : relation::unknown;
+        const bool is_voter = state_.core->members().votes(peer);
+        const bool is_bound = own_.directory_of(peer) != 0;
+        // A rejection would make a wiped founder give up while others still need its answer (M7).
+        if (is_bound && !state_.core->has_entries()) return false;
+        if (own_.id() != 0) {
+            // An empty directory may still join another history, so it must not become a learner.
+            return is == relation::empty &&
+                   (is_voter || is_bound || state_.core->members().find(peer) == nullptr);
+        }
+        return !collects_evidence<Transport> || !is_voter || is == relation::cofounder ||
+               own_.evidence.location_of(incarnation);
+    }
+
+    void on_claim(contact& sender, const history_claim& theirs) noexcept {
+        const history_claim own = claim_for(sender.peer);
+        has_news_ = true;
+        rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
+        if (own.empty && sender.leads && may_adopt_history(theirs, state_.self.incarnation)) {
+            own_.adopt(theirs.history);
+            sender.is = relation::joined;
+            joining_ = sender.peer;
+            return;
+        }
+        if (!theirs.answer) send_claim(sender.peer, true);
+        if (own.empty) {
+            if (!theirs.empty || (own.history != 0 && theirs.history == own.history))
+                sender.is = relation::cofounder;
+        } else if (theirs.empty) {
+            if (sender.is != relation::trusted) sender.is = relation::empty;
+        } else if (share_history(own, state_.self.incarnation, theirs, sender.incarnation)) {
+            if (is_leader(sender) && theirs.history != own.history) own_.adopt(theirs.history);
+            set_trusted(sender);
+        } else {
+            sender.is = relation::foreign;
+            sender.ask_at = state_.now + state_.options.election_timeout_min;
+            expected_.on_foreign(sender.peer);
+            if (state_.now < sender.report_at) return;
+            sender.report_at = sender.ask_at;
+            notify_(rejected{sender.peer, record_foreign(sender.peer, theirs.history)});
+        }
+    }
+
+    bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
+
+    void set_trusted(contact& sender) noexcept {
+        // The peer has dropped this leader's first probe, which need not wait for a heartbeat.
+        if (state_.leads() && !trusts(sender.peer, sender.incarnation) &&
+            own_.directory_of(sender.peer) == 0)
+            state_.core->peer_changed(sender.peer, true);
+        sender.is = relation::trusted;
+        has_news_ = true;
+        if (is_leader(sender)) confirmed_term_ = state_.core->term();
+    }
+
+    void release_held(const auto& deliver) noexcept {
+        for (contact& each : contacts_) {
+            if (!each.held) continue;
+            const bool introduces = std::holds_alternative<introduce>(*each.held);
+            if (!trusts(each.peer, each.incarnation) &&
+                !(introduces && admits_introduction(each.peer, each.incarnation)))
+                continue;
+            const envelope mail{each.peer, each.incarnation, *each.held};
+            each.held.reset();
+            deliver(mail);
+        }
+    }
+
+    // Compares the history id with the leader's once in each term.
+    void ask_leader() noexcept {
+        const node_id leader = state_.leader();
+        if (!leader || state_.leads() || state_.now < ask_leader_at_ || joining_) return;
+        ask_leader_at_ = state_.now + state_.options.election_timeout_min;
+        if (state_.core->peers().find(leader) != 0) send_claim(leader, false);
+    }
+
+    history_claim claim_for(node_id peer) const noexcept {
+        const configuration& members = state_.core->members();
+        history_claim claim{own_.id(), false, peer_listing::absent, own_.directory_of(peer)};
+        if (claim.directory != 0) {
+            claim.listing = peer_listing::known;
+        } else if (members.find(peer) != nullptr && state_.core->status().joined) {
+            claim.listing =
+                members.votes(peer) ? peer_listing::unmet_voter : peer_listing::new_learner;
+        }
+        if (claim.history != 0) return claim;
+        claim.empty = true;
+        bool knows_all = true;
+        const u64 proposed = derive_history(state_.self.cluster, members, [&](node_id id) {
+            u64 candidate = own_.directory_of(id);
+            if (candidate != 0) return candidate;
+            for (const contact& each : contacts_) {
+                if (each.peer == id) candidate = each.incarnation;
+            }
+            knows_all &= candidate != 0;
+            return candidate;
+        });
+        if (knows_all) claim.history = proposed;
+        return claim;
+    }
+
+    void send_claim(node_id to, bool answer) noexcept {
+        if (!state_.transport_open || state_.failure) return;
+        history_claim claim = claim_for(to);
+        claim.answer = answer;
+        transport_.send(envelope{to, state_.self.incarnation, as_message(claim)});
+    }
+
+    [[gnu::cold]] error record_foreign(node_id peer, u64 theirs) noexcept {
+        foreign_peer_ = peer;
+        foreign_until_ = state_.now + foreign_shown_for;
+        char subject[128];
+        (void)std::snprintf(
+            subject, sizeof subject, "node %llu has the history %012llx, and this node has %012llx",
+            static_cast<unsigned long long>(peer.value), static_cast<unsigned long long>(theirs),
+            static_cast<unsigned long long>(own_.id()));
+        return about({errc::foreign, 0, transport_errors.other_history}, subject);
+    }
+
+    node_state& state_;
+    Transport& transport_;
+    expected_directories<Transport>& expected_;
+    Notify notify_;
+    own_history<> own_;
+    lean_vector<contact> contacts_;
+    node_id joining_;  // The leader whose history id is being written to the disk, or 0.
+    node_id foreign_peer_;
+    u64 rejected_ = 0;  // The number of claims from unexpected directories.
+    term_t confirmed_term_;
+    instant ask_leader_at_ = core::long_ago, foreign_until_ = core::long_ago;
+    bool has_news_ = false;  // A held message may have become acceptable.
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

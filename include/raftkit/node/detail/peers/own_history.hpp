@@ -1,0 +1,86 @@
+#pragma once
+// Determines which history this node's data directory belongs to, and keeps that fact and the
+// members' addresses in the peer book (rules H1 and M8 in node/README.md).
+//
+// Invariant: the history id changes only to that of the node's leader. Event loop only, and only
+// after the core has started.
+
+#include <raftkit/core/detail/directory_evidence.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+// A template, so that a translation unit without a node does not instantiate the core.
+template <class State = node_state>
+class own_history {
+public:
+    explicit own_history(State& state) noexcept : state_(state) {}
+
+    directory_evidence evidence;
+
+    /// Returns the history id, or 0 if the directory is empty.
+    u64 id() const noexcept {
+        if (id_ != 0) return id_;
+        if (const u64 stored = stored_id()) return stored;
+        return state_.core->status().joined || state_.core->has_entries() ? derived_id() : 0;
+    }
+
+    /// Returns the incarnation that this node knows for a member, or 0.
+    u64 directory_of(node_id id) const noexcept {
+        if (id == state_.self.self) return state_.self.incarnation;
+        const member* listed = state_.core->members().find(id);
+        if (listed == nullptr) return 0;
+        return listed->incarnation != 0 ? listed->incarnation : state_.core->peers().find(id);
+    }
+
+    /// Takes over the history id of a leader.
+    void adopt(u64 history) noexcept {
+        evidence.history = id_ = history;
+        state_.core->annotate(history_key, history << 16);
+    }
+
+    /// Brings `evidence` and the peer book up to date. Returns true if the transport has reached a
+    /// new directory.
+    bool advance() noexcept {
+        const auto& core = *state_.core;
+        const bool reached = evidence.take_change();
+        const bool is_settled = id_ != 0 && !evidence.founding;
+        if (is_settled && !reached && members_at_ == core.members().index) return false;
+        members_at_ = core.members().index;
+        evidence.book = &core.peers();
+        evidence.history = id();
+        evidence.founding = !core.has_entries();
+        evidence.is_voter = core.members().votes(state_.self.self) && core.status().joined;
+        // A learner that is still replaying old configurations would derive an outdated id.
+        if (core.status().joined || stored_id() != 0) id_ = evidence.history;
+        // An upgraded node stores its id only when it can no longer derive it. Its disk may be full,
+        // and a write of the peer book would then block the log.
+        if (id_ != 0 && (state_.founded_here || id_ != derived_id())) adopt(id_);
+        if (core.peers().newcomer && core.status().joined) store_locations();
+        return reached;
+    }
+
+private:
+    u64 stored_id() const noexcept { return state_.core->peers().find(history_key) >> 16; }
+    u64 derived_id() const noexcept {
+        return derive_history(state_.self.cluster, state_.core->members(),
+                              [this](node_id each) { return directory_of(each); });
+    }
+
+    // Only a member that was added after the founding can stop a wiped founder, so the founders
+    // store no locations.
+    void store_locations() noexcept {
+        for (const member& each : state_.core->members().members) {
+            if (const node_id key = evidence.location_of(each.incarnation))
+                state_.core->annotate(key, each.incarnation);
+        }
+    }
+
+    State& state_;
+    u64 id_ = 0;
+    index_t members_at_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

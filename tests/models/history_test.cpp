@@ -1,0 +1,214 @@
+// Checks rules H1 to H4 and M8 of node/README.md with two clusters whose cluster ids and node ids
+// are equal. README.md describes both models.
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include <raftkit/core/detail/directory_evidence.hpp>
+
+#include "verdicts.hpp"
+
+using namespace raftkit;
+using detail::history_claim;
+using detail::peer_listing;
+
+namespace {
+
+constexpr const char* never_mix = "a directory holds the entries of one history";
+constexpr const char* only_wiped_stop = "only a wiped founder is stopped";
+constexpr const char* members_accepted = "a member accepts its leader";
+constexpr const char* never_stopped = "no founder is stopped";
+constexpr const char* own_founders = "a founder was registered only by its own cluster";
+
+constexpr u8 none = 9;
+constexpr u64 incarnation_of(u8 directory) { return (directory + u64{1}) << 16; }
+
+enum class flaw : u8 { no, unchecked, records_empty, ids_only, any_address, any_founder };
+
+// The directories 0 and 1 have each founded a cluster as node 1. Directory 2 founds a third one if
+// directory 0 is wiped, at the same address. The directories 3 and 4 start empty, as node 2.
+struct running_model {
+    struct directory {
+        u8 entries_of = none;  // The founder of the history that the log really belongs to.
+        u8 history = 0;
+        peer_listing listing = peer_listing::absent;  // Of the other node id.
+        u8 known = none;
+        u8 reached_at = none;  // The address at which `known` has answered.
+        u8 stopped = 0;
+    };
+    struct state {
+        std::array<directory, 5> all;
+        u8 wiped = 0, mixed = 0;
+    };
+    flaw has = flaw::no;
+    bool expects_no_stop = false;
+
+    static std::vector<state> starts() {
+        state first{};
+        for (u8 each = 0; each < 3; ++each) first.all[each] = {each, u8(each + 1)};
+        return {first};
+    }
+
+    static history_claim claim_of(const directory& of) {
+        const history_claim made{of.history, of.history == 0, of.listing, incarnation_of(of.known)};
+        return *detail::claim_in(detail::as_message(made));
+    }
+    bool accepts(const state& now, u8 self, u8 peer) const {
+        const history_claim own = claim_of(now.all[self]), theirs = claim_of(now.all[peer]);
+        if (has == flaw::unchecked || (has == flaw::records_empty && theirs.empty)) return true;
+        if (own.empty || theirs.empty) return false;
+        if (has == flaw::ids_only) return own.history == theirs.history;
+        return detail::share_history(own, incarnation_of(self), theirs, incarnation_of(peer));
+    }
+    bool proves_replacement(const directory& voter, u8 address) const {
+        detail::directory_evidence evidence;
+        const u64 expected = incarnation_of(voter.known);
+        evidence.on_reached(expected, std::to_string(voter.reached_at));
+        const peer_book book{true, {{evidence.location_of(expected), expected}}};
+        evidence.book = &book;
+        evidence.is_voter = true;
+        const u64 details = evidence.details_for(expected, std::to_string(address));
+        return has == flaw::any_address || detail::rejection_details::unpack(details).replaced;
+    }
+
+    // Any address may be wrong, so each running founder can have contact with each joining node.
+    void steps(const state& now, auto&& visit) const {
+        for (u8 address = 0; address < 2; ++address) {
+            const u8 founder = address == 0 && now.wiped != 0 ? u8{2} : address;
+            if (now.all[founder].stopped != 0) continue;
+            for (u8 joiner = 3; joiner < 5; ++joiner)
+                contacts(now, address, founder, joiner, visit);
+        }
+    }
+    void contacts(const state& now, u8 address, u8 founder, u8 joiner, auto& visit) const {
+        state next = now;
+        directory &leader = next.all[founder], &other = next.all[joiner];
+        const auto step = [&](const char* name, bool enabled, const auto& change) {
+            if (!enabled) return;
+            change();
+            visit(next, [&] { return name + std::to_string(founder) + std::to_string(joiner); });
+            next = now;
+        };
+        const bool sends = leader.listing != peer_listing::absent;
+        step("wipe ", true, [&] { next.wiped = 1; });
+        step("add or remove ", true, [&] {
+            leader.listing = sends ? peer_listing::absent : peer_listing::new_learner;
+            leader.known = none;
+        });
+        step("adopt ",
+             sends && other.history == 0 &&
+                 detail::may_adopt_history(claim_of(leader), incarnation_of(joiner)),
+             [&] { other.history = leader.history; });
+        step("record ", sends && leader.known == none && accepts(now, founder, joiner), [&] {
+            leader.listing = peer_listing::known;
+            leader.known = joiner;
+        });
+        step("replicate ", sends && accepts(now, joiner, founder), [&] {
+            next.mixed = other.entries_of != none && other.entries_of != founder;
+            other.entries_of = founder;
+            other.history = leader.history;
+        });
+        step("catch up ", leader.known == joiner && other.entries_of == founder, [&] {
+            other.listing = peer_listing::known;
+            other.known = founder;
+        });
+        // An older release discards the id, and the next upgrade may derive another one.
+        step("downgrade ", other.entries_of != none, [&] { other.history = u8(10 + joiner); });
+        step("reach ", other.known == founder, [&] { other.reached_at = address; });
+        step("reject ", other.known != none && other.known != founder,
+             [&] { leader.stopped = proves_replacement(other, address); });
+    }
+
+    const char* broken(const state& now) const {
+        if (now.mixed != 0) return never_mix;
+        if (now.all[0].stopped != 0 || now.all[1].stopped != 0) return only_wiped_stop;
+        if (expects_no_stop && now.all[2].stopped != 0) return never_stopped;
+        for (u8 founder = 0; founder < 3; ++founder) {
+            const u8 member = now.all[founder].known;
+            if (member != none && now.all[member].entries_of == founder &&
+                !accepts(now, member, founder))
+                return members_accepted;
+        }
+        return nullptr;
+    }
+};
+
+// The directories 0 to 2 and 3 to 5 are founding two clusters at once. For the third voter,
+// directory 0 has the address of directory 5. A connection carries messages in both directions.
+struct founding_model {
+    struct state {
+        // For each directory and node id: the last sender, and the directory that was registered.
+        std::array<std::array<u8, 3>, 6> seen, registered;
+    };
+    flaw has = flaw::no;
+
+    static bool dials(u8 from, u8 to) {
+        return from == 0 ? to == 1 || to == 5 : from / 3 == to / 3;
+    }
+    static std::vector<state> starts() {
+        state first{};
+        for (u8 each = 0; each < 6; ++each) {
+            first.seen[each] = {none, none, none};
+            first.seen[each][each % 3] = each;
+        }
+        first.registered = first.seen;
+        return {first};
+    }
+    static u64 proposed_history(const state& now, u8 of) {
+        configuration voters;
+        for (u64 id = 1; id <= 3; ++id) voters.members.emplace_back().id = {id};
+        return detail::derive_history(
+            1, voters, [&](node_id id) { return incarnation_of(now.seen[of][id.value - 1]); });
+    }
+    void steps(const state& now, auto&& visit) const {
+        for (u8 pair = 0; pair < 36; ++pair) {
+            const u8 self = pair / 6, peer = pair % 6;
+            if (now.registered[self][peer % 3] != none) continue;
+            if (!dials(self, peer) && !dials(peer, self)) continue;
+            state next = now;
+            next.seen[self][peer % 3] = peer;
+            const bool agrees = is_complete(next, self) &&
+                                proposed_history(next, self) == proposed_history(next, peer);
+            if (has == flaw::any_founder || dials(self, peer) || agrees)
+                next.registered[self][peer % 3] = peer;
+            visit(next, [&] { return std::to_string(peer) + " meets " + std::to_string(self); });
+        }
+    }
+    static bool is_complete(const state& now, u8 of) {
+        return !detail::is_among(none, now.seen[of]);
+    }
+    static const char* broken(const state& now) {
+        return now.registered[0][2] == 5 && now.registered[5][0] == 0 ? own_founders : nullptr;
+    }
+};
+
+}  // namespace
+
+TEST_CASE("clusters with equal ids never mix or stop each other, whichever addresses are wrong") {
+    models::must_hold(running_model{}, 5000);
+}
+
+TEST_CASE("H2: without the check, a leftover directory joins another cluster") {
+    models::must_break(running_model{flaw::unchecked}, never_mix);
+}
+
+TEST_CASE("H2: comparing only the ids would lock out a member after a downgrade") {
+    models::must_break(running_model{flaw::ids_only}, members_accepted);
+}
+
+TEST_CASE("H3: a leader that records an empty directory may share it with another cluster") {
+    models::must_break(running_model{flaw::records_empty}, never_mix);
+}
+
+TEST_CASE("M8: a former peer stops a wiped founder, and without the address any cluster could") {
+    models::must_break(running_model{flaw::no, true}, never_stopped);
+    models::must_break(running_model{flaw::any_address}, only_wiped_stop);
+}
+
+TEST_CASE("H4: one wrong address does not join two clusters that are founded at the same time") {
+    models::must_hold(founding_model{}, 4000);
+    models::must_break(founding_model{flaw::any_founder}, own_founders);
+}

@@ -1,0 +1,228 @@
+// Tests that clusters with equal ids stay apart, and that a disturbed first start completes.
+
+#include <doctest/doctest.h>
+
+#include <cstdio>
+#include <string>
+
+#include <raftkit/base/error_text.hpp>
+
+#include <node/support/cluster.hpp>
+
+using namespace node_tests;
+
+namespace {
+
+// The nodes up to `founders` bootstrap the cluster, and the others up to 4 wait to be added. `salt`
+// determines the ids of the data directories.
+struct site : cluster {
+    explicit site(u64 salt, u64 founders = 3) : cluster(founders) {
+        const u64 cluster_id = cluster_id_of("", *at(1).options.bootstrap);
+        for (u64 id = founders + 1; id <= 4; ++id) add_node().options.who.cluster = cluster_id;
+        for (u64 id = 1; id <= 4; ++id) {
+            at(id).disk.drawn = salt;
+            at(id).heard.recorder_of_peer = [this](node_id peer) {
+                return at(peer.value).up != nullptr ? &at(peer.value).heard : nullptr;
+            };
+        }
+    }
+    void found(u64 value) {
+        start_all();
+        elect();
+        REQUIRE(!set(0, value));
+    }
+    error assign(u64 id, member_role role) {
+        asked<membership_change> request;
+        request.next = *node(elect()).members();
+        if (request.next.find({id}) == nullptr) request.next.members.emplace_back().id = {id};
+        request.next.members.back().role = role;
+        if (role == member_role::none) request.next.members.pop_back();
+        node(leader()).change_members(request);
+        REQUIRE(run_until([&] { return request.done(); }));
+        run(seconds(2));
+        return request.how;
+    }
+    void add_voter(u64 id) {
+        REQUIRE(!assign(id, member_role::learner));
+        REQUIRE(!assign(id, member_role::voter));
+    }
+    void wipe(u64 id) {
+        crash(id);
+        const u64 salt = at(id).disk.drawn + 10;
+        at(id).disk = {};
+        at(id).disk.drawn = salt;
+        REQUIRE(start(id));
+    }
+    void take_disk(site& from, u64 id) {
+        from.crash(id);
+        crash(id);
+        at(id).disk = std::move(from.at(id).disk);
+        REQUIRE(start(id));
+    }
+    // Leaves the directory as release 0.3 would.
+    void discard_history(u64 id) {
+        crash(id);
+        REQUIRE(std::erase_if(at(id).disk.peers.incarnations, [](const auto& each) {
+                    return detail::is_annotation(each.second);
+                }) != 0);
+    }
+    bool has_reported(u64 id, u64 history) {
+        char text[20];
+        (void)std::snprintf(text, sizeof text, "%012llx", static_cast<unsigned long long>(history));
+        return detail::some_of(at(id).heard.rejections, [&](const error& why) {
+            return to_string(why).find(text) != std::string::npos;
+        });
+    }
+    void enable_healing() {
+        for (u64 id = 1; id <= 4; ++id) {
+            at(id).options.first_start = start_rule::returns;
+            at(id).options.care.takes_back = true;
+        }
+    }
+};
+
+}  // namespace
+
+TEST_CASE("all members share one history id, which survives membership changes and restarts") {
+    site one(100), other(200);
+    one.found(1);
+    other.found(1);
+    const u64 history = one.status(1).history;
+    CHECK(one.status(1).cluster == other.status(1).cluster);
+    CHECK(history != other.status(1).history);
+    CHECK(one.status(4).history == 0);
+    SUBCASE("in a new cluster") {}
+    SUBCASE("in an upgraded cluster") {
+        for (u64 id = 1; id <= 3; ++id) one.discard_history(id);
+        one.found(2);
+        CHECK(one.at(1).disk.peers.find(detail::history_key) == 0);  // The disk may be full.
+    }
+    one.add_voter(4);
+    one.found(3);
+    for (u64 id = 1; id <= 4; ++id) CHECK(one.status(id).history == history);
+}
+
+TEST_CASE("a leftover directory of an earlier cluster is rejected, and neither side changes") {
+    site trial(100), rebuilt(200);
+    trial.found(1);
+    trial.add_voter(4);
+    REQUIRE(!trial.assign(4, member_role::none));
+    SUBCASE("with a history id") {}
+    SUBCASE("without a history id") { trial.discard_history(4); }
+    rebuilt.found(2);
+    rebuilt.set_many(50);
+    rebuilt.take_disk(trial, 4);
+    const node_status before = rebuilt.status(4);
+    const u64 leader = rebuilt.leader();
+    REQUIRE(!rebuilt.assign(4, member_role::learner));
+    CHECK(rebuilt.assign(4, member_role::voter).code == errc::busy);
+    CHECK(rebuilt.status(4).last == before.last);
+    CHECK(rebuilt.status(4).term == before.term);
+    CHECK(!rebuilt.status(4).ready());
+    CHECK(rebuilt.status(leader).foreign_peer == node_id{4});
+    for (const u64 id : {leader, u64{4}}) {
+        CHECK(rebuilt.has_reported(id, before.history));
+        CHECK(rebuilt.has_reported(id, rebuilt.status(leader).history));
+    }
+
+    rebuilt.wipe(4);
+    rebuilt.run(seconds(31));
+    CHECK(!rebuilt.assign(4, member_role::voter));
+    CHECK(rebuilt.values(4) == rebuilt.values(leader));
+    CHECK(!rebuilt.status(leader).foreign_peer);
+}
+
+TEST_CASE("a member that was downgraded, or removed, is accepted again with its directory") {
+    site one(100);
+    one.found(1);
+    one.add_voter(4);
+    one.discard_history(4);
+    REQUIRE(!one.assign(4, member_role::none));
+    REQUIRE(one.start(4));
+    CHECK(one.status(4).history != one.status(1).history);
+    one.add_voter(4);
+    CHECK(one.status(4).history == one.status(1).history);
+}
+
+TEST_CASE("an empty directory stores no entry before its history id is durable") {
+    site one(100);
+    one.found(1);
+    one.at(4).disk.late = true;
+    REQUIRE(!one.assign(4, member_role::learner));
+    CHECK(one.status(4).history == one.status(1).history);
+    CHECK(!one.status(4).last);
+    CHECK(one.node(one.leader()).members()->find({4})->incarnation == 0);
+}
+
+TEST_CASE("a voter of an unrelated cluster neither stops the founders nor deposes their leader") {
+    site staging(100), production(200);
+    staging.found(1);
+    staging.add_voter(4);
+    production.enable_healing();
+    production.found(2);
+    production.run(seconds(1));
+    production.at(4).heard.dialled_address = "a wrong address";
+    production.take_disk(staging, 4);
+    const term_t term = production.status(1).term;
+    REQUIRE(!production.assign(4, member_role::learner));
+    production.run(seconds(30));
+    for (u64 id = 1; id <= 3; ++id) {
+        CHECK(!production.at(id).heard.was_stopped);
+        CHECK(production.status(id).term == term);
+        CHECK(production.has_reported(id, production.status(4).history));
+    }
+}
+
+TEST_CASE("restarted former peers stop a wiped founder, and resume_superseded reverses the stop") {
+    site one(100, 1);
+    one.found(1);
+    one.add_voter(2);
+    one.crash(2);
+    one.wipe(1);
+    one.elect();
+    REQUIRE(!one.set(7, 7));
+    REQUIRE(one.start(2));
+    REQUIRE(one.run_until([&] { return one.at(1).heard.was_stopped; }));
+    one.crash(2);
+    CHECK(one.start(1).why().code == errc::foreign);
+    for (const bool resumes : {true, false}) {
+        one.at(1).options.resume_superseded = resumes;
+        REQUIRE(one.start(1));
+        one.elect();
+        CHECK(!one.set(8, 8));
+        CHECK(one.values(1).at(7) == 7);
+    }
+}
+
+TEST_CASE("a founder that cannot dial its peers registers them once all agree on the founders") {
+    site one(100);
+    one.at(1).heard.dialled_address.reset();
+    for (u64 id = 1; id <= 2; ++id) REQUIRE(one.start(id));
+    one.run(seconds(2));
+    CHECK(one.at(1).disk.peers.find({2}) == 0);
+    CHECK(one.at(2).disk.peers.find({1}) != 0);
+    REQUIRE(one.start(3));
+    CHECK(one.run_until([&] { return one.status(1).ready(); }));
+}
+
+TEST_CASE(
+    "a first start completes, and enables features at once, although founders are disturbed") {
+    site one(100);
+    one.enable_healing();
+    one.at(3).options.priority = 0;
+    for (u64 id = 1; id <= 2; ++id) REQUIRE(one.start(id));
+    one.run(seconds(2));
+    bool all_are_intact = true;
+    SUBCASE("two founders restart") {
+        for (u64 id = 1; id <= 2; ++id) REQUIRE(one.start(id));
+    }
+    SUBCASE("one founder is wiped") {
+        one.wipe(2);
+        all_are_intact = false;
+    }
+    one.run(seconds(25));
+    REQUIRE(one.start(3));
+    one.elect();
+    CHECK(!one.set(1, 1));
+    if (all_are_intact) CHECK(one.run_until([&] { return one.status(1).level == 2; }));
+}
