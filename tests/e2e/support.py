@@ -464,10 +464,19 @@ class Cluster:
     def start_at_level_1(self):
         """Starts a new cluster that stays at feature level 1, like an upgraded one.
 
-        Only the process that has bootstrapped a node raises the level at once, so each node is restarted first."""
+        A cluster counts as new until its leader restarts with a command in its log. The last node is offline until
+        then, which prevents a raise."""
         for node in self.nodes:
-            node.start()
+            node.start(override={"--election-ms": NEVER})
+        for node in self.nodes:
+            wait_until(lambda: node.raft()["history_id"] != "none", "node %d to become a founder" % node.id)
+        for node in self.nodes:
             assert node.stop() == 0
+        for node in self.nodes[:-1]:
+            node.start()
+        assert self.leader().ask("DEL", "no such key") == 0
+        for node in self.nodes[:-1]:
+            node.kill()
         self.start()
         assert self.leader().raft()["level"] == 1
 
