@@ -102,13 +102,22 @@ def test_malformed_requests():
                              (EXECUTE + b"Content-Length: 1\r\nTransfer-Encoding: chunked\r\n", 400),
                              (EXECUTE + b"A: " + b"b" * 100_000 + b"\r\n", 431),
                              (b"GET /" + b"a" * 100_000 + b" HTTP/1.1\r\n", 414),
-                             (b"GET /readyz HTTP/1.1\r\n", 400),
+                             (b"GET /db/query HTTP/1.1\r\n", 400),
                              (b"GET /readyz HTTP/2.0\r\n", 505)):
             with Client(port) as client:
                 client.send(READY + head + b"\r\n" + READY * 200_000)
                 assert client.read_response()[0] == 200
                 status, body = client.read_last_response()
                 assert status == wanted and body, (port, head[:80], status, body)
+
+
+def test_hand_written_health_checks():
+    """every port answers a health check without Host or with bare LF, and then closes the connection"""
+    for port in every_port():
+        for request in b"GET /readyz HTTP/1.1\r\n\r\n", READY.replace(b"\r", b""):
+            with Client(port) as client:
+                client.send(request + READY)
+                assert client.read_last_response()[0] == 200, (port, request)
 
 
 def test_request_bodies():
