@@ -85,6 +85,7 @@ result<void> merge_log<Machine>::apply(run_view entries) {
     entries = entries.slice(at_.index.next(), entries.last());
     if (const error why = detail::check_commands<Machine>(entries)) return why;
     reply_sink replies;  // whoever waited for them had them from the live machine
+    replies.await_only(entries.first, {});
     const error failed = log_.apply(machine_, entries, replies);
     (void)log_.incoming().take_gone();  // a state that was replaced is let go here
     if (failed) return failed;
