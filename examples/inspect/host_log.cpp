@@ -54,7 +54,8 @@ std::optional<recovered_log> usable_log_of(const host_log& host, const std::stri
     posix_files files;
     const auto newest = find_newest_snapshot(files, snapshots_of(directory, log->self));
     const log_base snapshot = newest ? log_base{newest->id.at, newest->members} : log_base{};
-    log = host.repaired_log_of(group, newest ? &snapshot : nullptr);
+    if (newest && !newest->installing) log = host.log_after(group, snapshot);
+    if (log->found) log = host.repaired_log_of(group, newest ? &snapshot : nullptr);
     if (log->found) log.reset();
     return log;
 }

@@ -20,7 +20,8 @@ std::string snapshots_of(const std::string& directory, const identity& replica);
 /// Returns whether the group has lost entries, and reports them.
 bool report_lost_entries(const recovered_log& log);
 /// Returns the log of `group`, which must be stored. If the group has lost entries, reports them
-/// and returns the shortened log that a repair would leave, or nothing if no usable log remains.
+/// and returns the log after a snapshot that covers them, or else the shortened log that a repair
+/// would leave. Returns nothing if no usable log remains.
 std::optional<recovered_log> usable_log_of(const host_log& host, const std::string& directory,
                                            u64 group);
 /// Returns the ids of the members, separated by commas, or "-" if there are none.

@@ -51,7 +51,7 @@ void check_groups(const log_contents& contents) {
         FUZZ_PROPERTY(group.index.entries() <=
                       group.last.index.value - group.meta.base.at.index.value);
         if (!group.stored) continue;
-        const recovered_log found = recover_group(group);
+        const recovered_log found = recover_group(group, group.meta.base);
         FUZZ_PROPERTY(found.base.at.index <= found.last.index &&
                       found.last.index <= group.last.index);
         FUZZ_PROPERTY(group.lost_entries() == (found.last != group.last));

@@ -201,20 +201,53 @@ TEST_CASE("corruption in the log affects only the group whose entry it hit") {
     CHECK(eventually([&] { return !hit[3].status().fenced; }));
 }
 
-TEST_CASE("a running host finds corruption in its log by scrubbing") {
+TEST_CASE("a sole voter opens if an intact snapshot covers all of its corrupt entries") {
+    hosts site(1);
+    site.common.node.close_timeout = {};
+    site.start(1);
+    replicas<> group = site.create(1, {1});
+    group.add("the covered entry");
+    bool opens = true;
+    SUBCASE("the last entry of the snapshot") {}
+    SUBCASE("an earlier entry") { group.add("between"); }
+    SUBCASE("a later entry is corrupt too") { opens = false; }
+    must(group[1].snapshot(hang_timeout));
+    for (const char* word : {"first", "second", "the later entry", "last"}) group.add(word);
+    const u64 incarnation = group[1].status().incarnation;
+    site.stop(1);
+    corrupt(site.directory(1), "the covered entry");
+    if (!opens) corrupt(site.directory(1), "the later entry");
+
+    for (int start = 0; start < 2; ++start, site.stop(1)) {
+        auto opened = site.start(1).open<words>(group_options(1));
+        if (!opens) {
+            CHECK(opened.why().code == errc::corrupt);
+            continue;
+        }
+        group.put(1, std::move(opened));
+        CHECK(group.applies(1, "the covered entry"));
+        CHECK(group.applies(1, "last"));
+        CHECK(group[1].status().incarnation == incarnation);
+    }
+}
+
+TEST_CASE("a running host finds corruption by scrubbing, and saves the intact state") {
     recorder events;
     hosts site(1);
     site.common.node.snapshot_scrub_interval = milliseconds(20);
     group_host& host = site.put(1, open_host(site.options(1).observe(events)));
     replicas<> hit, filler = site.create(2, {1});
     filler.add("first");
-    hit.put(1, host.open<words>(group_options(1).members({1}).with(corruption::repair{})));
+    hit.put(1, host.open<words>(group_options(1).members({1})));
     hit.add("the corrupt entry");
     for (int round = 0; round < 6; ++round) filler.add(std::string(400'000, 'x'));
     corrupt(site.directory(1), "the corrupt entry");
     CHECK(eventually([&] { return events.corruptions > 0; }));
     CHECK(eventually([&] { return hit[1].status().snapshots_saved > 0; }));
     filler.add("last");
+    site.stop(1);
+    hit.put(1, site.start(1).open<words>(group_options(1)));
+    CHECK(hit.applies(1, "the corrupt entry"));
 }
 
 TEST_CASE("a host with snapshots but without its log refuses to open, every time") {

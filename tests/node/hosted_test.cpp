@@ -274,7 +274,25 @@ TEST_CASE("a log over its budget makes a group discard its entries, at most once
     CHECK(group.at(leader).disk.entries.size() == 5);
 }
 
-TEST_CASE("a group reports the corruption that a shared log has found in its entries") {
+TEST_CASE("a save that a shared log requests waits neither for free space nor for a back-off") {
+    hosted_cluster group([](node_options& options) {
+        options.snapshot_free_min = ~u64{0};
+        options.snapshot_backoff_min = minutes(1);
+    });
+    const u64 leader = group.elect();
+    group.set_many(5);
+    group.save(leader);  // Only an empty store has the required free space.
+    group.set_many(5);
+    asked<snapshot_ticket> ticket;
+    group.node(leader).snapshot_now(ticket);
+    REQUIRE(group.run_until([&] { return ticket.done(); }));
+    REQUIRE(group.status(leader).snapshots_failed == 1);
+    group.node(leader).storage().over_budget = true;
+    group.run(milliseconds(50));
+    CHECK(group.at(leader).disk.entries.empty());
+}
+
+TEST_CASE("a group replaces the entries that a shared log has lost by a snapshot") {
     hosted_cluster group;
     const u64 leader = group.elect();
     group.set_many(5);
@@ -284,6 +302,8 @@ TEST_CASE("a group reports the corruption that a shared log has found in its ent
     group.node(leader).storage().corruption = found;
     group.run(milliseconds(50));
     CHECK(group.at(leader).heard.damaged == 1);
+    CHECK(group.at(leader).heard.published == 1);
+    CHECK(group.status(leader).first > found.last);
     CHECK(group.node(leader).status().phase == node_phase::serving);
 }
 

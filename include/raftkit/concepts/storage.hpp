@@ -102,6 +102,12 @@ template <class S>
 concept storage_ready_despite_budget = requires(const S& s, u64 bytes) {
     { s.ready_despite_budget(bytes) } -> gives_truth;
 };
+template <class S>
+concept storage_open_after = requires(S& s, const identity& who, const log_base& snapshot) {
+    {
+        s.open_after(who, completion_port{}, snapshot)
+    } -> std::convertible_to<result<recovered_log>>;
+};
 // A storage with one of the next two members must wake the node when it has something to report.
 template <class S>
 concept storage_wants_compaction = requires(const S& s) {

@@ -163,7 +163,11 @@ public:
     /// Handles corruption that was found in the log of a running node. The state machine has
     /// already applied the corrupt entries, so the repair replaces them with a snapshot.
     void log_damaged(const damage& found) {
-        const bool repair = found.part == damaged_part::log && corruption_.wants_repair(found);
+        // A shared log deletes the corrupt file, so only the state machine still has that data.
+        constexpr bool must_save = need::storage_take_damage<typename types::storage> &&
+                                   keeping_store<typename types::store>;
+        const bool repair =
+            found.part == damaged_part::log && (corruption_.wants_repair(found) || must_save);
         notify_(damage_found{found, repair ? damage_verdict::repair : damage_verdict::refuse});
         if (repair) snapshots_->scheduler.log_corrupt_upto(found.last);
     }

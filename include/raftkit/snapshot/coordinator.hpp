@@ -87,6 +87,11 @@ public:
         serve_waiting(now, out);
     }
 
+    /// Ends the back-off no later than `at`, if the last save failed for lack of disk space.
+    void retry_for_space_by(instant at) noexcept {
+        if (lacked_space_) retry_at_ = std::min(retry_at_, at);
+    }
+
     /// Whether the trigger policy may start a save now.
     bool asks_trigger(instant now) const noexcept {
         if (!serving_ || phase_ != save_phase::idle || save_blocked()) return false;
@@ -419,6 +424,7 @@ private:
         for (u32 count = 1; count < counts_.failures && wait < longest; ++count) wait = wait * 2;
         retry_at_ = now + std::min(wait, longest);
         backing_off_ = true;
+        lacked_space_ = why.code == errc::no_space;
         out.add(order::save_failed{why, cause_});
     }
 
@@ -487,7 +493,7 @@ private:
     // id.
     u64 sequence_ = 0;
     instant retry_at_{};
-    bool backing_off_ = false;
+    bool backing_off_ = false, lacked_space_ = false;
     save_counts counts_;
 };
 

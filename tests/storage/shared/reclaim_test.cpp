@@ -158,7 +158,7 @@ TEST_CASE_FIXTURE(reclaiming_host, "on a full disk, groups can vote and reclaim 
     for (int round = 0; round < 4; ++round) {
         CAPTURE(round);
         const u64 before = last;
-        while (group.log.ready_for(1000)) {
+        while (group.log.ready_despite_budget(1000)) {
             REQUIRE(last < before + 100);
             group.append(++last, 1, 1, 0, 1000);
             host->pass(milliseconds(200));
@@ -174,7 +174,8 @@ TEST_CASE_FIXTURE(reclaiming_host, "on a full disk, groups can vote and reclaim 
     CHECK(open(1).marks(1, 1) == marks{7});
 }
 
-// Two groups on a disk with space for eight segments.
+// Two groups on a disk with space for eight segments. They ignore the budget, which would keep them
+// from filling the disk.
 struct small_disk : reclaiming_host {
     explicit small_disk(u64 reclaim_bytes_min = u64{1} << 30) {
         disk.set_capacity(8 * segment_bytes);
@@ -201,7 +202,7 @@ struct small_disk : reclaiming_host {
         // The simulated disk frees a deleted file only when its directory is synced.
         REQUIRE(disk.files().sync_directory("/host/log"));
     }
-    bool accepts_entries() const { return newer->log.ready_for(entry_bytes); }
+    bool accepts_entries() const { return newer->log.ready_despite_budget(entry_bytes); }
     // Appends to `newer` until the disk is still full after a pause. Returns the number of entries.
     u64 fill_log() {
         const u64 before = last_of(*newer);
@@ -224,6 +225,16 @@ struct small_disk : reclaiming_host {
         wait();
     }
     void leave_free(u64 bytes) { disk.set_capacity(disk.used_bytes() + bytes); }
+    // Uses up the free space and the spare, before the log measures its disk again.
+    void fill_suddenly() {
+        leave_free(0);
+        const u64 before = counters().file_bytes;
+        while (counters().file_bytes == before || accepts_entries()) {
+            REQUIRE(last_of(*newer) < 300);
+            newer->append(last_of(*newer) + 1, 1, 1, 7, entry_bytes);
+            host->settle();
+        }
+    }
 
     static constexpr u32 entry_bytes = 20'000, entries_per_segment = 12;
     static constexpr u64 segment_bytes = 256U << 10;
@@ -250,10 +261,10 @@ TEST_CASE_FIXTURE(small_disk, "reclaim leaves the reserve to votes if its copies
 
 TEST_CASE("reclaim leaves the reserve to votes if the disk has filled up during its pause") {
     small_disk site(3 * small_disk::segment_bytes);
+    site.disk.set_capacity(sim_disk::unlimited);
     site.interleave(24, 2);
-    site.pause_reclaim_after(7);
-    site.fill_log();
-    site.leave_free(0);
+    site.pause_reclaim_after(1);
+    site.fill_suddenly();
     site.compact(*site.newer);
     site.wait();
     site.older->vote(2, 3);
@@ -262,11 +273,11 @@ TEST_CASE("reclaim leaves the reserve to votes if the disk has filled up during 
 }
 
 TEST_CASE("after a pause, reclaim frees its segment on a full disk if the remaining copies fit") {
-    small_disk site(6 * small_disk::segment_bytes);
-    site.interleave(22, 4);
-    site.pause_reclaim_after(12);
-    site.fill_log();
-    site.leave_free(0);
+    small_disk site(3 * small_disk::segment_bytes);
+    site.disk.set_capacity(sim_disk::unlimited);
+    site.interleave(24, 2);
+    site.pause_reclaim_after(4);
+    site.fill_suddenly();
     const u64 before = site.counters().file_bytes;
     site.compact(*site.newer);
     site.wait();

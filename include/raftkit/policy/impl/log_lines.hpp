@@ -155,7 +155,7 @@ RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
     log_line(level::problems, 0, "corruption found file=%s%s: %s%s", now.what.file.c_str(), offset,
              raftkit::detail::corruption_text(now.what.where).c_str(),
              now.verdict == damage_verdict::repair
-                 ? ". The node will fetch the lost data from the other members"
+                 ? ". The node will recover the data from its own state or from other members"
                  : "");
 }
 RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {

@@ -42,8 +42,13 @@ public:
     /// Fails with `busy` if the group is open, or if its last write or its removal is not durable
     /// yet. Fails with `foreign` if `who` differs from the stored identity, and with the shared
     /// log's error if that log has failed. Sets `found` if corruption has destroyed entries of this
-    /// group. The group is then not open, and the caller may call repair().
+    /// group. The group is then not open, and the caller may call open_after() or repair().
     result<recovered_log> open(const identity& who, completion_port port) noexcept;
+    /// Opens a group that has lost entries, and compacts its log up to `snapshot`, which must be a
+    /// durable snapshot of this log's entries. Sets `found` and changes nothing unless `snapshot`
+    /// covers every lost entry. Fails as repair() does.
+    result<recovered_log> open_after(const identity& who, completion_port port,
+                                     const log_base& snapshot) noexcept;
     /// Opens a group that has lost entries, with a shorter log and a fence. The log keeps the
     /// entries before the first lost one if `snapshot` is null or among them, and otherwise starts
     /// after `snapshot`. Sets `found` and changes nothing if no usable log remains, or if the log

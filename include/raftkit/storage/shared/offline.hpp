@@ -70,8 +70,18 @@ public:
     std::optional<recovered_log> log_of(u64 group) const {
         const auto state = contents_.groups.find(group);
         if (state == contents_.groups.end() || !state->second.stored) return std::nullopt;
-        recovered_log log = detail::shared_disk::recover_group(state->second);
+        recovered_log log =
+            detail::shared_disk::recover_group(state->second, state->second.meta.base);
         if (log.found) log.found->file = directory_;
+        return log;
+    }
+    /// Returns the result that group_log::open_after() would have, or nothing if `group` is not
+    /// stored.
+    std::optional<recovered_log> log_after(u64 group, const log_base& snapshot) const {
+        std::optional<recovered_log> log = log_of(group);
+        if (log && log->found)
+            (void)detail::shared_disk::skip_lost_entries(contents_.groups.at(group), *log,
+                                                         snapshot);
         return log;
     }
     /// Returns the result that group_log::repair() would have, or nothing if `group` is not stored.
@@ -82,7 +92,7 @@ public:
         return log;
     }
     /// Reads the whole log again, and returns the entries of `log` in order. `log` must be a result
-    /// of log_of() or repaired_log_of().
+    /// of log_of(), log_after() or repaired_log_of().
     result<std::vector<run>> entries_of(const recovered_log& log);
 
 private:

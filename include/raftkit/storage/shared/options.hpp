@@ -11,7 +11,8 @@ namespace hosting {
 /// entry that is neither compacted nor overwritten, or to the newest state of a group.
 struct shared_log_options {
     /// The budget for live bytes. Above it, the groups with the largest logs are asked to take a
-    /// snapshot. Above twice this value, they also reject new entries.
+    /// snapshot. Above twice this value, they also reject new entries. The log lowers this
+    /// value and `reclaim_bytes_min` while its disk is too small for them.
     u64 live_bytes_max = u64{1} << 30;
     /// The log copies live data forward only while it is larger than this value, and larger than
     /// three times its live bytes.

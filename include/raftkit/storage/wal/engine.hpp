@@ -94,6 +94,12 @@ public:
     // May entries of this size be accepted, behind all that was enqueued? False while the disk has
     // no room for segments and the rest is kept for votes and a compaction. Any context.
     bool ready_for(u64 bytes) const noexcept;
+    u64 prepared_bytes() const noexcept {
+        if (copies_on_write_) return 0;
+        return room_allocated_.load(std::memory_order_relaxed) +
+               spares_held() * options_->segment_bytes;
+    }
+    void release_spares(u32 kept) noexcept { spares_.release_spares(kept); }
     // Attempts that failed and were repeated: to prepare a segment, or to write what waits.
     u64 prepare_failures() const noexcept {
         return spares_.failed_attempts() + repeated_.load(std::memory_order_relaxed);

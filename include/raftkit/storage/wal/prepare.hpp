@@ -63,6 +63,15 @@ public:
         surplus_.push_back({number, file_kind::spare});
         resting_ = false;
     }
+    // Queues all but `kept` spares for removal.
+    void release_spares(u32 kept) noexcept {
+        const std::lock_guard hold(guard_);
+        for (; ready_.size() > kept; ready_.pop_back()) {
+            surplus_.push_back({ready_.back(), file_kind::spare});
+            resting_ = false;
+        }
+        ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
+    }
     // The log is busy, and about to take a spare.
     void keep_recycling() noexcept {
         const std::lock_guard hold(guard_);

@@ -259,10 +259,14 @@ public:
     }
     bool flush_waits() const noexcept { return work_.waiting() && !thread_->commits_here(); }
     instant tick(instant now) noexcept {
-        if (!thread_ || thread_->commits_here()) return never;
-        const std::lock_guard mine(thread_->engine());
-        const instant idle = work_.idle(now);
-        // The last flush() may have asked just before the thread settled down.
+        if (!thread_) return never;
+        instant idle = never;
+        if (!thread_->commits_here()) {
+            const std::lock_guard mine(thread_->engine());
+            idle = work_.idle(now);
+        }
+        // The last flush() may have asked just before the thread went to sleep, and
+        // release_spares() creates work without a commit.
         if (work_.wants_preparing()) thread_->wake_for_preparing();
         return idle;
     }

@@ -66,6 +66,12 @@ public:
     // May a proposal of this size be accepted? False: there is no room, the rest is kept for votes
     // and a compaction.
     bool ready_for(u64 bytes) const noexcept;
+    /// Returns how many bytes the log can write without taking free disk space: the spares and the
+    /// zero-filled part of the current segment. Call it on the thread that calls persist().
+    u64 prepared_bytes() const noexcept;
+    /// Deletes all but `kept` spares in the background. The log replaces them once the disk has
+    /// enough free space. Call it on the thread that calls persist().
+    void release_spares(u32 kept) noexcept;
     // What was superseded so far is to leave the files: the next compaction begins a segment, and
     // it is held until compactions have passed the ones before that.
     void shed_superseded() noexcept;

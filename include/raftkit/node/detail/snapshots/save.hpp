@@ -118,6 +118,7 @@ private:
     static constexpr bool incremental =
         incremental_machine<typename context::machine> && chaining_store<store>;
     static constexpr u64 vote_reserve_bytes = u64{4} << 20;
+    static constexpr u64 urgent_reserve_bytes = u64{256} << 10;
 
     // Returns 0 if the node has no wall clock.
     i64 unix_ms() const noexcept {
@@ -141,7 +142,9 @@ private:
         // If the log is already full, only a snapshot can free disk space. The snapshot may then
         // use the space that `snapshot_free_min` normally keeps free, except for a small part that
         // remains for writing votes.
-        if (options.snapshot_free_min != 0 &&
+        if (shared_.save_is_urgent)
+            options.snapshot_free_min = std::min(options.snapshot_free_min, urgent_reserve_bytes);
+        if (options.snapshot_free_min > vote_reserve_bytes &&
             !shared_.log_has_space(parts_.options.command_bytes_max))
             options.snapshot_free_min = std::min(options.snapshot_free_min, vote_reserve_bytes);
         job_.emplace(parts_.snapshots, std::move(*image_), std::move(manifest), options,

@@ -72,6 +72,11 @@ public:
         if (!serving_ || parts_.now < next_shrink_at_) return;
         if (compaction::keeps_for_ever(parts_.policies.compaction)) return;
         next_shrink_at_ = parts_.now + seconds(1);
+        // An urgent save may use more of the disk than the one that failed. If it fails too, other
+        // groups may soon free the space that it needs.
+        const duration wait =
+            is_shrinking() ? parts_.options.snapshot_backoff_min * 10 : duration{};
+        shared_.saves.retry_for_space_by(parts_.now + wait);
         if (!is_shrinking()) shrink_upto_ = parts_.core->applied();
         shared_.check_trigger = shared_.check_compaction = true;
     }
@@ -81,6 +86,7 @@ public:
         corrupt_upto_ = std::max(corrupt_upto_, last);
         const coordinator& saves = shared_.saves;
         shared_.needs_repair_save |= !saves.kept().newest() || saves.newest() < corrupt_upto_;
+        shared_.saves.retry_for_space_by(parts_.now);
         shared_.check_trigger = shared_.check_compaction = true;
     }
 
@@ -111,6 +117,11 @@ public:
     /// another reason, such as corruption or a full log.
     void save_if_due() {
         if (!serving_) return;
+        // A save that was already running when the corruption was found may not cover it.
+        const bool replaces_entries =
+            shared_.saves.newest() < corrupt_upto_ && corrupt_upto_ <= parts_.core->applied();
+        shared_.needs_repair_save |= replaces_entries;
+        shared_.save_is_urgent = replaces_entries || shrinking_needs_save();
         if (uses_marks()) return mark_if_due();
         if (!shared_.saves.asks_trigger(parts_.now)) return;
         const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);

@@ -2,6 +2,7 @@
 // Repairs corruption that is found at startup, if the corruption policy allows it.
 //
 //   Corruption                                       Result
+//   Shared log entries that a snapshot covers        The log is compacted, with any policy.
 //   Log entries, while term and vote are intact      The log is truncated and fenced.
 //   No snapshot connects to an intact log            The node waits for the leader's snapshot.
 //   Anything else, or no other voter has the data    The node fails, and needs a new directory.
@@ -15,6 +16,27 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
+
+// Starts the log in `found` after the newest snapshot, if that snapshot is intact and covers every
+// lost entry. No data is lost in that case, so the corruption policy is not consulted.
+template <class Parts>
+error startup<Parts>::skip_covered_corruption([[maybe_unused]] disk_contents& found) {
+    if constexpr (need::storage_open_after<typename Parts::storage_type>) {
+        // The log may conflict with a received snapshot that is still marked `installing`.
+        if (found.listing.empty() || found.listing.front().meta.installing) return {};
+        const snapshot_meta& newest = found.listing.front().meta;
+        if (newest.id.at.index < found.log.found->last) return {};
+        const auto corrupt =
+            corruption_in(parts_.snapshots, newest.id, parts_.options.snapshot_chunk_bytes);
+        if (!corrupt || *corrupt) return corrupt.why();
+        result<recovered_log> rest =
+            parts_.storage.open_after(found.who, parts_.port(), {newest.id.at, newest.members});
+        if (!rest || rest->found) return rest.why();
+        corruption_.report_repair(*found.log.found);
+        found.log = std::move(*rest);
+    }
+    return {};
+}
 
 // Repairs the corrupt log in `found`. `machine_applied` is the last entry that a durable state
 // machine has applied. On success, the log is intact and has a durable fence, which records that it

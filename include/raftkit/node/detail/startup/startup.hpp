@@ -49,7 +49,8 @@ private:
     [[gnu::cold]] result<u64> cluster_id();
     [[gnu::cold]] void locate(damage& corruption, const store_report& report);
 
-    // repair_log() and start_without_state() are defined in repair.hpp.
+    // The following three functions are defined in repair.hpp.
+    [[gnu::cold]] error skip_covered_corruption(disk_contents& found);
     [[gnu::cold]] error repair_log(disk_contents& found,
                                    const std::optional<log_id>& machine_applied);
     result<bool> start_without_state(chosen_start& start, std::vector<snapshot_manifest>& listing);
@@ -78,7 +79,9 @@ result<disk_contents> startup<Parts>::read_disk() {
     parts_.storage_open = true;
     storage_adapter::limit_batches(parts_.storage, parts_.options.persist_batches_max);
     parts_.self = log->self;
-    if (log->found && !corruption_.wants_repair(*log->found))
+    const bool may_be_covered = need::storage_open_after<typename Parts::storage_type> &&
+                                log->found && log->found->part == damaged_part::log;
+    if (log->found && !may_be_covered && !corruption_.wants_repair(*log->found))
         return corruption_.reject(*log->found, nullptr);
     if (log->found && log->found->part == damaged_part::hard_state)
         return corruption_.reject(*log->found, beyond_repair);
@@ -90,6 +93,10 @@ result<disk_contents> startup<Parts>::read_disk() {
     result<std::vector<snapshot_manifest>> listing = parts_.snapshots.list();
     if (!listing) return listing.why();
     found.listing = std::move(*listing);
+    if (!may_be_covered) return found;
+    if (const error why = skip_covered_corruption(found)) return why;
+    if (found.log.found && !corruption_.wants_repair(*found.log.found))
+        return corruption_.reject(*found.log.found, nullptr);
     return found;
 }
 

@@ -1,10 +1,12 @@
 #pragma once
-// Enforces shared_log_options::live_bytes_max, the budget for the live bytes of all groups.
+// Limits the live bytes of all groups. The budget is shared_log_options::live_bytes_max, or an
+// eighth of the log's capacity on its disk (space.hpp) if that is less.
 //
 //   live bytes above the budget        the groups with the largest logs are asked to compact
-//   live bytes above twice the budget  groups with more than an equal share reject entries, and are
-//                                      asked to compact
-//   reclaim is one budget behind       all groups reject entries
+//   live bytes above twice the option  groups with more than an equal share reject entries, and are
+//   or half of the capacity            asked to compact
+//   reclaim is far behind              all groups reject entries
+//   the disk is full                   all groups that have entries are asked to compact
 
 #include <raftkit/storage/shared/detail/reclaim.hpp>
 
@@ -13,33 +15,37 @@ namespace detail::shared_disk {
 
 class live_budget {
 public:
-    live_budget(log_state& log, const reclaimer& reclaim) noexcept
-        : log_(&log), reclaim_(&reclaim) {}
+    live_budget(log_state& log, const reclaimer& reclaim, const space_meter& space) noexcept
+        : log_(&log), reclaim_(&reclaim), space_(&space) {}
 
     // Returns whether `group` may append entries.
     bool admits(const group_state& group) const noexcept {
         const extent_table& extents = log_->contents.extents;
         const u64 live = extents.live_bytes();
         if (exceeds_share(group)) return false;
+        if (reclaim_->needs_remaining_space()) return false;
         // The target is at least that of a full budget, because the live bytes drop abruptly when a
         // large group compacts.
         const u64 target =
-            std::max(log_->options.reclaim_bytes_min, space_factor * std::max(live, limit()));
-        return extents.bytes() <= target + limit() || !reclaim_->can_progress();
+            std::max(log_->options.reclaim_bytes_min, space_factor * std::max(live, option()));
+        return extents.bytes() <= target + option() || !reclaim_->can_progress();
     }
 
     // Updates which of the `open` groups must compact. Returns when it must be called again.
     instant update(std::map<u64, open_group>& open, instant now) {
         u64 live = log_->contents.extents.live_bytes();
-        const bool exceeded = live > limit();
+        const bool is_full = reclaim_->is_out_of_space();
+        const bool exceeded = is_full || live > limit();
         if (!std::exchange(exceeded_, exceeded) && !exceeded) return never;
         if (exceeded && now < next_scan_) return next_scan_;
         next_scan_ = now + scan_interval;
 
         // Snapshots of small logs would not help, for example if closed groups hold the budget.
+        // On a full disk, however, any entry may keep the oldest segment from being freed.
+        const u64 small = is_full ? 0 : equal_share() / 2;
         std::vector<open_group*> large;
         for (auto& [id, group] : open) {
-            if (exceeded && group.state != nullptr && size_of(&group) > equal_share() / 2) {
+            if (exceeded && group.state != nullptr && size_of(&group) > small) {
                 large.push_back(&group);
             } else if (group.state != nullptr) {
                 group.wants_compaction = false;
@@ -49,9 +55,11 @@ public:
             return std::pair(a->wants_compaction, size_of(a)) >
                    std::pair(b->wants_compaction, size_of(b));
         });
+        // The largest groups may be unable to compact. The others then have to compact before they
+        // reach the limit at which they would reject entries.
+        const bool asks_all = is_full || live + limit() / 2 > live_max();
         for (open_group* const group : large) {
-            // The largest groups may be unable to compact, so a blocked group cannot wait for them.
-            if (live <= limit() - limit() / 4 && !exceeds_share(*group->state)) continue;
+            if (live <= limit() - limit() / 4 && !asks_all) continue;
             live -= size_of(group);
             if (std::exchange(group->wants_compaction, true)) continue;
             ++log_->counters.snapshots_requested;
@@ -66,18 +74,20 @@ private:
     static u64 size_of(const open_group* group) noexcept {
         return group->state->index.live_bytes();
     }
+    u64 live_max() const noexcept { return std::min(2 * option(), space_->capacity() / 2); }
     bool exceeds_share(const group_state& group) const noexcept {
-        const u64 live = log_->contents.extents.live_bytes();
-        return live / 2 > limit() && group.index.live_bytes() > equal_share();
+        return log_->contents.extents.live_bytes() > live_max() &&
+               group.index.live_bytes() > equal_share();
     }
-    // The upper bound keeps the arithmetic from overflowing.
-    u64 limit() const noexcept { return std::min(log_->options.live_bytes_max, u64{1} << 60); }
+    u64 option() const noexcept { return std::min(log_->options.live_bytes_max, unlimited_bytes); }
+    u64 limit() const noexcept { return std::min(option(), space_->capacity() / 8); }
     u64 equal_share() const noexcept {
         return limit() / std::max<u64>(log_->contents.stored_groups, 1);
     }
 
     log_state* log_;
     const reclaimer* reclaim_;
+    const space_meter* space_;
     bool exceeded_ = false;
     instant next_scan_;
 };

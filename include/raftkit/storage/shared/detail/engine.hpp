@@ -43,8 +43,9 @@ public:
     inner_storage inner;
     group_table groups{log};
     read_sweep sweep{log};
-    reclaimer reclaim{log, inner};
-    live_budget budget{log, reclaim};
+    space_meter space{log, inner};
+    reclaimer reclaim{log, inner, space};
+    live_budget budget{log, reclaim, space};
     opening_report report;
     bool is_open = false;
 
@@ -95,7 +96,8 @@ inline result<void> engine::open(identity host, completion_port port) noexcept {
             group.last.index.value - group.meta.base.at.index.value - group.index.entries();
     }
     groups.host_incarnation = report.self.incarnation;
-    reclaim.start(report.segment_bytes);
+    space.start(report.segment_bytes);
+    reclaim.on_group_write();
     is_open = true;
     return {};
 }
@@ -145,6 +147,7 @@ inline instant engine::advance(instant now) noexcept {
     if (!log.failure) {
         if (scrub_found_through_ != 0)
             reclaim.on_corruption(std::min(std::exchange(scrub_found_through_, 0), log.last()));
+        space.update(now);
         commit(now);
         start_read(now);
         hold.unlock();  // A storage without a thread waits for the disk in flush().

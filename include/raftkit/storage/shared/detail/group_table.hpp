@@ -10,10 +10,11 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail::shared_disk {
 
-// The arguments of group_log::repair().
+// The arguments of group_log::repair() or group_log::open_after().
 struct repair_request {
     const log_base* snapshot = nullptr;
     index_t reaches;
+    bool may_truncate = true;
 };
 
 class group_table {
@@ -114,9 +115,12 @@ inline result<recovered_log> group_table::open_one(u64 group, const identity& wh
         opening->meta.was_removed = state != nullptr;
     } else {
         if (const error why = check_owner(state->meta.self, who)) return why;
-        found = recover_group(*state);
-        if (found.found && repair != nullptr)
-            opening = repair_group(*state, found, repair->snapshot, repair->reaches);
+        found = recover_group(*state, state->meta.base);
+        if (found.found && repair != nullptr) {
+            opening = repair->may_truncate
+                          ? repair_group(*state, found, repair->snapshot, repair->reaches)
+                          : skip_lost_entries(*state, found, *repair->snapshot);
+        }
         if (found.found) return found;
     }
     open_group& opened = open[group];

@@ -105,8 +105,8 @@ public:
     }
     // Returns the last index up to which no entry after `base` is lost.
     index_t intact_through(index_t base) const noexcept {
-        for (u64 at = sorted_.first(); at != sorted_.end() && sorted_[at].first == base.next();
-             ++at)
+        for (u64 at = position_of(base.next());
+             at != sorted_.end() && sorted_[at].first <= base.next(); ++at)
             base = sorted_[at].last();
         return base;
     }

@@ -2,6 +2,7 @@
 // The type-erased storage below a shared log. A *backend* adapts a storage to it. custom_storage is
 // the backend for any Storage, and wal_directory.hpp has the backend that can also salvage.
 
+#include <optional>
 #include <string>
 
 #include <raftkit/base/detail/owned.hpp>
@@ -20,6 +21,11 @@ struct opening_report {
     std::optional<damage> found;
     std::string set_aside_in;
     u64 salvaged_records = 0;
+};
+
+struct disk_space {
+    u64 free = 0;      // The free bytes of the file system.
+    u64 prepared = 0;  // The bytes that the storage has allocated for future records.
 };
 
 // A callback that receives records with their sequence numbers.
@@ -57,10 +63,10 @@ public:
         return table_->flush(backend_, now, due);
     }
     bool ready_for(u64 bytes) const noexcept { return table_->ready_for(backend_, bytes); }
-    // Returns whether `bytes` fit if they may use the reserve that ready_for() keeps for votes.
-    bool fits_with_reserve(u64 bytes) noexcept {
-        return ready_for(bytes) || table_->fits_with_reserve(backend_, bytes);
-    }
+    // Returns the space for further records, or nothing if it is unknown.
+    std::optional<disk_space> space() noexcept { return table_->space(backend_); }
+    // Turns all but `kept` of the prepared files into free space, in the background.
+    void release_spares(u32 kept) noexcept { table_->release_spares(backend_, kept); }
     result<log_scrubbed> scrub_step() noexcept { return table_->scrub_step(backend_); }
     // Reads the intact records from `first` to `last` directly from the files, skipping corrupt
     // frames. Blocks. Fails with `not_found` if the backend cannot do that.
@@ -79,7 +85,8 @@ private:
         void (*compact)(void*, const log_base&, bool);
         persisted (*flush)(void*, instant, instant&);
         bool (*ready_for)(void*, u64);
-        bool (*fits_with_reserve)(void*, u64);
+        std::optional<disk_space> (*space)(void*);
+        void (*release_spares)(void*, u32);
         result<log_scrubbed> (*scrub_step)(void*);
         error (*rescue)(void*, u64, u64, record_sink);
         void (*close)(void*);
@@ -126,7 +133,8 @@ private:
                 return bool(static_cast<Backend*>(self)->log.ready_for(bytes));
             return true;
         },
-        [](void* self, u64 bytes) { return static_cast<Backend*>(self)->fits_with_reserve(bytes); },
+        [](void* self) { return static_cast<Backend*>(self)->space(); },
+        [](void* self, u32 kept) { static_cast<Backend*>(self)->release_spares(kept); },
         [](void* self) { return static_cast<Backend*>(self)->scrub_step(); },
         [](void* self, u64 first, u64 last, record_sink sink) {
             return static_cast<Backend*>(self)->rescue(first, last, sink);
@@ -171,7 +179,8 @@ public:
         for (event& each : others) port.post(std::move(each));
         return why;
     }
-    static bool fits_with_reserve(u64) noexcept { return true; }  // The reserve is unknown.
+    static std::optional<disk_space> space() noexcept { return std::nullopt; }
+    static void release_spares(u32) noexcept {}
     static result<log_scrubbed> scrub_step() noexcept { return log_scrubbed{0, true}; }
     static error rescue(u64, u64, record_sink) noexcept { return {errc::not_found}; }
     void close() noexcept { log.close(); }

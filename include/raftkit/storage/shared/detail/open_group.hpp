@@ -64,30 +64,31 @@ struct open_group {
     index_t lost_first, lost_last;  // Lost entries that take_damage() has not reported, or 0.
 };
 
-// Returns the group's log as far as it is intact. Sets `found` if entries are lost.
-inline recovered_log recover_group(const group_state& group) {
+// Returns the group's log after `base`, as far as it is intact. Sets `found` if entries are lost.
+inline recovered_log recover_group(const group_state& group, const log_base& base) {
     recovered_log found;
     found.self = group.meta.self;
     found.hard = group.hard;
     found.fence = group.meta.fence;
     found.peers = group.meta.peers;
-    found.base = group.meta.base;
-    found.highest_level = found.base.members.level;
-    const index_t first = found.base.at.index.next();
+    found.base = base;
+    found.highest_level = base.members.level;
+    const index_t first = base.at.index.next();
     const index_t end =
-        group.lost_entries() ? group.index.intact_through(found.base.at.index) : group.last.index;
-    found.last = {end, group.term_at(end)};
+        group.lost_entries() ? group.index.intact_through(base.at.index) : group.last.index;
+    found.last = end < first ? base.at : log_id{end, group.term_at(end)};
     found.hard.commit_hint = std::min(found.hard.commit_hint, end);
     if (first <= end) found.term_runs.push_back({first, group.term_at(first)});
     for (const log_id& start : group.term_starts) {
         if (first < start.index && start.index <= end) found.term_runs.push_back(start);
     }
     for (const configuration& each : group.members) {
+        if (each.index < first) continue;
         if (each.index > end) break;
         found.members.push_back(each);
         found.highest_level = std::max(found.highest_level, each.level);
     }
-    if (group.lost_entries()) {
+    if (end < group.last.index) {
         const location* const next = group.index.find_from(end.next());
         const index_t last_lost = next != nullptr ? next->first.previous() : group.last.index;
         found.found = {damaged_part::log,
@@ -98,6 +99,23 @@ inline recovered_log recover_group(const group_state& group) {
                        {}};
     }
     return found;
+}
+
+// Replaces `log` by the group's log after `snapshot`, and returns the record that stores this
+// compaction. Returns nothing and leaves `log` unchanged unless `snapshot` covers every lost entry.
+// The group then forgets nothing that it has acknowledged, so it needs no fence.
+inline std::optional<opening_record> skip_lost_entries(const group_state& group, recovered_log& log,
+                                                       const log_base& snapshot) {
+    const log_id at = snapshot.at;
+    if (at.index <= group.meta.base.at.index || at.index > group.last.index) return std::nullopt;
+    if (group.index.find(at.index) != nullptr && group.term_at(at.index) != at.term)
+        return std::nullopt;
+    recovered_log rest = recover_group(group, snapshot);
+    if (rest.last != group.last) return std::nullopt;
+    log = std::move(rest);
+    opening_record record{group.meta, group.last, false};
+    record.meta.base = snapshot;
+    return record;
 }
 
 // Turns `log`, the intact part of `group`, into a fenced log, and returns the record that stores

@@ -5,6 +5,7 @@
 
 #include <raftkit/storage/shared/detail/inner_storage.hpp>
 #include <raftkit/storage/shared/detail/open_group.hpp>
+#include <raftkit/storage/shared/detail/space.hpp>
 #include <raftkit/storage/shared/detail/writer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -16,13 +17,9 @@ inline constexpr u64 space_factor = 3;
 
 class reclaimer {
 public:
-    reclaimer(log_state& log, inner_storage& inner) noexcept : log_(&log), inner_(&inner) {}
+    reclaimer(log_state& log, inner_storage& inner, space_meter& space) noexcept
+        : log_(&log), inner_(&inner), space_(&space) {}
 
-    // Must be called after the replay. `segment_bytes` is 0 if the size of a file is unknown.
-    void start(u64 segment_bytes) noexcept {
-        segment_bytes_ = segment_bytes != 0 ? segment_bytes : log_->options.reclaim_bytes_min / 4;
-        on_group_write();
-    }
     // Notes that a group has written the newest record.
     void on_group_write() noexcept { group_writes_through_ = log_->last(); }
     // Notes that the inner storage has no space for `bytes`.
@@ -31,8 +28,8 @@ public:
     // without waiting for the next write to be rejected.
     void on_entries_discarded() noexcept {
         check_space_at_ = {};
-        if (rejected_bytes_ == 0 && !inner_->ready_for(segment_bytes_ / 2))
-            on_disk_full(segment_bytes_ / 2);
+        if (rejected_bytes_ == 0 && !inner_->ready_for(half_segment()))
+            on_disk_full(half_segment());
     }
     // Makes reclaim continue until the record `sequence` has left the log.
     void on_corruption(u64 sequence) noexcept {
@@ -47,8 +44,8 @@ public:
         const bool is_urgent = extents().base() < full_through_;
         dropped_bytes_ += extents().drop_dead(log_->durable);
         // Each compaction costs an fsync, so the dropped extents are collected for a while.
-        return dropped_bytes_ != 0 && (dropped_bytes_ >= log_->options.reclaim_bytes_min / 8 ||
-                                       is_urgent || has_passed_corruption());
+        return dropped_bytes_ != 0 &&
+               (dropped_bytes_ >= bytes_min() / 8 || is_urgent || has_passed_corruption());
     }
     void compact() noexcept {
         inner_->compact(extents().base(), has_passed_corruption());
@@ -70,8 +67,23 @@ public:
     bool can_progress() const noexcept {
         return std::max(next_, log_->contents.extents.base() + 1) <= group_writes_through_;
     }
+    // Returns whether new entries would take the space that reclaim needs to shrink the log.
+    bool needs_remaining_space() const noexcept {
+        const extent_table& all = log_->contents.extents;
+        return all.bytes() > space_->capacity() &&
+               all.bytes() >= all.live_bytes() + half_segment() && can_progress();
+    }
+    // Returns whether the disk has no space for reclaim's copies, or even for small entries.
+    bool is_out_of_space() const noexcept {
+        const u64 small = std::min<u64>(rejected_bytes_, log_->options.read_bytes);
+        return is_blocked_ || (small != 0 && !inner_->ready_for(small));
+    }
 
 private:
+    u64 half_segment() const noexcept { return space_->segment_bytes() / 2; }
+    u64 bytes_min() const noexcept {
+        return std::min(log_->options.reclaim_bytes_min, space_->capacity() / 4);
+    }
     extent_table& extents() noexcept { return log_->contents.extents; }
     bool has_passed_corruption() noexcept {
         return corrupt_through_ != 0 && extents().base() >= corrupt_through_;
@@ -85,12 +97,13 @@ private:
 
     log_state* log_;
     inner_storage* inner_;
-    u64 segment_bytes_ = 0;
+    space_meter* space_;
     u64 next_ = 0;  // The records before this number have no live data, unless they are corrupt.
     u64 group_writes_through_ = 0;
     u64 corrupt_through_ = 0;
     u64 has_space_through_ = 0;
     bool has_paused_ = false;  // The disk may have filled up since the last check of its space.
+    bool is_blocked_ = false;  // The next copies are needed, but do not fit.
     instant check_space_at_;
     u64 full_through_ = 0;    // The last record when the disk was last full.
     u64 rejected_bytes_ = 0;  // Not 0 while the disk is full.
@@ -104,8 +117,11 @@ inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
     const u64 live = extents().live_bytes();
     // A full disk starts a whole pass. If reclaim stopped as soon as one write fits, new entries
     // would take the space that it needs to reach the dead records.
-    if (oldest.first <= full_through_ && log_bytes >= live + segment_bytes_ / 2) return true;
-    return log_bytes > std::max(log_->options.reclaim_bytes_min, space_factor * live);
+    const bool was_full = oldest.first <= full_through_;
+    const u64 dead = log_bytes - std::min(log_bytes, live);
+    const bool exceeds_remaining_space = log_bytes + dead > space_->capacity();
+    if ((was_full || exceeds_remaining_space) && dead >= half_segment()) return true;
+    return log_bytes > std::max(bytes_min(), space_factor * live);
 }
 
 // The copies free no space until the whole oldest segment is dead. If they used up the wal's
@@ -116,8 +132,9 @@ inline bool reclaimer::has_space_for_copies(const extent& oldest, instant now) n
     if (has_started && !has_paused_) return true;
     if (now < check_space_at_) return false;
     const u64 last = has_started ? has_space_through_ : log_->last();
-    const extent next = extents().covering(oldest.first, last, segment_bytes_);
-    if (!inner_->fits_with_reserve(next.live_bytes + next.live_bytes / 32)) {
+    const extent next = extents().covering(oldest.first, last, space_->segment_bytes());
+    is_blocked_ = !space_->fits_copies(next.live_bytes + next.live_bytes / 32);
+    if (is_blocked_) {
         check_space_at_ = now + milliseconds(100);  // Each check queries the file system.
         return false;
     }
@@ -132,6 +149,7 @@ inline load_request reclaimer::next_read(instant now) {
         extent* const oldest = extents().oldest_live(dead_bytes);
         if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) {
             has_paused_ = true;
+            is_blocked_ = false;
             break;
         }
         if (!has_space_for_copies(*oldest, now)) break;

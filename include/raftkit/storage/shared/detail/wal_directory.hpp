@@ -35,7 +35,12 @@ public:
     }
     error open(const identity& host, completion_port port, log_contents& contents,
                opening_report& report) noexcept;
-    bool fits_with_reserve(u64 bytes) noexcept;
+    std::optional<disk_space> space() noexcept {
+        const result<u64> free = files_.free_bytes(directory());
+        if (!free) return std::nullopt;
+        return disk_space{*free, log.prepared_bytes()};
+    }
+    void release_spares(u32 kept) noexcept { log.release_spares(kept); }
     result<log_scrubbed> scrub_step() noexcept {
         if (!scrub_) scrub_.emplace(log.scrub());
         result<log_scrubbed> step = scrub_->step();
@@ -102,26 +107,6 @@ error wal_directory<Files, Runner>::open(const identity& host, completion_port p
     const error why = replay(*found, contents);
     const bool lacks_path = why.code == errc::corrupt && !detail::is_subject(why.detail);
     return lacks_path ? detail::about_numbered(why, directory()) : why;
-}
-
-// The reserve of a wal is its spares, the free disk space, and the end of its current segment.
-template <class Files, class Runner>
-bool wal_directory<Files, Runner>::fits_with_reserve(u64 bytes) noexcept {
-    const u64 segment_bytes = log.options().segment_bytes;
-    const result<u64> free = files_.free_bytes(directory());
-    if (!free || bytes <= std::max(*free, std::min<u64>(128U << 10, segment_bytes / 4)))
-        return true;
-    if constexpr (requires { files_.copies_on_write(directory()); }) {
-        if (files_.copies_on_write(directory())) return false;  // A spare reserves no space.
-    }
-    const auto names = files_.list(directory());
-    if (!names) return false;
-    u64 space = *free;
-    for (const std::string& name : *names) {
-        if (wal_disk::parse_file_name(name).kind == wal_disk::file_kind::spare)
-            space += segment_bytes;
-    }
-    return bytes <= space;
 }
 
 // Locks the host's directory, checks its owner, and completes an interrupted salvage. Returns

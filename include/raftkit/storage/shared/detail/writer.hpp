@@ -43,10 +43,13 @@ public:
         }
         used_ += bytes;
         queued_bytes_ += bytes;
+        pending_bytes_ += bytes;
         return true;
     }
 
     u64 queued_bytes() const noexcept { return queued_bytes_; }
+    // Returns the size of the records that are not durable yet, including the queued ones.
+    u64 pending_bytes() const noexcept { return pending_bytes_; }
     // Returns the queued records as a batch, which is valid until the next call. Requires: at least
     // one record is queued.
     persist_batch take_batch() {
@@ -61,8 +64,10 @@ public:
     }
     // Releases the memory of the records up to the sequence number `durable`.
     void release_through(u64 durable) noexcept {
-        while (runs_.first() != taken_ && runs_.front().view().last().value <= durable)
+        while (runs_.first() != taken_ && runs_.front().view().last().value <= durable) {
+            pending_bytes_ -= runs_.front().view().bytes;
             runs_.pop_front();
+        }
     }
 
 private:
@@ -80,7 +85,7 @@ private:
     u32 used_ = 0;
     ring<run> runs_;  // The records that are not durable yet.
     u64 taken_ = 0;   // The position in `runs_` of the first run that is in no batch yet.
-    u64 queued_bytes_ = 0;
+    u64 queued_bytes_ = 0, pending_bytes_ = 0;
     std::vector<run_view> views_;
     hard_state hard_{inner_term, {}, {}};
 };

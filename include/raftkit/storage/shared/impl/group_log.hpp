@@ -16,6 +16,13 @@ RAFTKIT_INLINE result<recovered_log> group_log::open(const identity& who,
     return open(who, port, nullptr);
 }
 
+RAFTKIT_INLINE result<recovered_log> group_log::open_after(const identity& who,
+                                                           completion_port port,
+                                                           const log_base& snapshot) noexcept {
+    const detail::shared_disk::repair_request request{&snapshot, {}, false};
+    return open(who, port, &request);
+}
+
 RAFTKIT_INLINE result<recovered_log> group_log::repair(const identity& who, completion_port port,
                                                        const log_base* snapshot,
                                                        index_t reaches) noexcept {

@@ -170,6 +170,16 @@ bool basic_wal<Files, Runner>::ready_for(u64 bytes) const noexcept {
 }
 
 template <class Files, class Runner>
+u64 basic_wal<Files, Runner>::prepared_bytes() const noexcept {
+    return is_open() ? parts_->engine->prepared_bytes() : 0;
+}
+
+template <class Files, class Runner>
+void basic_wal<Files, Runner>::release_spares(u32 kept) noexcept {
+    if (is_open()) parts_->engine->release_spares(kept);
+}
+
+template <class Files, class Runner>
 void basic_wal<Files, Runner>::shed_superseded() noexcept {
     if (is_open()) parts_->engine->shed_superseded();
 }

@@ -1,0 +1,68 @@
+#pragma once
+// Measures how large the shared log may grow on its disk. The budget and reclaim derive their
+// limits from this *capacity*, which shrinks as snapshots and other files take more of the disk.
+//
+//   | other files | records | the wal's prepared files, and free space |
+//                 |◀────────── capacity ──────────▶|◀─ two segments ──▶|
+//
+// The last two segments are reserved for votes, for reclaim's copies and for snapshots.
+
+#include <raftkit/storage/shared/detail/inner_storage.hpp>
+#include <raftkit/storage/shared/detail/writer.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail::shared_disk {
+
+// Stands for a size without a limit. It is low enough to keep the arithmetic from overflowing.
+inline constexpr u64 unlimited_bytes = u64{1} << 60;
+
+class space_meter {
+public:
+    space_meter(const log_state& log, inner_storage& inner) noexcept : log_(&log), inner_(&inner) {}
+
+    // Must be called after the replay. `segment_bytes` is 0 if the size of a file is unknown.
+    void start(u64 segment_bytes) noexcept {
+        segment_bytes_ = segment_bytes != 0 ? segment_bytes : log_->options.reclaim_bytes_min / 4;
+        // If live entries have filled the disk, only snapshots can free it, so they get even the
+        // last spare. A running log keeps that spare for votes, because the application that is
+        // filling the disk would take its space.
+        measure(log_->contents.extents.live_bytes() >= segment_bytes_ ? 0 : 1);
+    }
+    // Repeats the measurement if it is old. The log's own writes do not change the capacity.
+    void update(instant now) noexcept {
+        if (now < measure_at_) return;
+        measure_at_ = now + milliseconds(100);
+        measure(1);
+    }
+
+    u64 segment_bytes() const noexcept { return segment_bytes_; }
+    u64 capacity() const noexcept { return capacity_; }
+    // Returns whether copies of `bytes` fit. Unlike entries, they may use the wal's last spare, but
+    // they leave a part of the free space to snapshots. Queries the file system.
+    bool fits_copies(u64 bytes) noexcept {
+        const std::optional<disk_space> space = inner_->space();
+        return !space || bytes + std::min(space->free, segment_bytes_) / 2 <= unused_bytes(*space);
+    }
+
+private:
+    void measure(u32 spares_kept) noexcept {
+        const std::optional<disk_space> space = inner_->space();
+        if (!space) return;
+        if (space->free < segment_bytes_ / 2) inner_->release_spares(spares_kept);
+        const u64 total = log_->contents.extents.bytes() + unused_bytes(*space);
+        capacity_ = std::max(total, 3 * segment_bytes_) - 2 * segment_bytes_;
+    }
+    u64 unused_bytes(const disk_space& space) const noexcept {
+        const u64 bytes = std::min(space.free, unlimited_bytes) + space.prepared;
+        return bytes - std::min(bytes, log_->writer.pending_bytes());
+    }
+
+    const log_state* log_;
+    inner_storage* inner_;
+    u64 segment_bytes_ = 0;
+    u64 capacity_ = unlimited_bytes;
+    instant measure_at_;
+};
+
+}  // namespace detail::shared_disk
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,113 @@
+// A shared log with the default limits adapts to a small disk, which it shares with snapshots.
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <deque>
+
+#include <storage/shared/fixture.hpp>
+
+namespace shared_log_space_test {
+
+using namespace shared_log_fixture;
+
+struct finite_host {
+    static constexpr u64 segment_bytes = 32U << 10, disk_bytes = 16 * segment_bytes;
+    static constexpr u32 entry_bytes = 2000;
+
+    finite_host() {
+        disk.set_capacity(disk_bytes);
+        restart();
+    }
+    void restart() {
+        groups.clear();
+        wal_options files = small_segments();
+        files.segment_bytes = segment_bytes;
+        files.spare_segments = 2;
+        REQUIRE(host.emplace(disk, shared_log_options{.read_bytes = 4096}, files).open());
+        for (u64 id = 1; id <= 4; ++id) REQUIRE(groups.emplace_back(*host, id).open());
+    }
+    u64 free_bytes() { return *disk.files().free_bytes("/host"); }
+    u64 last_of(const test_group& group) const {
+        return host->log.find(group.id)->last.index.value;
+    }
+    // Lets time pass. A group compacts its log on request, if its snapshot would fit on the disk.
+    void wait(int steps) {
+        for (; steps != 0; --steps) {
+            host->pass(milliseconds(100));
+            // The simulated disk frees a deleted file only when its directory is synced.
+            REQUIRE(disk.files().sync_directory("/host/log"));
+            for (test_group& group : groups) {
+                if (group.id != stalled && group.log.wants_compaction() &&
+                    free_bytes() >= segment_bytes / 2)
+                    group.log.compact(base_at(last_of(group), 1));
+            }
+        }
+    }
+    bool append(test_group& group) {
+        const bool fits = group.log.ready_for(entry_bytes);
+        if (fits) group.append(last_of(group) + 1, 1, 1, 7, entry_bytes);
+        wait(1);
+        return fits;
+    }
+    // Writes twice the size of the disk. Only the stalled group may reject an entry.
+    void check_writes_continue(u64 free_min) {
+        for (u64 count = 0; count < 2 * disk_bytes / entry_bytes; ++count) {
+            test_group& group = groups[count % groups.size()];
+            CAPTURE(count);
+            REQUIRE((append(group) || group.id == stalled));
+            REQUIRE(free_bytes() >= free_min);
+        }
+    }
+    // Writes ten segments of live entries, and then lets other files take all free space.
+    void fill_disk() {
+        disk.set_capacity(sim_disk::unlimited);
+        for (u64 count = 0; count < 10 * segment_bytes / entry_bytes; ++count)
+            REQUIRE(append(groups[count % groups.size()]));
+        wait(10);
+        disk.set_capacity(disk.used_bytes());
+    }
+
+    sim_disk disk{1};
+    std::optional<test_host> host;
+    std::deque<test_group> groups;
+    u64 stalled = 0;  // The id of a group that cannot compact its log.
+};
+
+TEST_CASE_FIXTURE(finite_host, "the log leaves a part of a small disk to snapshots") {
+    check_writes_continue(disk_bytes / 4);
+}
+
+TEST_CASE_FIXTURE(finite_host,
+                  "a group that cannot compact does not take the disk from the others") {
+    stalled = 1;
+    while (append(groups[0])) REQUIRE(last_of(groups[0]) * entry_bytes < disk_bytes / 2);
+    check_writes_continue(segment_bytes / 2);
+    const u64 last = last_of(groups[0]);
+    CHECK(groups[0].marks(1, last) == std::vector<u8>(last, 7));
+}
+
+TEST_CASE_FIXTURE(finite_host, "the log gives up a spare when other files fill the disk") {
+    fill_disk();
+    wait(50);
+    check_writes_continue(segment_bytes);
+}
+
+TEST_CASE_FIXTURE(finite_host,
+                  "the log gives up its last spare only when it opens on a full disk") {
+    fill_disk();
+    groups.clear();
+    wait(10);
+    disk.set_capacity(disk.used_bytes());
+    wait(10);
+    disk.set_capacity(disk.used_bytes());
+    const auto is_spare = [](const std::string& path) {
+        return path.starts_with("host/log/spare-");
+    };
+    CHECK(std::ranges::count_if(disk.paths(), is_spare) == 1);
+    restart();
+    wait(50);
+    check_writes_continue(segment_bytes);
+}
+
+}  // namespace shared_log_space_test
