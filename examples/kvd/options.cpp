@@ -16,6 +16,14 @@ constexpr serving::option_row rows[] = {
      [](serving::options& o, const std::string& t) {
          return serving::take_number(t, 1, groups_max, of(o).groups);
      }},
+    {"repair", "yes|no",
+     "with --groups, let a group fetch corrupt log entries and snapshots again from its other "
+     "members, instead of stopping the node (default: no)",
+     [](serving::options& o, const std::string& t) -> std::string {
+         if (t != "yes" && t != "no") return "expected yes or no, " + serving::not_this(t);
+         of(o).repair = t == "yes";
+         return {};
+     }},
     {"max-memory", "BYTES",
      "reject writes that would grow the keys and values beyond BYTES in total; 0 means no limit "
      "(default: 0)",
@@ -64,9 +72,10 @@ std::string add_to_every_group(const std::string& id, const std::string& address
     return "RAFT <group> ADD " + id + " " + address + " VOTER, for every group";
 }
 
-// Returns why the other options cannot be combined with --groups, or "".
+// Returns why the other options conflict with the presence or absence of --groups, or "".
 std::string check_sharding(const options& opts) {
     constexpr raftkit::u64 value_bytes_max = 30u << 20;  // The shared log takes entries of 32 MiB.
+    if (opts.groups == 0) return opts.repair ? "--repair yes needs --groups" : "";
     if (opts.priority != options().priority) {
         return "--priority cannot be combined with --groups, which sets the priorities so that the "
                "leaders spread evenly over the nodes";
@@ -93,7 +102,7 @@ parsed parse_options(int count, char** arguments) {
         serving::parse_options(program, made.values, count, arguments);
     made.values.add_and_promote = made.values.groups == 0 ? add_and_promote : add_to_every_group;
     made.values.found_request = "RAFT FOUND";
-    if (made.want != wish::run || made.values.groups == 0) return made;
+    if (made.want != wish::run) return made;
     made.message = check_sharding(made.values);
     if (!made.message.empty()) made.want = wish::wrong;
     return made;

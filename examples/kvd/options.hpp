@@ -13,6 +13,7 @@ struct options : serving::options {
     follower_reads follower = follower_reads::redirect;
     raftkit::u64 staleness_ms = 0;
     raftkit::u64 groups = 0;  ///< The value of --groups, or 0 if the flag was not given.
+    bool repair = false;      ///< The value of --repair.
 
     /// Returns the limit for a log entry, which holds a value, an MSET or a transaction.
     raftkit::u64 command_bytes_max() const { return value_bytes_max + (1u << 20); }

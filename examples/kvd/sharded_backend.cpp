@@ -48,16 +48,27 @@ struct group_log_lines : hosting::group_observer {
     }
 };
 
+// The corruption policy that --repair selects.
+struct optional_repair {
+    static constexpr bool repairs = true;
+    raftkit::damage_verdict decide(const raftkit::damage&) const noexcept {
+        return enabled ? raftkit::damage_verdict::repair : raftkit::damage_verdict::refuse;
+    }
+    bool enabled = false;
+};
+
 struct group_policies : hosting::policies {
     group_policies(hosting::policies defaults, const options& opts)
         : hosting::policies(std::move(defaults)),
           observer{{group_log_lines{hosting::policies::observer}, {}, {}}} {
         serving::apply_snapshot_options(opts, *this);
+        corruption.enabled = opts.repair;
         std::get<serving::cluster_view>(observer.observers).election_timeout = opts.election_max;
     }
 
     serving::snapshot_trigger trigger{};
     raftkit::compaction::trailing compaction{};
+    optional_repair corruption{};
     raftkit::tee<group_log_lines, serving::cluster_view, serving::snapshot_sends> observer;
 };
 
@@ -99,6 +110,19 @@ int say_corrupt(const char* prefix, const options& opts, const std::string& file
         "Both methods can lose the latest writes\n",
         prefix, place.c_str(), raftkit::server_tools::corruption_text(what).c_str(),
         std::to_string(opts.id.value).c_str());
+    return 3;
+}
+
+// Reports corruption that affects only one group, whose other members may have the data.
+int say_repairable(const char* prefix, const options& opts, const raftkit::damage& found) {
+    const std::string place = serving::corruption_location(
+        found.file.empty() ? opts.data : found.file, found.offset, found.where);
+    serving::say(
+        "%s: data directory damaged: %s: %s. Keep the directory, and check the disk. If the group "
+        "has other voters, restart this node with --repair yes to fetch the group's data from "
+        "them. Otherwise run inspect recover, or restore a backup with --begin-with. Both methods "
+        "can lose the latest writes\n",
+        prefix, place.c_str(), raftkit::server_tools::corruption_text(found.where).c_str());
     return 3;
 }
 
@@ -301,8 +325,11 @@ int sharded_backend::say_group_failed(replica& failed, const raftkit::error& why
     const std::string prefix =
         std::string(program_) + ": group " + std::to_string(failed.group.number);
     const options& opts = server_->values();
-    if (const raftkit::damage* found = failed.node.found())
+    if (const raftkit::damage* found = failed.node.found();
+        found != nullptr && why.code == raftkit::errc::corrupt) {
+        if (!opts.repair) return say_repairable(prefix.c_str(), opts, *found);
         return say_corrupt(prefix.c_str(), opts, found->file, found->offset, found->where);
+    }
     if (!failed.hosted.closed()) return say_open_failed(prefix.c_str(), opts, why);
     serving::say("%s: stopped: %s\n", prefix.c_str(), to_string(why).c_str());
     return why.code == raftkit::errc::foreign ? 3 : 1;  // A restart would not help.

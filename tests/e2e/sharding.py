@@ -541,6 +541,26 @@ def test_wiped_node():
         assert "was removed" not in wiped.log_text()
 
 
+def test_repair():
+    """a node with a corrupt entry in one group advises --repair yes, which fetches that entry again"""
+    with Sharded() as cluster:
+        node = cluster.nodes[1]
+        for count, (key, value) in enumerate(zip(keys_in(1, 4), ["first", "the corrupt entry", "later", "last"]), 1):
+            cluster.put(key, value)
+            wait_until(lambda: groups_of(node)[1]["keys"] == str(count), "the node to apply the write")
+        node.kill()
+        for segment in Path(node.data, "log").glob("wal-*"):
+            if (offset := segment.read_bytes().rfind(b"the corrupt entry")) >= 0:
+                with segment.open("r+b") as file:
+                    file.seek(offset)
+                    file.write(b"#")
+        code, line = failed_start(node)
+        assert code == 3 and "group 1" in line and "--repair yes" in line, line
+        node.start("--repair", "yes")
+        cluster.wait_until_ready()
+        assert groups_of(node)[1]["keys"] == "4"
+
+
 def test_tls_and_users():
     """the nodes connect with TLS, and a group number does not bypass the permissions of RAFT"""
     need_tls()
