@@ -174,7 +174,8 @@ inline constexpr struct snapshot_error_group : error_group {
         "the snapshot is incremental and cannot be restored by itself",
         "Open the store through chained<>"};
     message needs_exactly_once{"snapshot: it has a deduplication table",
-        "the snapshot comes from a state machine inside exactly_once, but this one is not wrapped",
+        "the snapshot has a deduplication table for idempotent requests, which this application's "
+        "state machine does not support",
         "Wrap the state machine in exactly_once, as in the cluster that wrote the snapshot"};
     message base_missing{"snapshot: the base of a delta is missing",
         "the snapshot is incremental and needs [@|an earlier snapshot] in the same directory",
