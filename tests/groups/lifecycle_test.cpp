@@ -275,6 +275,22 @@ TEST_CASE("threads open, use, close and remove groups while the host stops") {
     }
 }
 
+TEST_CASE("a host whose directory is deleted stops all of its groups") {
+    hosts site(1);
+    site.use_long_election_timeouts();
+    site.start_all();
+    replicas<> busy = site.create(1, {1}), idle = site.create(2, {1});
+    busy.add("one");
+    idle.add("two");
+    REQUIRE(eventually([&] {
+        std::error_code in_use;  // The log may be creating a spare segment.
+        std::filesystem::remove_all(site.directory(1), in_use);
+        return !busy[1].execute("three", hang_timeout) && idle[1].status().stop_cause;
+    }));
+    CHECK_FALSE(idle[1].status().ready());
+    check_error(idle[1].status().stop_cause, errc::io, "was deleted while");
+}
+
 TEST_CASE("add_peer() lets members() name a host that started later") {
     hosts site(2);
     host_options options = site.options(1);

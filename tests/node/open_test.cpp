@@ -73,6 +73,22 @@ TEST_CASE("a machine that was opened keeps what it was told, also over a restart
     }
 }
 
+TEST_CASE("a node whose data directory is deleted stops, and names the file") {
+    directory files;
+    const std::string data = files.path + "/data";
+    auto node = open<words>(alone(data));
+    REQUIRE(node);
+    REQUIRE(node->call("word", hang_timeout));
+    REQUIRE(loop_cluster::eventually([&] {
+        std::error_code in_use;  // The log may be creating a spare segment.
+        std::filesystem::remove_all(data, in_use);
+        return !node->call("", hang_timeout) && node->status().stop_cause;
+    }));
+    CHECK_FALSE(node->status().ready());
+    const std::string message = to_string(node->status().stop_cause);
+    CHECK_MESSAGE(message.find("the log file " + data) != std::string::npos, message);
+}
+
 TEST_CASE("the numbers of log, connections and node are set, and checked, through open()") {
     directory files;
     open_options asked = alone(files.path);

@@ -115,6 +115,8 @@ public:
     bool suits_direct_writes(const std::string& directory) noexcept {
         return detail::suits_direct_writes(directory.c_str());
     }
+    /// Returns true if `file`, which was named `path`, has been deleted while it was open.
+    bool is_deleted(handle& file, const std::string& path) noexcept;
     // Some descriptors of the process are kept for these calls from now on.
     void keep_descriptors() noexcept { detail::descriptors_for_files.enable(); }
 
@@ -340,6 +342,14 @@ inline result<u64> posix_files::size(handle& file) noexcept {
     if (::fstat(file.fd(), &seen) != 0)
         return detail::handle_error(detail::io_errors.size, errno, file.fd());
     return static_cast<u64>(seen.st_size);
+}
+
+// The path confirms the result, in case a file system does not maintain link counts.
+inline bool posix_files::is_deleted(handle& file, const std::string& path) noexcept {
+    struct stat opened {};
+    if (::fstat(file.fd(), &opened) != 0 || opened.st_nlink != 0) return false;
+    struct stat named {};
+    return ::stat(path.c_str(), &named) != 0 ? errno == ENOENT : named.st_ino != opened.st_ino;
 }
 
 inline result<void> posix_files::truncate(handle& file, u64 bytes) noexcept {

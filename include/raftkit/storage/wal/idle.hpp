@@ -69,9 +69,11 @@ instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
     return now;
 }
 
-// Fails the log if a rename or directory sync has failed in the background.
+// Fails the log if its current segment has been deleted, or if a rename or directory sync has
+// failed in the background.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::check_background() noexcept {
+    if (!failed_) failed_ = writer_.check_not_deleted(clock_);
     if (!background_failed_.load() || failed_) return;
     RAFTKIT_MARK(wal_failed);
     const std::lock_guard hold(guard_);

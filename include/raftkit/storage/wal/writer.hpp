@@ -78,6 +78,19 @@ public:
         unsynced_page_ = false;
         return {};
     }
+    /// Fails if the current segment has been deleted, which no write or sync would report. Looks at
+    /// the file at most four times a second.
+    error check_not_deleted([[maybe_unused]] const auto& clock) noexcept {
+        if constexpr (requires { files_.is_deleted(file_.handle, path_); }) {
+            const instant now = clock.now();
+            if (now < next_deletion_check_) return {};
+            next_deletion_check_ = now + milliseconds(250);
+            name_file(path_, options_->directory, {file_kind::segment, header_.seq});
+            if (files_.is_deleted(file_.handle, path_))
+                return detail::about({errc::io, 0, detail::io_errors.log_deleted}, path_);
+        }
+        return {};
+    }
     // A sync or a change of names has failed, and proves nothing if it is tried again.
     bool spoilt() const noexcept { return spoilt_; }
 
@@ -131,6 +144,7 @@ private:
     chain_place at_;
     u64 durable_ = 0;  // the highest frame that is known to be on disk
     u64 zeroed_ = 0;   // the file has no holes below this
+    instant next_deletion_check_;
     std::string path_, other_path_;
     std::array<std::byte, frame_header_bytes> frame_bytes_{};
     std::array<std::byte, page_bytes> page_{};

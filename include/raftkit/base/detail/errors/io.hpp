@@ -16,6 +16,11 @@ inline constexpr struct io_error_group : error_group {
     message child_read{"io/child.read", "can't read from the child process that writes a snapshot"};
     message child_exited{"io/child: it ended early",
         "the child process that was writing a snapshot exited before it had finished"};
+    message log_deleted{"io/files.is_deleted",
+        "[the log file @|a log file] was deleted while the node was running, so its entries would "
+        "not survive a restart",
+        "Find out what deleted the file, such as a cleaner of temporary files. Then replace this "
+        "member, or restore a backup if the cluster has no other member"};
     message free_bytes{"io/files.free_bytes", "can't determine the free space[ in @]"};
     message list{"io/files.list", "can't list [the directory @|a directory]"};
     message lock{"io/files.lock", "can't lock [@|a file]"};
