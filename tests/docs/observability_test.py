@@ -98,7 +98,9 @@ def fields_of(name: str, text: str) -> set[str]:
 
 def values_of(name: str, text: str) -> set[str]:
     """Returns the enumerators of an enumeration, except for `none`."""
-    body = first_match(rf"enum class {name.rpartition('::')[2]} : u8 \{{(.*?)\}}", text)
+    space, _, enum = name.rpartition("::")
+    scope = text[text.index(f"namespace {space} {{"):] if f"namespace {space} {{" in text else text
+    body = first_match(rf"enum class {enum} : u8 \{{(.*?)\}}", scope)
     return set(re.findall(r"\w+", body)) - {"none"}
 
 

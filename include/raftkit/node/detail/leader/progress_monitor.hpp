@@ -111,7 +111,7 @@ private:
         if (now.stable < now.last) write_.index = now.last;
     }
     bool log_lags_followers() const noexcept {
-        if (slow_writes_.count >= 4 && slow_writes_.lag >= stall_limit()) return true;
+        if (slow_writes_.count >= 4 && slow_writes_.lag >= timeout() * 2) return true;
         const duration shortest = std::clamp(seconds(1), timeout(), timeout() * 2);
         return write_.lag >= std::clamp(write_.followers_took * 2, shortest, stall_limit());
     }
