@@ -200,7 +200,7 @@ private:
     std::string growth_refusal(const command_row& row, words args, bool anywhere = false) const;
     void will_append(growth& by, const command_row& row, words args);
     raftkit::u64 returned_bytes(const command_row& row, words args, raftkit::u64 written) const;
-    /// Returns an upper bound on the stored values in the reply to a command that enters the log now.
+    /// Returns an upper bound on the stored values in the reply to a command proposed now.
     raftkit::u64 expected_reply_bytes(const command_row& row, words args) const {
         return returned_bytes(row, args, 0);
     }

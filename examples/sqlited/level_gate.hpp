@@ -1,5 +1,5 @@
 #pragma once
-// Chooses the kind of log entry for a client's request. The rules of a release are used only once the
+// Chooses the kind of log entry for a client's request. The rules of a release apply only once the
 // cluster has agreed on its command version, which happens when the feature level is raised. Until
 // then, a request becomes an entry that the older members execute in the same way.
 
@@ -10,7 +10,7 @@ namespace sqlited {
 /// Returns the current time, a new random seed, and the step limit of one request.
 surroundings current_surroundings();
 
-/// Proposes the entry that `encode` returns for the rules of 0.4, or for those of 0.3 if the cluster
+/// Proposes the entry that `encode` returns for the rules of 0.4, or those of 0.3 if the cluster
 /// has not agreed on 0.4. `then` receives `incompatible` if the cluster has agreed on neither.
 void propose_with_newest_rules(server& host, std::function<std::string(surroundings)> encode,
                                raftkit::duration timeout, server::answered then);

@@ -1,6 +1,6 @@
 #pragma once
 // Limits the memory that SQLite allocates for one request. A program that links this file gives
-// SQLite an allocator that counts the requested sizes, which do not depend on the state of the heap.
+// SQLite an allocator that counts the requested sizes, which do not depend on the heap's state.
 
 #include "connection.hpp"
 

@@ -75,13 +75,6 @@ def test_replies_of_writes():
         assert node.memory("VmHWM") < 100
 
 
-def test_empty_appends():
-    """several APPENDs of nothing to one key can be in progress at once"""
-    with Cluster(1) as cluster, cluster.leader().connect() as client:
-        client.send(encode("APPEND", "k", "") * 100)
-        assert [client.read() for _ in range(100)] == [0] * 100
-
-
 def test_waiting_client_stays():
     """a client whose large request waits for memory is not disconnected with the clients that do not read"""
     with Cluster(1, ["--max-client-memory", 6 * MB]) as cluster:

@@ -1,5 +1,6 @@
 // The state that a cluster of kvd agrees on, by itself: entries of its log go in, replies and
 // snapshots come out.
+#include <kvd/growth.hpp>
 #include <kvd/keyspace.hpp>
 
 #include <doctest/doctest.h>
@@ -70,4 +71,11 @@ TEST_CASE("COMMAND tells cluster clients which commands to send to all shards") 
         kvd::describe(row, reply);
         CHECK((text.find("all_shards") != text.npos) == (name == "dbsize" || name == "flushall"));
     }
+}
+
+TEST_CASE("an empty APPEND has no share in the pending growth of its key") {
+    kvd::growing_values growing;
+    kvd::growth empty;
+    empty.add(growing, "key", 0);
+    CHECK(growing.empty());
 }

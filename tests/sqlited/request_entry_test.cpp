@@ -26,8 +26,13 @@ sqlite3_int64 value_of(const member& node, const std::string& sql) {
     return *value;
 }
 
+// With SQLite 3.46 or later, a load under the rules of 0.3 always fails.
+surroundings oldest_rules_that_load() {
+    return sqlite3_libversion_number() < 3'046'000 ? then : then_in_0_4;
+}
+
 std::string upload(member& node, const std::string& bytes, std::size_t chunk = 100,
-                   const surroundings& around = then) {
+                   const surroundings& around = oldest_rules_that_load()) {
     for (std::size_t offset = 0; offset < bytes.size(); offset += chunk)
         node.entry(entry_of_piece(7, offset, bytes.substr(offset, chunk)));
     return node.entry(entry_of_commit(around, 7, bytes.size()));
@@ -308,7 +313,7 @@ TEST_CASE("the constraints of a loaded database are checked at the time of the e
 
     const char* const by_older_rules =
         sqlite3_libversion_number() < 3'046'000 ? "{}" : "sqlited 0.4";
-    CHECK(mentions(upload(node, file, 4096), by_older_rules));
+    CHECK(mentions(upload(node, file, 4096, then), by_older_rules));
     node.entry(entry_of_piece(1, 0, file));
     CHECK(mentions(node.entry(entry_of_end(1, file.size(), then.unix_ms)), by_older_rules));
 }
@@ -323,7 +328,7 @@ TEST_CASE("a dump may use unistr() under the rules of 0.4") {
     CHECK(mentions(rows(*node.machine, "SELECT hex(a) FROM t"), "610A625C75"));
     for (const char* malformed : {R"(\)", R"(\u00)", R"(\u00zz)"})
         CHECK(mentions(upload(node, dump_of(malformed), 100, then_in_0_4), "the dump fails"));
-    CHECK(mentions(upload(node, dump_of("a")), "error"));
+    CHECK(mentions(upload(node, dump_of("a"), 100, then), "error"));
 }
 
 TEST_CASE("a deep full-text search is rejected, and an entry of 0.3 keeps its result") {
@@ -348,7 +353,7 @@ TEST_CASE(
     member node(place.path);
     node.request("CREATE TABLE t(a)", "INSERT INTO t VALUES(zeroblob(15000000))");
     std::string wide = "SELECT length(max(a";
-    for (int copy = 0; copy < 20; ++copy) wide += ", a";
+    for (int copy = 0; copy < 20; ++copy) wide += ", a || " + std::to_string(copy);
     wide += ")) FROM t";
     const std::string statements = list_of("INSERT INTO t VALUES(1)", wide);
     for (const request_flags flags : {request_flags::none, request_flags::independent})

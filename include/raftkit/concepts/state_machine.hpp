@@ -151,7 +151,7 @@ error apply_commands(M& machine, const run_view& commands, reply_sink& replies,
     } else {
         for (const command each : range) {
             if (const error why = call(each)) return why;
-            // Only log_feed passes `failed`. Another caller may be a wrapper that reads the replies.
+            // Only log_feed passes `failed`. Another caller may be a wrapper that reads replies.
             if (failed != nullptr) replies.discard_unawaited();
         }
         return {};
