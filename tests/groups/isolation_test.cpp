@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <deque>
+#include <fstream>
 
 #include <groups/support/hosts.hpp>
 
@@ -47,10 +48,12 @@ struct gated {
     }
     result<image> capture() const { return image{blocker}; }
     result<restore_writer> restore(const snapshot_meta& /*meta*/) {
+        if (!can_restore) return error{errc::io};
         return restore_writer{blocker};
     }
 
     gate* blocker = nullptr;
+    bool can_restore = true;
 };
 
 struct gated_hosts {
@@ -83,6 +86,7 @@ TEST_CASE("a group saves and restarts while more saves hang than the host has th
             return all.blocker.arrivals == id;
         }));
     }
+    CHECK(eventually([&] { return all.site.metric(1, "host_snapshot_step_seconds") > 0; }));
     must(all.create(6, false).snapshot(hang_timeout));
     all.groups.pop_back();
     all.create(6, false);
@@ -108,6 +112,80 @@ TEST_CASE("a group installs a snapshot while more installs hang than either host
     REQUIRE(eventually([&] { return all.blocker.arrivals == 5; }));
     const replicated<gated>& healthy = copy_to_host_2(6, false);
     CHECK(eventually([&] { return healthy.status().snapshots_installed == 1; }));
+}
+
+TEST_CASE("a group that cannot compact rejects commands alone, and does not blame the disk") {
+    gated_hosts all(1);
+    all.site.disk.segment_bytes = 4U << 20;
+    all.site.common.live_log_bytes_max = 256U << 10;
+    all.site.start(1);
+    replicated<gated>& stalled = all.create(1, true);
+    const std::string large(64U << 10, 'x');
+    error why;
+    REQUIRE(eventually([&] { return bool(why = stalled.execute(large, hang_timeout).why()); }));
+    check_error(why, errc::busy, "its share of the host's log");
+    replicated<gated>& healthy = all.create(2, false);
+    CHECK(eventually([&] { return all.site.metric(1, "host_unhealthy_groups") == 1; }));
+    must(healthy.execute(large, hang_timeout));
+
+    all.blocker.open();
+    CHECK(eventually([&] { return bool(stalled.execute(large, hang_timeout)); }));
+    CHECK(eventually([&] { return all.site.metric(1, "host_unhealthy_groups") == 0; }));
+}
+
+TEST_CASE("a host counts a failed group until it is reopened or removed, and unready groups") {
+    gated_hosts all(2);
+    group_host& host = all.site.start(1);
+    const auto reaches = [&](const char* name, u64 value) {
+        return eventually([&] { return all.site.metric(1, name) == value; });
+    };
+    for (u64 id = 1; id <= 2; ++id) must(all.create(id, false).snapshot(hang_timeout));
+    CHECK(reaches("host_snapshot_bytes", 2));
+    all.open(1, group_options(3).members({1, 2}), false);
+    CHECK(reaches("host_unready_groups", 1));
+    CHECK(all.site.metric(1, "host_failed_groups") == 0);
+
+    all.groups.clear();
+    for (u64 id = 1; id <= 2; ++id) {
+        const auto broken = must(host.open<gated>(group_options(id), {.can_restore = false}));
+        REQUIRE(eventually([&] { return broken.status().phase == node_phase::stopped; }));
+    }
+    CHECK(all.site.metric(1, "host_failed_groups") == 2);
+    all.create(1, false);
+    must(host.remove(2, hang_timeout));
+    CHECK(all.site.metric(1, "host_failed_groups") == 0);
+}
+
+TEST_CASE("every shipped alert has a rule that reads only metrics which a host exports") {
+    gated_hosts all(1);
+    group_host& host = all.site.start(1);
+    must(all.create(1, false).snapshot(hang_timeout));
+    std::string exported;
+    host.metrics(exported);
+    const auto is_exported = [&](const std::string& name) {
+        // The first of these prefixes appears once a group has an archive, and kvd adds the others.
+        for (const char* prefix : {"raftkit_archive_", "raftkit_certificate_", "raftkit_tls_",
+                                   "raftkit_users_", "raftkit_port_"}) {
+            if (name.starts_with(prefix)) return true;
+        }
+        return exported.find("\n" + name + "{") != std::string::npos;
+    };
+
+    std::vector<std::pair<std::string, bool>> rules;
+    std::ifstream file(RAFTKIT_SOURCE_DIRECTORY "/examples/prometheus/alerts.yml");
+    for (std::string line; std::getline(file, line);) {
+        line = line.substr(0, line.find('#'));
+        if (line.find("- alert:") != std::string::npos) rules.emplace_back(line, true);
+        for (std::size_t at = line.find("raftkit_"); at != std::string::npos;) {
+            const std::size_t end = line.find_first_not_of("abcdefghijklmnopqrstuvwxyz_", at);
+            rules.back().second &= is_exported(line.substr(at, end - at));
+            at = line.find("raftkit_", end);
+        }
+    }
+    std::map<std::string, bool> alerts;
+    for (const auto& [name, can_fire] : rules) alerts[name] |= can_fire;
+    CHECK(alerts.size() > 20);
+    for (const auto& alert : alerts) CHECK_MESSAGE(alert.second, alert.first);
 }
 
 }  // namespace isolation_tests
