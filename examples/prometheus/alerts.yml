@@ -53,6 +53,12 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} has had {{ $value }} elections in 10 minutes. Check its disks and its network"
 
+      - alert: RaftForeignNode
+        expr: raftkit_foreign_peer_id != 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} of group {{ $labels.group }} rejects node {{ $value }}, which belongs to an unrelated cluster. Check that node's address and data directory"
+
       # Snapshots can be an hour or 100,000 entries apart, so the absence of a snapshot is not an error.
       # A single failure leaves the 15-minute window before the alert fires. The `unless` term counts a series
       # that begins with a failure, such as that of a custom cause; increase() would miss that failure.
@@ -225,6 +231,12 @@ groups:
         labels: {severity: warning, scope: host}
         annotations:
           summary: "Host {{ $labels.node }} sees frequent elections in {{ $value }} of its groups. Check the disks and the network"
+
+      - alert: RaftForeignNode
+        expr: raftkit_host_foreign_peer_groups > 0
+        labels: {severity: warning, scope: host}
+        annotations:
+          summary: "Host {{ $labels.node }} rejects a node of an unrelated cluster in {{ $value }} of its groups. Its log output names the node"
 
       # Remove this rule if only the number of entries triggers snapshots, as in kvd.
       - alert: RaftSnapshotTooOld

@@ -329,6 +329,8 @@ tests:
       - {series: 'raftkit_host_unready_groups{group="0",node="2"}', values: '0x39 2'}
       - {series: 'raftkit_host_unstable_groups{group="0",node="1"}', values: '2x40'}
       - {series: 'raftkit_host_unstable_groups{group="0",node="2"}', values: '0x40'}
+      - {series: 'raftkit_host_foreign_peer_groups{group="0",node="1"}', values: '2x40'}
+      - {series: 'raftkit_host_foreign_peer_groups{group="0",node="2"}', values: '0x40'}
       - {series: 'raftkit_host_snapshot_age_seconds{group="0",node="1"}', values: '14400x40'}
       - {series: 'raftkit_host_snapshot_age_seconds{group="0",node="2"}', values: '3600x39 14400'}
       - {series: 'raftkit_host_snapshot_step_seconds{group="0",node="1"}', values: '600x40'}
@@ -371,6 +373,11 @@ tests:
           - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
             exp_annotations: {summary: "Host 1 sees frequent elections in 2 of its groups. Check the disks and the network"}
       - eval_time: 40m
+        alertname: RaftForeignNode
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
+            exp_annotations: {summary: "Host 1 rejects a node of an unrelated cluster in 2 of its groups. Its log output names the node"}
+      - eval_time: 40m
         alertname: RaftSnapshotTooOld
         exp_alerts:
           - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
@@ -412,6 +419,8 @@ tests:
       - {series: 'raftkit_health{group="1",node="2"}', values: '0x39 1'}
       - {series: 'raftkit_ready{group="1",node="1"}', values: '0x40'}
       - {series: 'raftkit_ready{group="1",node="2"}', values: '1x35 0x5'}
+      - {series: 'raftkit_foreign_peer_id{group="1",node="1"}', values: '3x40'}
+      - {series: 'raftkit_foreign_peer_id{group="1",node="2"}', values: '0x40'}
       - {series: 'raftkit_term{group="1",node="1"}', values: '1+2x40'}
       - {series: 'raftkit_term{group="2",node="1"}', values: '50x40'}
       - {series: 'raftkit_term{group="2",node="2"}', values: '0x35 50x5'}
@@ -436,3 +445,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: "1"}
             exp_annotations: {summary: "Group 1 has had 20 elections in 10 minutes. Check its disks and its network"}
+      - eval_time: 40m
+        alertname: RaftForeignNode
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 of group 1 rejects node 3, which belongs to an unrelated cluster. Check that node's address and data directory"}

@@ -14,7 +14,7 @@ namespace exposition {
 /// The fields of a `node_status` that core::status lacks. `known` is false without such a status.
 struct node_condition {
     bool known = false, ready = false;
-    u64 health = 0;
+    u64 health = 0, foreign_peer = 0;
 };
 
 struct reading {
@@ -113,6 +113,9 @@ inline constexpr metric metrics[] = {
      "What holds up the node's pending work: 0 nothing, 1 slow_log, 2 slow_apply, 3 slow_network, "
      "4 no_space, 5 no_quorum, 6 blocked.",
      gauge, unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(of.node.health))},
+    {"foreign_peer_id",
+     "Id of a node of an unrelated cluster that this node met in the last 30 seconds, or 0.", gauge,
+     unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(of.node.foreign_peer))},
     {"first_index", "First index in the log.", gauge, unit::number,
      RAFTKIT_SAMPLES(out.add(of.now.first.value))},
     {"last_index", "Last index in the log.", gauge, unit::number,

@@ -58,7 +58,7 @@ struct prometheus {
 private:
     static exposition::node_condition condition_of(const auto& now) noexcept {
         if constexpr (requires { now.readiness; })
-            return {true, now.ready(), static_cast<u64>(now.health)};
+            return {true, now.ready(), static_cast<u64>(now.health), now.foreign_peer.value};
         return {};
     }
     identity labels_for(const auto& now) const noexcept {

@@ -14,7 +14,7 @@ namespace detail {
 // The help texts in node/hosting/metric_table.hpp define these values.
 struct group_totals {
     u64 failed = 0, unready = 0, unhealthy = 0, unstable = 0;
-    u64 needing_operator = 0, with_pending_voters = 0;
+    u64 needing_operator = 0, with_pending_voters = 0, with_foreign_peer = 0;
     u64 snapshot_bytes = 0, snapshot_age_seconds = 0;
 };
 
@@ -60,6 +60,7 @@ public:
         if (!status.ready()) ++totals.unready;
         if (status.health != node_health::state::ok) ++totals.unhealthy;
         if (status.voters_away != 0) ++totals.with_pending_voters;
+        if (status.foreign_peer) ++totals.with_foreign_peer;
         totals.snapshot_bytes += status.snapshot_bytes;
 
         const auto found = open_.find(status.group);
