@@ -264,3 +264,46 @@ TEST_CASE("random requests execute at most once, not after `never`, and equally 
     }
     CHECK(seen.size() == 8);
 }
+
+TEST_CASE("a table reloads whatever request ids and replies it has been given") {
+    constexpr std::size_t lengths[] = {0, 1, 8, 64, 65, 255, 256, 300};
+    constexpr u64 numbers[] = {0, 1, 2, 3, 5, 7, 9, 11, ~u64{0} - 1, ~u64{0}};
+    for (u64 seed = 1; seed <= 30; ++seed) {
+        CAPTURE(seed);
+        prng random(seed);
+        const auto pick = [&](const auto& all) { return all[random.below(std::size(all))]; };
+        once::bounds limits = small_bounds;
+        limits.table_bytes = random.below(8000);
+        table_fixture log(limits);
+        for (int step = 0; step < 200; ++step) {
+            log.stamp += milliseconds(i64(random.below(300))).ns;
+            const std::size_t length = pick(lengths);
+            const std::string session(length, char(random.below(3)));
+            const instant deadlines[] = {{-1}, {}, never, log.table.log_time()};
+            request_key key = log.key(session, pick(numbers));
+            if (random.below(8) == 0) key.answered = pick(numbers);
+            if (random.below(8) == 0) key.until = pick(deadlines);
+            key.settles = random.below(8) == 0;
+            const bool forecast = once::table::forecast(log.table).executes(key, log.stamp);
+            const bool executed =
+                log.submit(key, std::string(random.below(80), 'r')) == verdict::execute;
+            REQUIRE((!executed || detail::is_valid_request_key(key)));
+            REQUIRE((!forecast || executed || session.empty()));
+            const std::vector<std::byte> bytes = log.table.encode();
+            const result<once::table> loaded = once::table::decode(bytes, limits);
+            REQUIRE(loaded);
+            REQUIRE(loaded->encode() == bytes);
+        }
+    }
+}
+
+TEST_CASE("a table in which an earlier version stored an overlong session loads and answers") {
+    table_fixture log;
+    const std::string valid(64, 'x'), overlong(65, 'x');
+    REQUIRE(log.submit(log.key(valid, 1)) == verdict::execute);
+    std::string bytes(as_text(log.table.encode()));
+    bytes.replace(bytes.find(valid) - 1, 1, {char{65}, 'x'});
+    log.table = once::table::decode(as_bytes(bytes), small_bounds).value();
+    CHECK(log.submit(log.key(overlong, 1)) == verdict::same_reply);
+    CHECK(log.submit(log.key(overlong, 2)) == verdict::never);
+}
