@@ -3,18 +3,20 @@
 # (several such lines: all are wanted) and has a cure under #ifdef FIXED, which must compile. So a
 # case can neither pass on a typo nor outlive the rule that it shows. A case that begins with
 # "// warning: " instead must compile even under -Werror, and print the sentence until it is cured.
+# A line "// modes: header_only precompiled" runs a case in those modes, with raftkit as a system
+# header, as an installed package is. Other cases run in header-only mode.
 
 find_program(RAFTKIT_GCC NAMES g++-12 g++)
 find_program(RAFTKIT_CLANG NAMES clang++-16 clang++)
 mark_as_advanced(RAFTKIT_GCC RAFTKIT_CLANG)
 
 # The cases share their headers, precompiled once for each compiler: that makes them five times
-# faster. raftkit_compile_fail(test compiler-name compiler [source])
+# faster. raftkit_compile_fail(test compiler-name compiler source [-DMODE=mode])
 function(raftkit_compile_fail test name compiler source)
     set(headers "${CMAKE_CURRENT_BINARY_DIR}/${name}/common.hpp")
     add_test(NAME "${test}"
         COMMAND "${CMAKE_COMMAND}" "-DCOMPILER=${compiler}" "-DSOURCE=${source}"
-            "-DHEADERS=${headers}" "-DINCLUDE=${PROJECT_SOURCE_DIR}/include"
+            "-DHEADERS=${headers}" "-DINCLUDE=${PROJECT_SOURCE_DIR}/include" ${ARGN}
             -P "${CMAKE_CURRENT_SOURCE_DIR}/check.cmake")
     set_tests_properties("${test}" PROPERTIES LABELS compile_fail)
     if(source)
@@ -34,7 +36,15 @@ foreach(name IN ITEMS gcc clang)
     raftkit_compile_fail("compile_fail/${name}/headers" ${name} "${${program}}" "")
     foreach(source IN LISTS cases)
         cmake_path(GET source STEM case)
-        raftkit_compile_fail("compile_fail/${name}/${case}" ${name} "${${program}}" "${source}")
+        set(test "compile_fail/${name}/${case}")
+        file(STRINGS "${source}" modes REGEX "^// modes: ")
+        string(REGEX MATCHALL "header_only|precompiled" modes "${modes}")
+        foreach(mode IN LISTS modes)
+            raftkit_compile_fail("${test}/${mode}" ${name} "${${program}}" "${source}" -DMODE=${mode})
+        endforeach()
+        if(NOT modes)
+            raftkit_compile_fail("${test}" ${name} "${${program}}" "${source}")
+        endif()
     endforeach()
 endforeach()
 

@@ -16,6 +16,12 @@ if(NOT SOURCE)  # gcc looks for FILE.gch beside FILE, clang does so too for -inc
     return()
 endif()
 list(APPEND compile -fsyntax-only)
+if(MODE)
+    list(APPEND compile -isystem "${INCLUDE}")
+endif()
+if(MODE STREQUAL "precompiled")
+    list(APPEND compile -DRAFTKIT_COMPILED)
+endif()
 
 file(STRINGS "${SOURCE}" warnings REGEX "^// warning: " ENCODING UTF-8)
 if(warnings)
@@ -35,7 +41,9 @@ if(warnings)
 endif()
 
 # Not for warnings: g++ 12 drops the diagnostic pragmas of a precompiled header.
-list(APPEND compile -include "${HEADERS}")
+if(NOT MODE)
+    list(APPEND compile -include "${HEADERS}")
+endif()
 
 file(STRINGS "${SOURCE}" sentences REGEX "^// expect: " ENCODING UTF-8)
 if(NOT sentences)

@@ -1,5 +1,6 @@
 // expect: raftkit: open() applies commands on the event loop, so `apply_on` cannot name another
 // expect: thread; use node<> with drive::loop instead; see docs/guides/threading.md
+// modes: header_only precompiled
 #include <raftkit/open.hpp>
 
 struct words {

@@ -3,6 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
+#include <memory>
+
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/snapshot/log_feed.hpp>
@@ -125,6 +128,36 @@ struct batch_alarm : stamps {
     instant due = never, rang;
 };
 
+struct large_state {
+    using command_set = typed::commands<>;
+    using cells = std::array<char, 9'000'000>;
+    const cells& snapshot() const { return *now; }
+    void restore(const cells& saved) const { *now = saved; }
+    std::unique_ptr<cells> now = std::make_unique<cells>();
+};
+
+struct write_only_state : old_leases {
+    struct serializer {
+        static std::size_t size(const auto&) { return 0; }
+        static void encode(const auto&, mutable_byte_span) {}
+        static result<void> decode(byte_span, auto&) { return error{errc::incompatible}; }
+    };
+};
+
+template <class Base, bool Receives>
+struct counts_memberships : Base {
+    static constexpr bool receives_membership = Receives;
+    void on_membership(log_id, const configuration&) { ++calls; }
+    int calls = 0;
+};
+
+template <class State, class Other>
+struct two_restores {
+    State snapshot() const { return {}; }
+    void restore(State&&) {}
+    void restore(const Other&) {}
+};
+
 }  // namespace
 
 TEST_CASE("a typed command is its little-endian id followed by its fields") {
@@ -202,6 +235,7 @@ TEST_CASE("a snapshot has a clock section only once the clock has started") {
 TEST_CASE("a state that could not be restored is not saved") {
     std::byte chunk[64];
     CHECK_FALSE(typed::adapter<deep_state>().capture()->next(chunk));
+    CHECK_FALSE(typed::adapter<write_only_state>().capture()->next(chunk));
 }
 
 TEST_CASE("a chain of incremental snapshots restores the newest clock") {
@@ -247,4 +281,32 @@ TEST_CASE("a state machine without timers cannot read a log or a snapshot that h
     with_clock.sections.emplace_back().name = core::clock_section_name;
     CHECK(check_readable<typed::adapter<old_leases>>(with_clock).code == errc::incompatible);
     CHECK_FALSE(check_readable<exactly_once<leases>>(with_clock));
+}
+
+TEST_CASE("a state that is larger than the stack is saved and restored") {
+    typed::adapter<large_state> saved, restored;
+    saved.machine().now->back() = 7;
+    std::string bytes(sizeof(large_state::cells) + 16, '\0');
+    bytes.resize(saved.capture()->next(std::as_writable_bytes(std::span(bytes)))->bytes);
+    REQUIRE_FALSE(restore_from(restored, {bytes}));
+    CHECK(restored.machine().now->back() == 7);
+}
+
+TEST_CASE_TEMPLATE("a state machine with snapshot() opts in to on_membership", Base, text_alarm,
+                   old_leases) {
+    static_assert(!membership_machine<typed::adapter<counts_memberships<Base, false>>>);
+    exactly_once<counts_memberships<Base, true>> wrapped;
+    wrapped.on_membership({}, {});
+    CHECK(wrapped->calls == 1);
+}
+
+TEST_CASE("only an overload of restore for a confusable type shows that the state type changed") {
+    using detail::restores_other_state;
+    CHECK(restores_other_state<two_restores<i64, u64>>);
+    CHECK(restores_other_state<two_restores<std::vector<i64>, std::vector<u64>>>);
+    CHECK(restores_other_state<two_restores<grant, lease_tests::expiry>>);
+    CHECK_FALSE(restores_other_state<leases>);
+    CHECK_FALSE(restores_other_state<two_restores<grant, grant>>);
+    CHECK_FALSE(restores_other_state<two_restores<grant, old_grant>>);
+    CHECK_FALSE(restores_other_state<two_restores<std::vector<i64>, std::string>>);
 }

@@ -243,6 +243,10 @@ template <class M>
 using machine_diagnosis =
     std::conditional_t<means_views<M>, diagnose_state_machine<M>, diagnose_simple_machine<M>>;
 
+template <class M>
+concept writes_copies =
+    requires(const simple_copy_of<M>& copy, byte_sink& into) { M::write(copy, into); };
+
 struct no_machine {
     void apply(std::string_view) {}
     std::string snapshot() const { return {}; }
@@ -258,12 +262,16 @@ class simple_adapter : public detail::schema_of<Machine> {
         "raftkit: the state machine implements both the full interface (state_machine) and the "
         "simple interface (simple_machine); implement only one; see docs/guides/state-machines.md");
     static_assert(detail::diagnose_machine_extras<Machine>::checked);
+    static constexpr bool ignores_write =
+        std::same_as<simple_copy_of<Machine>, std::string> && detail::writes_copies<Machine>;
+    static_assert(detail::check_members_with_snapshot<Machine, false, ignores_write>());
 
 public:
     using copy = simple_copy_of<Machine>;
     using image = detail::simple_image;
     using restore_writer = detail::simple_restore_writer;
-    static constexpr bool needs_time = !detail::applies_text<Machine>;
+    static constexpr bool needs_time =
+        !detail::applies_text<Machine> || detail::declares_needs_time<Machine>;
     static constexpr u32 commands = detail::commands_of<Machine>;
 
     simple_adapter() = default;
@@ -292,6 +300,11 @@ public:
         requires digesting_machine<Machine>
     {
         return machine_.digest();
+    }
+    void on_membership(log_id at, const configuration& now)
+        requires detail::receives_membership<Machine>
+    {
+        machine_.on_membership(at, now);
     }
 
     const Machine& machine() const noexcept { return machine_; }

@@ -3,6 +3,8 @@
 // docs/reference/serialization.md specifies the format and lists the supported types.
 
 #include <cstddef>
+#include <string_view>
+#include <vector>
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/result.hpp>
@@ -49,12 +51,25 @@ struct binary {
         return measure(value).version();
     }
 
-    /// Fails with `too_large` if decode() would reject the encoding of `value`, which happens if it
-    /// has more than 128 nested containers.
+    /// Fails if decode() would not restore `value` from its encoding: with `too_large` if it has
+    /// more than 128 nested containers, and with `incompatible` if a container cannot be rebuilt.
+    ///
+    /// The function encodes and decodes the value, unless all of its containers are strings,
+    /// vectors, or sets and maps whose keys are integers or strings.
     template <class T>
     static result<void> check(const T& value) {
-        if (!measure(value).too_deep()) return {};
-        return error{errc::too_large, 0, raftkit::detail::serialization_errors.too_deep};
+        using raftkit::detail::serialization_errors;
+        const auto original = measure(value);
+        if (original.too_deep()) return error{errc::too_large, 0, serialization_errors.too_deep};
+        if (!original.needs_trial()) return {};
+        std::vector<std::byte> bytes(original.size());
+        encode(value, bytes);
+        raftkit::detail::scratch<T> decoded;
+        const error why = decode(bytes, *decoded).why();
+        const error lossy{errc::incompatible, 0, serialization_errors.lossy_container};
+        if (!why) return measure(*decoded).capacities() == original.capacities() ? error{} : lossy;
+        if (std::string_view(why.where) == lossy.where) return lossy;
+        return error{errc::incompatible, 0, serialization_errors.unreadable_keys};
     }
 
 private:

@@ -49,6 +49,7 @@ private:
 namespace detail {
 
 inline constexpr std::size_t command_id_bytes = sizeof(u16);
+inline constexpr std::size_t command_stack_bytes_max = 16384;
 
 template <class Machine>
 struct serializer_choice {
@@ -97,9 +98,9 @@ bool decode_command(byte_span bytes, const Use& use) {
     if (bytes.size() < command_id_bytes) return false;
     bool decoded = false;
     Machine::command_set::find(load_le<u16>(bytes.data()), [&]<class Id>(Id) {
-        typename Id::type typed{};
-        decoded = bool(serializer_of<Machine>::decode(bytes.subspan(command_id_bytes), typed));
-        if (decoded) use(typed, Id::since);
+        scratch<typename Id::type, command_stack_bytes_max> typed;
+        decoded = bool(serializer_of<Machine>::decode(bytes.subspan(command_id_bytes), *typed));
+        if (decoded) use(*typed, Id::since);
     });
     return decoded;
 }
@@ -142,7 +143,8 @@ private:
 };
 // Twice the size of a fixed-size value is enough for its varints and field counts.
 template <class Value>
-using encoded_form = encoded_value<std::clamp<std::size_t>(2 * sizeof(Value) + 64, 256, 16384)>;
+using encoded_form =
+    encoded_value<std::clamp<std::size_t>(2 * sizeof(Value) + 64, 256, command_stack_bytes_max)>;
 
 }  // namespace detail
 

@@ -8,6 +8,7 @@
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/typed/detail/binary_encoder.hpp>
+#include <raftkit/typed/detail/scratch.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -59,7 +60,7 @@ private:
         } else if constexpr (is_instance<T, std::optional>) {
             bool present = false;
             value.reset();
-            return take(present) && (!present || take(value.emplace(typename T::value_type{})));
+            return take(present) && (!present || take(emplace_value(value)));
         } else if constexpr (is_instance<T, std::variant>) {
             return take_alternative(value, std::make_index_sequence<std::variant_size_v<T>>());
         } else if constexpr (is_fixed_array<T>) {
@@ -145,9 +146,32 @@ private:
         u64 index = 0;
         if (!take_varint(index)) return false;
         if (index >= sizeof...(Index)) return fail(serialization_errors.unknown_alternative);
-        return ((index == Index && take(value.template emplace<Index>(
-                                       std::variant_alternative_t<Index, Variant>{}))) ||
-                ...);
+        return ((index == Index && take(emplace_alternative<Index>(value))) || ...);
+    }
+
+    // A small value is moved from a temporary, because compilers can fail to see that a nested
+    // struct with default member initializers is default-constructible.
+    template <class T>
+    static constexpr bool built_in_place =
+        sizeof(T) > scratch_bytes_max&& std::is_default_constructible_v<T>;
+
+    template <class T>
+    static T& emplace_value(std::optional<T>& into) {
+        if constexpr (built_in_place<T>) {
+            return into.emplace();
+        } else {
+            return into.emplace(std::move(*scratch<T>()));
+        }
+    }
+
+    template <std::size_t Index, class Variant,
+              class T = std::variant_alternative_t<Index, Variant>>
+    static T& emplace_alternative(Variant& into) {
+        if constexpr (built_in_place<T>) {
+            return into.template emplace<Index>();
+        } else {
+            return into.template emplace<Index>(std::move(*scratch<T>()));
+        }
     }
 
     template <class T>
@@ -173,15 +197,16 @@ private:
         // Every element takes at least one byte.
         if (count > left()) return fail(serialization_errors.truncated);
         if (++depth_ > depth_max) return fail(serialization_errors.too_deep);
+        const u64 stored = count;
         all.clear();
         if constexpr (byte_string<T>) {
             all.resize(count);
-            take_bytes(all.data(), count);
+            if (u64(all.size()) == stored) take_bytes(all.data(), count);
         } else if constexpr (sequence<T>) {
             for (; count != 0; --count) {
-                typename T::value_type element{};
-                if (!take(element)) return false;
-                all.push_back(std::move(element));
+                scratch<typename T::value_type> element;
+                if (!take(*element)) return false;
+                all.push_back(std::move(*element));
             }
         } else {
             for (byte_span sort_key; count != 0; --count) {
@@ -189,23 +214,23 @@ private:
             }
         }
         --depth_;
-        return true;
+        return u64(all.size()) == stored || fail(serialization_errors.lossy_container);
     }
 
     /// Adds one element to a set or map. `previous` holds the sort key of the preceding element.
     template <class T>
     bool take_entry(T& all, byte_span& previous) {
         const std::size_t start = at_, old_size = all.size();
-        typename T::key_type key{};
-        if (!take(key)) return false;
+        scratch<typename T::key_type> key;
+        if (!take(*key)) return false;
         const std::size_t key_end = at_;
         typename T::iterator inserted;
         if constexpr (map<T>) {
-            typename T::mapped_type mapped{};
-            if (!take(mapped)) return false;
-            inserted = all.emplace_hint(all.end(), std::move(key), std::move(mapped));
+            scratch<typename T::mapped_type> mapped;
+            if (!take(*mapped)) return false;
+            inserted = all.emplace_hint(all.end(), std::move(*key), std::move(*mapped));
         } else {
-            inserted = all.emplace_hint(all.end(), std::move(key));
+            inserted = all.emplace_hint(all.end(), std::move(*key));
         }
         if (all.size() == old_size) return fail(serialization_errors.duplicate_key);
         bool in_order = false;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/prng.hpp>
 #include <raftkit/typed/detail/binary_types.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -63,6 +64,10 @@ public:
     std::size_t size() const noexcept { return size_; }
     u32 version() const noexcept { return version_; }
     bool too_deep() const noexcept { return too_deep_; }
+    /// Returns true if only decoding can show whether the value survives a round trip.
+    bool needs_trial() const noexcept { return needs_trial_; }
+    /// Returns a hash of the bounded containers' capacities, which is independent of their order.
+    u64 capacities() const noexcept { return capacities_; }
 
     template <class T>
     void put(const T& value) {
@@ -100,6 +105,8 @@ public:
             put_elements(value);
         } else if constexpr (sequence<T> || associative<T>) {
             check_container<T>();
+            if constexpr (!always_rebuilt<T>) needs_trial_ = true;
+            if constexpr (bounded<T>) capacities_ += prng(value.capacity()).next();
             if (++depth_ > depth_max) too_deep_ = true;
             put_elements(value);
             --depth_;
@@ -199,7 +206,8 @@ private:
     std::size_t size_ = 0;
     u32 version_ = 0;
     u32 depth_ = 0;
-    bool too_deep_ = false;
+    u64 capacities_ = 0;
+    bool too_deep_ = false, needs_trial_ = false;
 };
 
 }  // namespace detail::binary_format

@@ -6,11 +6,14 @@
 #include <array>
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 #include <variant>
+#include <vector>
 
+#include <raftkit/base/detail/warning.hpp>
 #include <raftkit/base/instant.hpp>
 #include <raftkit/typed/added.hpp>
 #include <raftkit/typed/detail/fields.hpp>
@@ -82,6 +85,36 @@ concept tuple = is_instance<T, std::tuple> || is_instance<T, std::pair>;
 template <class T>
 concept byte_string =
     requires(T all) { requires raw_byte<std::remove_cvref_t<decltype(*std::data(all))>>; };
+
+/// A container such as boost::circular_buffer, whose behaviour depends on a capacity that is not
+/// stored. It is restored correctly only if a default member initializer sets that capacity.
+template <class T>
+concept bounded = sequence<T> && requires(T all) { all.set_capacity(all.capacity()); };
+/// A container that the decoder is known to rebuild. Any other container may drop elements, or have
+/// keys that compare differently after decoding, so binary::check() decodes it to find out.
+template <class T>
+concept always_rebuilt =
+    is_instance<T, std::vector> || is_instance<T, std::basic_string> || (requires {
+        typename T::node_type;
+    } && (integer<typename T::key_type> || std::is_same_v<typename T::key_type, std::string>));
+
+template <class Member>
+inline constexpr std::size_t container_size_of = ~std::size_t{0};
+template <class Function, class Owner>
+    requires has_allocator_argument<Owner>
+inline constexpr std::size_t container_size_of<Function Owner::*> = sizeof(Owner);
+/// A class template that derives from a container and adds data members.
+template <class T>
+concept extends_container = (container_size_of<decltype(&T::size)> < sizeof(T));
+
+RAFTKIT_WARNING(capacity_not_stored,
+                "typed::binary does not store the capacity of a circular buffer, so a state that "
+                "has one directly inside another container cannot be saved. Use std::deque; see "
+                "docs/reference/serialization.md");
+RAFTKIT_WARNING(members_not_stored,
+                "typed::binary stores only the elements of a class that derives from a container, "
+                "so its other members are lost. Use a struct that contains the container; see "
+                "docs/reference/serialization.md");
 
 /// The nanoseconds in one tick of a duration that is stored in nanoseconds, and 0 for a duration
 /// that is stored as its count.
@@ -180,6 +213,10 @@ constexpr std::size_t encoded_size_min() noexcept {
 template <class T>
 void check_container() noexcept {
     using element = typename T::value_type;
+    constexpr bool holds_bounded =
+        bounded<element> || requires { requires bounded<typename T::mapped_type>; };
+    warn_if<capacity_not_stored, T, holds_bounded>();
+    warn_if<members_not_stored, T, extends_container<T>>();
     // The entry of a map is a pair, but is stored without the number of fields.
     static_assert(
         sizeof(element) <= expansion_max * (encoded_size_min<element>() - (map<T> ? 1 : 0)),

@@ -10,6 +10,12 @@ namespace detail {
 // clang-format off
 inline constexpr struct serialization_error_group : error_group {
     cause duplicate_key{"typed/binary: duplicate key", "a set or map repeats a key before byte #"};
+    message lossy_container{"typed/binary: lossy container",
+        "a container loses elements or its fixed capacity when it is decoded",
+        "Replace it with a standard container such as std::deque, which reads the same bytes"};
+    message unreadable_keys{"typed/binary: unreadable keys",
+        "the keys of a set or map would be repeated or out of order when they are decoded",
+        "Use a comparator that is a strict weak ordering of the stored fields, and avoid NaN keys"};
     cause missing_field{"typed/binary: missing field",
         "the struct before byte # lacks a field that is not declared as typed::added"};
     cause not_canonical{"typed/binary: not canonical",

@@ -28,6 +28,9 @@ inline constexpr struct service_error_group : error_group {
     message undecodable_reply{"typed: the reply cannot be decoded",
         "the command was executed, but this version of the application cannot decode its reply",
         "Do not send the command again. Check that all members use the same reply type"};
+    message schema_not_given{"typed: restore() was given no schema",
+        "the state machine has snapshot_schemas, but restore() was not told the snapshot's schema",
+        "Pass manifest.meta_for_restore() instead of manifest.meta"};
     message clock_entry{"timers: unknown clock entry",
         "log entry # advances the replicated clock in a format that this node does not support",
         "Start this node with the same software version as the other members"};

@@ -2,6 +2,7 @@
 // Compile-time messages for a type that is not a valid StateMachine, or has an invalid image or
 // restore writer (concepts/diagnose.hpp).
 
+#include <raftkit/concepts/detail/diagnose/ignored_members.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 
@@ -104,6 +105,7 @@ struct diagnose_state_machine {
                 "StateMachine's optional `capture_delta` must be declared as `result<Image> "
                 "capture_delta(const Image&)`, where Image is the image type of `capture` and has "
                 "`section_meta section() const`");
+    static_assert(check_members_with_capture<M>());
     static constexpr bool checked = true;
 };
 

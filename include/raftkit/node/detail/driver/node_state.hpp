@@ -88,7 +88,7 @@ struct node_state {
     bool awaits_agreement = false;
     // True until a typed state machine has restored the snapshot and applied the log that the node
     // had at startup. A leader appends no command meanwhile: if this application version cannot
-    // decode the stored data, its commands would prevent a rollback. recovery_tracker sets the flag.
+    // decode the stored data, its commands would prevent a rollback. recovery_tracker sets it.
     bool awaits_replay = false;
     timer_state timer;  // As of the applier's last completed step.
     appended_clock last_clock;

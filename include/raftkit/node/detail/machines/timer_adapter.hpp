@@ -56,6 +56,7 @@ class timer_adapter<Machine> : public schema_of<untimed_machine<Machine>> {
     static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
                   "raftkit: a durable state machine, or one whose images define `at`, cannot have "
                   "timers, because the replicated clock is stored only in snapshots");
+    static_assert(check_members_with_capture<inner>());
 
 public:
     using image = image_with_section<clock_section, image_of<inner>>;

@@ -485,6 +485,8 @@ public:
     /// Looks in `listing`, the stored snapshots, for an install that was interrupted by a crash or
     /// a shutdown.
     void listed(const std::vector<snapshot_manifest>& listing) {
+        // open() may have queued the restore already, but the applier has not run yet.
+        if (at_startup_) look_up_schema();
         if constexpr (forgetting_store<typename context::store>)
             receiver_.assume_staged_data(parts_.now);
         if (listing.empty() || !listing.front().meta.installing) return;
@@ -553,11 +555,14 @@ private:
         }
         enter(restore_phase::awaiting_writer);
         restoring_ = snapshot;
-        if (const kept_snapshots::entry* stored = shared_.saves.kept().find(snapshot.id))
-            restoring_.schema = stored->manifest.schema;
+        look_up_schema();
         began_ = parts_.now;
         shared_.progress.begin({bulk_use::restore, {}, snapshot.id, 0, snapshot.bytes});
         parts_.queue.begin_restore(restoring_);
+    }
+    void look_up_schema() noexcept {
+        if (const kept_snapshots::entry* stored = shared_.saves.kept().find(restoring_.id))
+            restoring_.schema = stored->manifest.schema;
     }
     void begin_waiting_restore() {
         if (shared_.install.restoring()) begin_restore(receiver_.offered());
