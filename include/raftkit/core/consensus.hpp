@@ -117,7 +117,8 @@ public:
     /// this node's id has another directory. The node steps down and ignores all messages.
     void mark_superseded(node_id reported_by) noexcept;
     /// Stores the upper 48 bits of `value` in the peer book (detail/history.hpp). The history id is
-    /// kept for good. Any other value is a directory, which is kept under one key while it is a member.
+    /// kept for good. Any other value is a directory, which is kept under one key while it is a
+    /// member.
     void annotate(node_id key, u64 value) noexcept;
     // Requires: it is durable, and of the same directory.
     void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
@@ -193,7 +194,8 @@ public:
     std::vector<node_id> waits_for() const;
     /// Whether the node has recent proof that it has missed no committed membership change.
     bool membership_is_current() const noexcept;
-    /// Returns whether this node holds anything that a leader wrote. An imported backup does not count.
+    /// Returns whether this node holds anything that a leader wrote. An imported backup does not
+    /// count.
     bool has_entries() const noexcept;
     bool peer_book_is_durable() const noexcept { return book_version_ <= durable_.book; }
     bool is_superseded() const noexcept { return superseded_; }

@@ -218,7 +218,8 @@ public:
         one->steps = steps;
     }
     /// Passes a transfer's slot of the host's quota to another group, if the peer is installing but
-    /// has completed no step since its last response. The peer's own quota still limits its installs.
+    /// has completed no step since its last response. The peer's own quota still limits its
+    /// installs.
     void release_quota_if_stalled(node_id peer, u32 steps) noexcept {
         transfer* one = find(peer);
         if (one != nullptr && one->holds_lease() && one->steps == steps) one->quota_slot.release();

@@ -1,6 +1,7 @@
 #pragma once
 // Samples of the network frames that 0.3 added: metadata, clock entries, and protocol version 3,
-// which has the handshake of hosts, every earlier message with a tag, and three new kinds of frames.
+// which has the handshake of hosts, every earlier message with a tag, and three new kinds of
+// frames.
 
 #include <string>
 #include <vector>

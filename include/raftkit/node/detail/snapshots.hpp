@@ -238,9 +238,9 @@ private:
     using store_call = store_request::kind;
     static constexpr duration measure_interval = seconds(60);
 
-    // Keeps a hosted group whose state machine or store hangs from blocking the host's other groups.
-    // Its work continues without the quota. Waiting for a peer does not count as a stall, because
-    // further transfers would make a slow network even slower.
+    // Keeps a hosted group whose state machine or store hangs from blocking the host's other
+    // groups. Its work continues without the quota. Waiting for a peer does not count as a stall,
+    // because further transfers would make a slow network even slower.
     void release_quota_if_stalled() noexcept {
         const bool is_queued = saver_.waits_for_quota();
         const bool captures = shared_.saves.phase() == save_phase::capturing && !is_queued;

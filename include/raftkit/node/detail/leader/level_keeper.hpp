@@ -120,9 +120,9 @@ private:
         node_id oldest;   // A member whose software supports less than this node's, or 0.
     };
 
-    // Returns true if this process helped to found the cluster and the configuration has not changed
-    // since. A wiped member also starts from the bootstrap configuration, but it has been added by
-    // a later one.
+    // Returns true if this process helped to found the cluster and the configuration has not
+    // changed since. A wiped member also starts from the bootstrap configuration, but it has been
+    // added by a later one.
     bool is_new_cluster() const noexcept {
         return state_.founded_here && !state_.core->members().index;
     }

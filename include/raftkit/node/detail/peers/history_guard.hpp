@@ -52,8 +52,8 @@ public:
         return (!is_vote && trusts(mail.peer, mail.incarnation)) || examine(mail);
     }
 
-    /// Does the work that is due, and calls `deliver(envelope)` for each message that was held until
-    /// its sender had been checked.
+    /// Does the work that is due, and calls `deliver(envelope)` for each message that was held
+    /// until its sender had been checked.
     void advance(const auto& deliver) noexcept {
         if (state_.self.incarnation == 0) return;
         if (std::exchange(has_news_, false)) release_held(deliver);

@@ -54,8 +54,8 @@ public:
         evidence.is_voter = core.members().votes(state_.self.self) && core.status().joined;
         // A learner that is still replaying old configurations would derive an outdated id.
         if (core.status().joined || stored_id() != 0) id_ = evidence.history;
-        // An upgraded node stores its id only when it can no longer derive it. Its disk may be full,
-        // and a write of the peer book would then block the log.
+        // An upgraded node stores its id only when it can no longer derive it. Its disk may be
+        // full, and a write of the peer book would then block the log.
         if (id_ != 0 && (state_.founded_here || id_ != derived_id())) adopt(id_);
         if (core.peers().newcomer && core.status().joined) store_locations();
         return reached;
