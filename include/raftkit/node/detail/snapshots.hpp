@@ -382,8 +382,7 @@ private:
     Parts& parts_;
     snapshot_context<Parts> shared_;
     snapshot_saver<Parts> saver_;
-    instant stalls_at_ =
-        never;  // When the pending work counts as stalled, unless a step completes.
+    instant stalls_at_ = never;  // When the pending work counts as stalled.
 
 public:
     snapshot_shipper<Parts> shipper;
