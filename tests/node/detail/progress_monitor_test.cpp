@@ -39,6 +39,10 @@ struct watched_cluster : gated_cluster {
         at(id).disk.late = true;
         disks_[id - 1].takes = per_sync;
     }
+    void report_blocking_syncs(u64 id, duration per_sync) {
+        at(id).disk.at_sync = [] {};
+        at(id).disk.sync_took = per_sync;
+    }
     void slow_down_apply(u64 id, duration per_batch) {
         at(id).gate.closed = true;
         appliers_[id - 1].takes = per_batch;
@@ -127,6 +131,12 @@ TEST_CASE("a leader whose syncs are much slower than its followers' syncs is rep
     }
 }
 
+TEST_CASE("a leader whose slow syncs block its event loop is replaced") {
+    watched_cluster c;
+    c.report_blocking_syncs(c.first, milliseconds(300));
+    c.check_replaced(detail::node_errors.slow_log);
+}
+
 TEST_CASE("a leader whose apply is stuck is replaced, also after it has been elected again") {
     watched_cluster c;
     c.at(c.first).gate.closed = true;
@@ -180,6 +190,9 @@ TEST_CASE("equally slow members keep their leader") {
     SUBCASE("slow disks") {
         for (u64 id = 1; id <= 3; ++id)
             c.slow_down_disk(id, milliseconds(id == c.first ? 800 : 700));
+    }
+    SUBCASE("slow disks that block the event loop") {
+        for (u64 id = 1; id <= 3; ++id) c.report_blocking_syncs(id, milliseconds(500));
     }
     SUBCASE("hung disks") {
         for (u64 id = 1; id <= 3; ++id) c.at(id).disk.late = true;

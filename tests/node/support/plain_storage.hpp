@@ -29,6 +29,7 @@ struct plain_disk {
     std::size_t entries_max = ~std::size_t{0};  // or so many have room at once
     // Set: nothing is durable before flush(), which waits for the disk, calls this, and answers.
     std::function<void()> at_sync;
+    duration sync_took;  // The time that flush() reports for a sync.
     error broken;
     error unreadable;         // If set, every load fails with this error.
     bool loads_hang = false;  // If true, a load never completes.
@@ -107,7 +108,7 @@ public:
             disk_->at_sync();
             durable_ = newest_;
         }
-        return {disk_->late ? ticket{} : durable_, {}, 1024, {}, {}};
+        return {disk_->late ? ticket{} : durable_, {}, 1024, {}, disk_->sync_took};
     }
     bool flush_waits() const noexcept { return unsynced_; }
     void batches_max(u32 count) noexcept { disk_->batches_max = count; }

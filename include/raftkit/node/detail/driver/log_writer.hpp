@@ -72,8 +72,8 @@ public:
     /// defers a blocking flush so that it answers its clients first. A follower flushes at once,
     /// because its leader is waiting for the acknowledgement.
     bool try_defer_flush() noexcept {
-        if constexpr (need::storage_flush_waits<Storage>)
-            flush_deferred_ = storage_.flush_waits() && state_.leads();
+        if constexpr (need::storage_flush_waits<Storage>) flush_blocks_ = storage_.flush_waits();
+        flush_deferred_ = flush_blocks_ && state_.leads();
         return flush_deferred_;
     }
     bool flush_is_deferred() const noexcept { return flush_deferred_; }
@@ -95,10 +95,14 @@ public:
         if (done.log_bytes != 0) state_.log_bytes = done.log_bytes;
         raftkit::tell(policies_.observer, log_persisted{done.upto, done.log_bytes, done.write,
                                                         done.sync, done.status, done.compact});
-        if constexpr (log_watching_throttle<bare<decltype((policies_.throttle))>>) {
-            const duration took = done.write + done.sync;
-            if (done.upto > durable_ && took > duration{})
+        const duration took = done.write + done.sync;
+        if (done.upto > durable_ && took > duration{}) {
+            if constexpr (log_watching_throttle<bare<decltype((policies_.throttle))>>)
                 policies_.throttle.log_synced(took, state_.now);
+            blocking_writes& blocked = state_.blocked;
+            blocked = flush_blocks_ && took >= state_.slow_write_min()
+                          ? blocking_writes{blocked.count + 1, blocked.total + took, state_.now}
+                          : blocking_writes{};
         }
         durable_ = std::max(durable_, done.upto);
     }
@@ -127,7 +131,7 @@ private:
     Storage& storage_;
     Policies& policies_;
     ticket bootstrap_ticket_, durable_;
-    bool flush_deferred_ = false;
+    bool flush_blocks_ = false, flush_deferred_ = false;
     void (*before_blocking_)(void*) noexcept = nullptr;
     void* before_blocking_context_ = nullptr;
     instant next_tick_{};

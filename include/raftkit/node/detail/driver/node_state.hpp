@@ -25,6 +25,13 @@ struct appended_clock {
     instant reading;  // This node's monotonic clock at that entry.
 };
 
+/// Consecutive log writes that have each blocked the event loop for a long time.
+struct blocking_writes {
+    u32 count = 0;
+    duration total;
+    instant last_at;
+};
+
 struct node_state {
     node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
     bool leads() const noexcept { return core && core->leads(); }
@@ -64,6 +71,10 @@ struct node_state {
         if (why.code == errc::not_leader && why.detail == 0) why.detail = leader().value;
         complete(request, why);
     }
+    /// Returns the shortest delay of a log write that counts as a sign of a slow disk.
+    duration slow_write_min() const noexcept {
+        return std::max(options.election_timeout_min / 5, milliseconds(200));
+    }
     completion_port port() noexcept { return {&inbox}; }
 
     // Queues the callback of a completed operation in the applier. Successful proposals and reads
@@ -93,6 +104,7 @@ struct node_state {
     timer_state timer;  // As of the applier's last completed step.
     appended_clock last_clock;
     listener_list listeners;
+    blocking_writes blocked;
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
     // True if this node is a founder whose log held no command when this process started.

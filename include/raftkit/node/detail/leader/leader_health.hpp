@@ -86,7 +86,8 @@ public:
             }
         }
         return state_.phase == node_phase::serving && !state_.closing && !state_.is_witness &&
-               state_.now >= unfit_until_ && !is_stalled() && lacked_bytes_ == 0;
+               state_.now >= unfit_until_ && !is_stalled() && lacked_bytes_ == 0 &&
+               !monitor_.blocks_on_disk();
     }
 
 private:
@@ -133,7 +134,12 @@ private:
             is_full_ = shortage == space_shortage::persists;
         if (shortage == space_shortage::resolved) full_pause_ = {};
         const problem measured = monitor_.leader_problem();
-        return measured == problem::ok && is_full_ ? problem::no_space : measured;
+        if (measured != problem::ok) return measured;
+        if (is_full_) return problem::no_space;
+        const bool slower =
+            monitor_.keeps_blocking_on_disk() &&
+            claims_fitness(choose_successor(state_.core->status(), problem::slow_log));
+        return slower ? problem::slow_log : problem::ok;
     }
 
     error reason_for(problem found) const noexcept {

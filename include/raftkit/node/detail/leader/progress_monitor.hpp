@@ -41,6 +41,17 @@ public:
     /// so followers that are stuck on the same command have announced it by then.
     bool is_stuck() const noexcept { return std::max(log_.waited, apply_.waited) >= timeout(); }
 
+    /// Returns true if slow log writes have recently blocked the event loop several times in a row.
+    bool blocks_on_disk() const noexcept {
+        return state_.blocked.count >= 2 && state_.now < state_.blocked.last_at + minutes(1);
+    }
+    /// Returns true if blocks_on_disk() has lasted so long that equally slow followers have
+    /// announced it. A blocked leader cannot see when its followers finish their writes.
+    bool keeps_blocking_on_disk() const noexcept {
+        return blocks_on_disk() && state_.blocked.count >= 4 &&
+               state_.blocked.total >= timeout() * 2;
+    }
+
     /// Returns the problem that another leader might not have, or `ok`.
     node_health::state leader_problem() const noexcept {
         if (log_lags_followers()) return node_health::state::slow_log;
@@ -102,7 +113,7 @@ private:
                 write_.followers_finished = state_.core->followers_keep_up(write_.index);
             return;
         }
-        if (write_.lag >= std::max({write_.followers_took * 2, timeout() / 5, milliseconds(200)})) {
+        if (write_.lag >= std::max(write_.followers_took * 2, state_.slow_write_min())) {
             slow_writes_ = {slow_writes_.count + 1, slow_writes_.lag + write_.lag};
         } else if (write_.index) {
             slow_writes_ = {};
