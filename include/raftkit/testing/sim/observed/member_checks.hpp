@@ -2,6 +2,7 @@
 // Part of testing/sim/observed/member.hpp, which includes it: checks on a node's membership
 // changes, leadership transfers, votes and feature level.
 
+#include <raftkit/core/detail/history.hpp>
 #include <raftkit/testing/sim/observed/member.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -45,6 +46,7 @@ void observed_member<Node>::count_transfer() {
 // for its id (I-20 in testing/README.md).
 template <class Node>
 void observed_member<Node>::check_vote(const message& sent) {
+    if (raftkit::detail::claim_in(sent)) return;  // A history claim only looks like a PreVote.
     const auto* answer = std::get_if<vote_reply>(&sent);
     const bool votes = std::holds_alternative<vote_request>(sent) || (answer && answer->granted);
     const configuration& agreed = in_->check.members_now();
