@@ -8,10 +8,12 @@
 #include <algorithm>
 #include <vector>
 
+#include <raftkit/snapshot/delta.hpp>
+#include <raftkit/snapshot/store/deduplicating.hpp>
+
 #include <serving/snapshot_client.hpp>
 
 #include "archive.hpp"
-#include "chain_reader.hpp"
 #include "commands.hpp"
 
 namespace inspect {
@@ -36,22 +38,12 @@ result<snapshot_reader_t> open_pinned(const std::string& path) {
 // If `newest`, which is stored in `path`, is a delta, combines it with the snapshots that it builds
 // on. A delta alone is not a usable state.
 result<snapshot_reader_t> with_bases(result<snapshot_reader_t> newest, const std::string& path) {
+    // Only its decrypted manifest shows whether an encrypted snapshot is a delta.
+    if (has_keys()) newest = decrypt(std::move(newest));
     if (!newest || !is_delta(newest->manifest())) return newest;
-    std::vector<snapshot_reader_t> links;
-    links.push_back(std::move(*newest));
-    while (is_delta(links.front().manifest())) {
-        const snapshot_manifest& delta = links.front().manifest();
-        const std::string name =
-            std::string(snapshot_disk::published_prefix) + snapshot_disk::name_of(delta.made_from);
-        auto base = open_pinned(path + "/../" + name);
-        if (!base && base.why().code != errc::not_found) return base;
-        if (!base || !older(base->manifest().meta.id, delta.meta.id)) {
-            return refuse(path + " is an incremental snapshot that needs " + name +
-                          " in the same directory: copy that snapshot too, or name another one");
-        }
-        links.insert(links.begin(), std::move(*base));
-    }
-    return snapshot_reader_t::wrap(result<chain_reader>(chain_reader(std::move(links))));
+    return snapshot_reader_t::wrap(snapshot_disk::open_chain(path, [&](const std::string& link) {
+        return link == path ? std::move(newest) : decrypt(open_pinned(link));
+    }));
 }
 
 result<snapshot_reader_t> open_newest(const std::string& store) {
@@ -136,14 +128,16 @@ result<snapshot_reader_t> open_current_state(const std::string& node) {
 
 std::string store_of(const std::string& location) {
     posix_files files;
-    const std::string inner = location + "/snap";
-    const error why = files.list(inner).why();
+    const error why = files.list(location + "/snap").why();
+    // An unreadable snap directory does not count as missing.
     const bool missing = why.code == errc::not_found || why.os == ENOTDIR;
-    return missing ? location : inner;  // an unreadable snap directory does not count as missing
+    const std::string store = missing ? location : location + "/snap";
+    return files.list(store + "/recipes") ? store + "/recipes" : store;  // a deduplicating store
 }
 
 result<snapshot_reader_t> open_directory(const std::string& path) {
-    return snapshot_reader_t::wrap(open_published(posix_files(), path));
+    return decompress(snapshot_reader_t::wrap(
+        deduplicating_snapshots::decode_backup(open_published(posix_files(), path), path)));
 }
 
 result<snapshot_reader_t> open_snapshot(const std::string& location) {

@@ -9,12 +9,12 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/snapshot/chain.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/shared/log.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 
-#include "chain_reader.hpp"
 #include "host.hpp"
 #include "host_log.hpp"
 #include "log_state.hpp"
@@ -226,6 +226,7 @@ error write_snapshot(const recovered_group& group, const std::string& root, auto
         if (!link) return link.why();
         links.push_back(std::move(*link));
     }
+    using chain_reader = snapshot_disk::chain_reader<snapshot_reader_t>;
     result<snapshot_reader_t> from =
         snapshot_reader_t::wrap(result<chain_reader>(chain_reader(std::move(links))));
     file_snapshots store = file_snapshots::for_group(root);

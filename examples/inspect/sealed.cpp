@@ -19,11 +19,24 @@ template <class First>
 using sealed_after = codec::chain<First, seal>;
 
 auto all_codecs() {
-    return coded_snapshot::codec_set(seal(loaded_keys),
+    return coded_snapshot::codec_set(codec::zero_runs(), seal(loaded_keys),
 #ifdef INSPECT_ZSTD
+                                     codec::zstd(),
                                      sealed_after<codec::zstd>(codec::zstd(), seal(loaded_keys)),
 #endif
                                      sealed_after<codec::zero_runs>({}, seal(loaded_keys)));
+}
+
+result<snapshot_manifest> decode_manifest_of(const snapshot_manifest& stored) {
+    return all_codecs().with<snapshot_manifest>(
+        stored.codec, [&](auto& codec) { return coded_snapshot::manifest_in(codec, stored); });
+}
+
+result<snapshot_reader_t> decode(snapshot_reader_t stored, result<snapshot_manifest> plain) {
+    if (!plain) return plain.why();
+    using reader = coded_reader<snapshot_reader_t, decltype(all_codecs())>;
+    return snapshot_reader_t::wrap(
+        reader::begin(std::move(stored), std::move(*plain), all_codecs()));
 }
 
 }  // namespace
@@ -53,8 +66,7 @@ result<snapshot_manifest> decrypt(const snapshot_manifest& stored) {
                      "(apt install libzstd-dev)"};
     }
 #endif
-    return all_codecs().with<snapshot_manifest>(
-        stored.codec, [&](auto& codec) { return coded_snapshot::manifest_in(codec, stored); });
+    return decode_manifest_of(stored);
 }
 
 result<snapshot_reader_t> decrypt(result<snapshot_reader_t> stored) {
@@ -63,10 +75,15 @@ result<snapshot_reader_t> decrypt(result<snapshot_reader_t> stored) {
         return refuse(
             "this snapshot is incomplete because its transfer was interrupted: name another one");
     result<snapshot_manifest> plain = decrypt(stored->manifest());
-    if (!plain) return plain.why();
-    using reader = coded_reader<snapshot_reader_t, decltype(all_codecs())>;
-    return snapshot_reader_t::wrap(
-        reader::begin(std::move(*stored), std::move(*plain), all_codecs()));
+    return decode(std::move(*stored), std::move(plain));
+}
+
+result<snapshot_reader_t> decompress(result<snapshot_reader_t> stored) {
+    if (!stored || key_id_of(stored->manifest()) || is_partial_install(stored->manifest()))
+        return stored;
+    result<snapshot_manifest> plain = decode_manifest_of(stored->manifest());
+    if (plain.why().code == errc::incompatible) return stored;
+    return decode(std::move(*stored), std::move(plain));
 }
 
 }  // namespace inspect

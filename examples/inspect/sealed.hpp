@@ -1,6 +1,6 @@
 #pragma once
-// Decrypts snapshots that were encrypted with codec::sodium_cipher, possibly after compression.
-// Unencrypted snapshots pass through unchanged.
+// Decodes snapshots that were compressed, or encrypted with codec::sodium_cipher. Other snapshots
+// pass through unchanged.
 
 #include <optional>
 #include <string>
@@ -23,5 +23,9 @@ bool is_partial_install(const snapshot_manifest& stored);
 /// `unauthentic` if the key is missing or wrong.
 result<snapshot_manifest> decrypt(const snapshot_manifest& stored);
 result<snapshot_reader_t> decrypt(result<snapshot_reader_t> stored);
+
+/// Decodes a snapshot that is only compressed. Returns the snapshot unchanged if it is encrypted or
+/// incomplete, or if this program lacks its codec.
+result<snapshot_reader_t> decompress(result<snapshot_reader_t> stored);
 
 }  // namespace inspect

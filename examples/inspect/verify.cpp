@@ -1,6 +1,7 @@
 // verify: whether a node would start with what is there, and whether every byte of its snapshots
 // can be read.
 
+#include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 
 #include <algorithm>
@@ -67,6 +68,19 @@ error read_all(const std::string& place, snapshot_reader_t stored, read_place& a
     return {};
 }
 
+// An intact delta is a usable backup only together with the snapshots that it builds on.
+void verify_bases(const std::string& place) {
+    const auto newest = decrypt(open_directory(place));
+    if (has_complained() || !newest || !is_delta(newest->manifest())) return;
+    auto chain = open_snapshot(place);
+    if (chain.why().code == errc::not_found)
+        return complain_in_words(place, to_string(chain.why()));
+    read_place at;
+    const std::string name = place + " with its bases";
+    if (const error why = chain ? read_all(name, std::move(*chain), at) : chain.why())
+        complain(name, why);
+}
+
 error verify_archive(posix_files& files, result<std::vector<archived_snapshot>>& all) {
     if (!all) return all.why();
     for (auto& [path, stored] : *all) {
@@ -92,11 +106,13 @@ void verify_snapshot(posix_files& files, const std::string& place) {
         if (files.list(place)) complain(path, one.why());
         return;  // else a node that runs has removed it
     }
-    const bool sealed = key_id_of(one->manifest()).has_value();  // its files are not its sections
+    // The files of a coded or deduplicated snapshot are not its sections.
+    const auto stored = open_published(files, place);
+    const bool encoded = stored && stored->manifest().codec != 0;
     read_place at;
     const error why = read_all(place, std::move(*one), at);
     if (why && files.list(place))
-        complain(sealed ? place : place + "/" + snapshot_disk::section_file_name(at.section), why);
+        complain(encoded ? place : place + "/" + snapshot_disk::section_file_name(at.section), why);
 }
 
 error verify(const request& asked) {
@@ -107,17 +123,23 @@ error verify(const request& asked) {
     if (auto archive = names && has_log(*names) ? std::nullopt : list_archive(place))
         return verify_archive(files, *archive);
     if (!names) return names.why();
-    if (is_snapshot(place, *names)) return verify_snapshot(files, place), error{};
+    if (is_snapshot(place, *names)) {
+        verify_snapshot(files, place);
+        verify_bases(place);
+        return {};
+    }
     const std::string store = store_of(place);
     const auto snapshots = published_in(files, store);
     if (!snapshots) complain(store, snapshots.why());
     const bool none = snapshots && snapshots->empty();
-    const bool of_node = has_log(*names) || (!none && store != place);
+    const bool of_node = has_log(*names) || (!none && store.starts_with(place + "/snap"));
     if (!of_node && none)
         return refuse(place + " is neither a node's data directory nor a directory of snapshots");
     if (of_node) verify_log(files, place, *names, asked);
     for (std::size_t k = 0; snapshots && k < snapshots->size(); ++k)
         verify_snapshot(files, (*snapshots)[k]);
+    // For a node, verify_log() has checked that the chain which it starts from is complete.
+    if (!of_node && snapshots) verify_bases(snapshots->front());
     return {};
 }
 

@@ -13,7 +13,6 @@
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/server_tools.hpp>
-#include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/storage/wal/wal.hpp>
@@ -156,21 +155,14 @@ int host<Node, Server, Session>::open() {
     if (const int refused = this->prepare(); refused != 0) return refused;
     bool begins = false;
     if (!options_->begin_with.empty()) {
-        bool read = false, incremental = false;
+        bool read = false;
         const auto begun = node.bootstrap_if_new([&] {
             read = true;
-            auto opened = raftkit::open_published(raftkit::posix_files{}, options_->begin_with);
-            incremental = opened && raftkit::is_delta(opened->manifest());
-            if (incremental)
-                opened = raftkit::error{raftkit::errc::incompatible, 0, "--begin-with"};
-            return opened;
+            return raftkit::snapshot_disk::open_chain(
+                options_->begin_with, [](const std::string& path) {
+                    return raftkit::open_published(raftkit::posix_files{}, path);
+                });
         });
-        if (incremental) {
-            say("%s: --begin-with %s: this snapshot is incremental. Combine it with its base by "
-                "running inspect export and inspect import, and name the imported snapshot\n",
-                program_, options_->begin_with.c_str());
-            return 3;
-        }
         if (!begun && read) {
             return say_not_begun(program_, options_->begin_with, begun.why());
         }

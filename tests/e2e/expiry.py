@@ -145,9 +145,8 @@ def test_incremental_snapshots():
         assert lagging.raft()["snapshots_installed"] == 1
         check(lagging)
         newest = max(os.listdir(leader.data + "/snap"), key=lambda name: (name.startswith("snap-"), name))
-        with Cluster(1, ["--begin-with", leader.data + "/snap/" + newest], start=False) as rejected:
-            node = rejected.nodes[0].start(wait=False)
-            assert node.process.wait() != 0 and "inspect export" in node.log_text(), node.log_text()
+        with Cluster(1, ["--begin-with", leader.data + "/snap/" + newest], SHORT) as from_chain:
+            check(from_chain.leader())
         for node in cluster.nodes:
             node.kill()
         cluster.options[1] = "no"

@@ -2,7 +2,11 @@
 // commands.txt holds commands and their output as a shell would show them; RAFTKIT_REWRITE=1 writes
 // it anew.
 
+#include <raftkit/policy/codec/zero_runs.hpp>
 #include <raftkit/snapshot/capture/map_image.hpp>
+#include <raftkit/snapshot/store/chained.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
+#include <raftkit/snapshot/store/deduplicating.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
@@ -130,6 +134,26 @@ void make_host(const std::string& directory, bool is_witness = false) {
         conform::save(store, manifest, conform::some_contents(std::array<u64, 2>{10, 300}, 5), 64));
 }
 
+// Saves a full snapshot at index 3 and a delta at index 6.
+template <class Store>
+void make_chain(Store inner) {
+    chained<Store> store(std::move(inner));
+    REQUIRE(store.recover({}));
+    snapshot_id previous;
+    for (const u64 index : {u64{3}, u64{6}}) {
+        snapshot_manifest manifest = conform::captured_manifest(index, 1, index, 64);
+        manifest.made_from = std::exchange(previous, manifest.meta.id);
+        section_meta section = conform::section_named(0);
+        if (index == 6) section.origin = section_origin::delta;
+        auto writer = store.create(manifest).value();
+        REQUIRE(writer.begin_section(section));
+        REQUIRE(
+            writer.write({0, 0, buffer::copy_of(as_bytes("up to " + std::to_string(index) + "\n")),
+                          true, true}));
+        REQUIRE(writer.publish());
+    }
+}
+
 // As a shell in that directory: the output of both kinds, and the status unless it is 0.
 std::string output_of(const std::string& command, const std::string& directory) {
     const std::string line = "cd '" + directory +
@@ -155,6 +179,8 @@ TEST_CASE("every command of inspect prints what it always printed") {
     make_data((place / "conflict").string(), 2);
     make_host((place / "host").string());
     make_host((place / "witness-host").string(), true);
+    make_chain(coded<file_snapshots, codec::zero_runs>(file_snapshots(place / "compressed")));
+    make_chain(deduplicating_snapshots(place / "deduplicated"));
     const std::string golden = read(golden_path);
     std::string now;
     u64 commands = 0;
