@@ -216,7 +216,8 @@ TEST_CASE("a new cluster begins with a compressed chain, before and after its me
     CHECK(text_of(open_stacked(target)) == long_note + "a");
 
     const snapshot_id chain = add_and_save(node, "b");
-    REQUIRE(testing_support::eventually([&] { return node.status().newest_snapshot != chain; }));
+    REQUIRE(
+        testing_support::eventually([&] { return older(chain, node.status().newest_snapshot); }));
     CHECK(node.status().newest_snapshot.at == chain.at);
     (void)after_merge.begin_with(newest_in(source.store));
     CHECK(text_of(open_stacked(after_merge)) == long_note + "ab");

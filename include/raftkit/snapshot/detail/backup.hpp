@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/detail/chain_reader.hpp>
 #include <raftkit/snapshot/store/frames.hpp>
