@@ -74,7 +74,7 @@ def test_many_groups():
                 wait_until(lambda: group_field(node, group, "snapshots_installed") > 0, "a snapshot to be installed")
                 wait_until(lambda: cluster.ask("SET", key, step, "PXAT", EXPIRES_AT) == "OK", "SET " + key)
             for each in cluster.nodes:
-                wait_until(lambda: local_values(each) == {(b"%d" % step, EXPIRES_AT)}, "the values on node %d" % each.id)
+                wait_until(lambda: local_values(each) == {(b"%d" % step, EXPIRES_AT)}, "values on node %d" % each.id)
 
 
 if __name__ == "__main__":
