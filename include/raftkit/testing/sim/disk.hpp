@@ -188,6 +188,9 @@ public:
     // that get the bytes they had are as safe as those of a page that the cache writes back.
     void direct_writes(u64 alignment) noexcept { direct_alignment_ = alignment; }
     u64 used_bytes() const noexcept { return *used_; }
+    /// Makes all changes of names durable, as a file system does when it runs short of space. A
+    /// removed file occupies space until its removal is durable. Not thread-safe.
+    void commit_journal() { tree_.sync_all(); }
 
     // ---- damage to what is stored; false: there is no such place -------------------------------
     bool flip_bits(const std::string& path, u64 offset, u8 bits = 1);

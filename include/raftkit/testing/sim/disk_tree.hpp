@@ -99,15 +99,18 @@ public:
     // directories is one change, durable with either.
     void sync(const node& directory) {
         if (clean(directory)) return;
-        std::vector<entry_change> others;
-        for (entry_change& each : pending_) {
-            if (each.from == directory || each.to == directory) {
-                apply(each, &disk_node::durable_entries);
-            } else {
-                others.push_back(std::move(each));
-            }
+        const auto concerns = [&](const entry_change& each) {
+            return each.from == directory || each.to == directory;
+        };
+        for (const entry_change& each : pending_) {
+            if (concerns(each)) apply(each, &disk_node::durable_entries);
         }
-        pending_ = std::move(others);
+        std::erase_if(pending_, concerns);
+    }
+    /// Makes the pending changes of all directories durable.
+    void sync_all() {
+        for (const entry_change& each : pending_) apply(each, &disk_node::durable_entries);
+        pending_.clear();
     }
     bool clean(const node& directory) const noexcept {
         for (const entry_change& each : pending_) {
