@@ -62,8 +62,8 @@ result<file_snapshots::reader> open_stored(const std::string& path) {
 
 template <class Machine>
 void add(replicated<Machine>& node, const std::string& text) {
-    const std::conditional_t<detail::typed_command_of<Machine, note>, note, std::string> request{
-        text};
+    const std::conditional_t<detail::typed_command_of<Machine, note>, note, std::string_view>
+        request{text};
     REQUIRE(node.execute(request, hang_timeout));
 }
 template <class Machine>
