@@ -87,6 +87,39 @@ TEST_CASE_FIXTURE(finite_host,
     CHECK(groups[0].marks(1, last) == std::vector<u8>(last, 7));
 }
 
+TEST_CASE_FIXTURE(finite_host, "a burst that outruns reclaim leaves space for snapshots") {
+    wait(10);
+    test_group& group = groups[0];
+    for (u64 index = 1; group.log.ready_for(entry_bytes); ++index) {
+        group.append(index, 1, 1, 7, entry_bytes);
+        group.log.compact(base_at(index, 1));
+    }
+    CHECK(host->log.counters().log_bytes < disk_bytes * 2 / 3);
+    wait(10);
+    CHECK(group.log.ready_for(entry_bytes));
+}
+
+TEST_CASE_FIXTURE(finite_host, "large batches of many groups do not fill the disk") {
+    for (u64 id = 5; id <= 20; ++id) REQUIRE(groups.emplace_back(*host, id).open());
+    wait(10);
+    for (test_group& group : groups) {
+        if (group.log.ready_for(20 * entry_bytes)) group.append(1, 1, 20, 7, entry_bytes);
+    }
+    CHECK(host->log.counters().live_bytes > disk_bytes / 3);
+    CHECK(host->log.counters().live_bytes < disk_bytes * 2 / 3);
+    wait(20);
+    CHECK(groups.back().log.ready_for(20 * entry_bytes));
+}
+
+TEST_CASE_FIXTURE(finite_host,
+                  "a commit that is larger than a segment gets the space of the spares") {
+    wait(10);
+    groups[0].append(1, 1, 18, 7, entry_bytes);
+    disk.set_capacity(disk.used_bytes());
+    wait(20);
+    CHECK(groups[0].is_acknowledged());
+}
+
 TEST_CASE_FIXTURE(finite_host, "the log gives up a spare when other files fill the disk") {
     fill_disk();
     wait(50);

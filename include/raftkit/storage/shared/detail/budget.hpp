@@ -18,11 +18,16 @@ public:
     live_budget(log_state& log, const reclaimer& reclaim, const space_meter& space) noexcept
         : log_(&log), reclaim_(&reclaim), space_(&space) {}
 
-    // Returns whether `group` may append entries.
-    bool admits(const group_state& group) const noexcept {
+    // Returns whether `group` may append entries of `bytes`.
+    bool admits(const group_state& group, u64 bytes) const noexcept {
         const extent_table& extents = log_->contents.extents;
         const u64 live = extents.live_bytes();
         if (exceeds_share(group)) return false;
+        // A group may exceed its share by one batch, but the batches of many groups add up.
+        const u64 capacity = space_->capacity();
+        if (live > capacity / 2 && live + bytes > capacity / 3 * 2 &&
+            group.index.live_bytes() + bytes > equal_share())
+            return false;
         if (reclaim_->needs_remaining_space()) return false;
         // The target is at least that of a full budget, because the live bytes drop abruptly when a
         // large group compacts.

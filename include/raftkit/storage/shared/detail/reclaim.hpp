@@ -28,6 +28,7 @@ public:
     // without waiting for the next write to be rejected.
     void on_entries_discarded() noexcept {
         check_space_at_ = {};
+        space_->invalidate();  // The group has just saved a snapshot.
         if (rejected_bytes_ == 0 && !inner_->ready_for(half_segment()))
             on_disk_full(half_segment());
     }
@@ -67,11 +68,12 @@ public:
     bool can_progress() const noexcept {
         return std::max(next_, log_->contents.extents.base() + 1) <= group_writes_through_;
     }
-    // Returns whether new entries would take the space that reclaim needs to shrink the log.
+    // Returns whether new entries would take the space that snapshots and copies need.
     bool needs_remaining_space() const noexcept {
         const extent_table& all = log_->contents.extents;
-        return all.bytes() > space_->capacity() &&
-               all.bytes() >= all.live_bytes() + half_segment() && can_progress();
+        const u64 dead = all.bytes() - std::min(all.bytes(), all.live_bytes());
+        return all.bytes() + dead / 2 > space_->capacity() && dead >= half_segment() &&
+               can_progress();
     }
     // Returns whether the disk has no space for reclaim's copies, or even for small entries.
     bool is_out_of_space() const noexcept {
@@ -102,7 +104,6 @@ private:
     u64 group_writes_through_ = 0;
     u64 corrupt_through_ = 0;
     u64 has_space_through_ = 0;
-    bool has_paused_ = false;  // The disk may have filled up since the last check of its space.
     bool is_blocked_ = false;  // The next copies are needed, but do not fit.
     instant check_space_at_;
     u64 full_through_ = 0;    // The last record when the disk was last full.
@@ -126,20 +127,19 @@ inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
 
 // The copies free no space until the whole oldest segment is dead. If they used up the wal's
 // reserve before that, no group could vote or compact its log. Reclaim therefore starts on a
-// segment's worth of records only if all of their copies fit, with a margin for votes.
+// segment's worth of records only if all of their copies fit, with a margin for votes. It repeats
+// the check before each read, because snapshots take free space at the same time.
 inline bool reclaimer::has_space_for_copies(const extent& oldest, instant now) noexcept {
     const bool has_started = oldest.first <= has_space_through_;
-    if (has_started && !has_paused_) return true;
     if (now < check_space_at_) return false;
     const u64 last = has_started ? has_space_through_ : log_->last();
     const extent next = extents().covering(oldest.first, last, space_->segment_bytes());
-    is_blocked_ = !space_->fits_copies(next.live_bytes + next.live_bytes / 32);
+    is_blocked_ = !space_->fits_copies(next.live_bytes + next.live_bytes / 32, oldest.live_bytes);
     if (is_blocked_) {
         check_space_at_ = now + milliseconds(100);  // Each check queries the file system.
         return false;
     }
     has_space_through_ = next.last;
-    has_paused_ = false;
     return true;
 }
 
@@ -148,7 +148,6 @@ inline load_request reclaimer::next_read(instant now) {
         u64 dead_bytes = 0;
         extent* const oldest = extents().oldest_live(dead_bytes);
         if (oldest == nullptr || !is_needed(*oldest, extents().bytes() - dead_bytes)) {
-            has_paused_ = true;
             is_blocked_ = false;
             break;
         }

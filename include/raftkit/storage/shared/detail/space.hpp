@@ -32,15 +32,20 @@ public:
     void update(instant now) noexcept {
         if (now < measure_at_) return;
         measure_at_ = now + milliseconds(100);
-        measure(1);
+        // A commit that is larger than a segment cannot use a spare, and votes wait behind it.
+        measure(log_->writer.pending_bytes() > segment_bytes_ ? 0 : 1);
     }
+    // Makes the next update() repeat the measurement.
+    void invalidate() noexcept { measure_at_ = {}; }
 
     u64 segment_bytes() const noexcept { return segment_bytes_; }
     u64 capacity() const noexcept { return capacity_; }
     // Returns whether copies of `bytes` fit. Unlike entries, they may use the wal's last spare, but
-    // they leave a part of the free space to snapshots. Queries the file system.
-    bool fits_copies(u64 bytes) noexcept {
-        const std::optional<disk_space> space = inner_->space();
+    // they leave a part of the free space to snapshots. `commit_bytes` of them go into the next
+    // commit, which needs a new file if it is as large as a segment. Queries the file system.
+    bool fits_copies(u64 bytes, u64 commit_bytes) noexcept {
+        std::optional<disk_space> space = inner_->space();
+        if (space && commit_bytes >= segment_bytes_) space->prepared = 0;
         return !space || bytes + std::min(space->free, segment_bytes_) / 2 <= unused_bytes(*space);
     }
 

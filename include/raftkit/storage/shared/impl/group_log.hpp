@@ -88,7 +88,7 @@ RAFTKIT_INLINE instant group_log::tick(instant) noexcept {
 }
 
 RAFTKIT_INLINE bool group_log::ready_for(u64 bytes) const noexcept {
-    if (open_ == nullptr || open_->held || log_->budget.admits(*open_->state))
+    if (open_ == nullptr || open_->held || log_->budget.admits(*open_->state, bytes))
         return ready_despite_budget(bytes);
     const std::lock_guard hold(log_->mutex);
     ++log_->log.counters.budget_rejections;
