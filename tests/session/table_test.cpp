@@ -287,7 +287,7 @@ TEST_CASE("a table reloads whatever request ids and replies it has been given") 
             const bool forecast = once::table::forecast(log.table).executes(key, log.stamp);
             const bool executed =
                 log.submit(key, std::string(random.below(80), 'r')) == verdict::execute;
-            REQUIRE((!executed || detail::is_valid_request_key(key)));
+            REQUIRE((!executed || length <= 255));
             REQUIRE((!forecast || executed || session.empty()));
             const std::vector<std::byte> bytes = log.table.encode();
             const result<once::table> loaded = once::table::decode(bytes, limits);
@@ -297,13 +297,14 @@ TEST_CASE("a table reloads whatever request ids and replies it has been given") 
     }
 }
 
-TEST_CASE("a table in which an earlier version stored an overlong session loads and answers") {
-    table_fixture log;
-    const std::string valid(64, 'x'), overlong(65, 'x');
-    REQUIRE(log.submit(log.key(valid, 1)) == verdict::execute);
-    std::string bytes(as_text(log.table.encode()));
-    bytes.replace(bytes.find(valid) - 1, 1, {char{65}, 'x'});
-    log.table = once::table::decode(as_bytes(bytes), small_bounds).value();
-    CHECK(log.submit(log.key(overlong, 1)) == verdict::same_reply);
-    CHECK(log.submit(log.key(overlong, 2)) == verdict::never);
+TEST_CASE("a table executes every session that it can store, as version 0.3 does") {
+    for (const std::size_t length : {0U, 65U, 255U}) {
+        CAPTURE(length);
+        table_fixture log;
+        const std::string session(length, 'x');
+        REQUIRE(log.submit(log.key(session, 1)) == verdict::execute);
+        log.table = once::table::decode(log.table.encode(), small_bounds).value();
+        CHECK(log.submit(log.key(session, 1)) == verdict::same_reply);
+        CHECK(log.submit(log.key(session, 2)) == verdict::execute);
+    }
 }

@@ -54,11 +54,9 @@ constexpr u32 frame_bytes_for(std::size_t key_bytes) noexcept {
                           : keyed_fixed_bytes + static_cast<u32>(round_up(key_bytes, 8));
 }
 
-constexpr bool is_valid_session(std::string_view session) noexcept {
-    return !session.empty() && session.size() <= any_member::key_bytes_max;
-}
 constexpr bool is_valid_request_key(const any_member::request_key& key) noexcept {
-    return is_valid_session(key.session) && key.number != 0 && key.until.ns >= 0;
+    return !key.session.empty() && key.session.size() <= any_member::key_bytes_max &&
+           key.number != 0 && key.until.ns >= 0;
 }
 
 class command_frame {

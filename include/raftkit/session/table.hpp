@@ -133,7 +133,7 @@ public:
     }
     /// Decides whether this attempt of the request `key` is executed, answered from the table, or
     /// rejected. This may modify the table, so every member must call it for the same entries.
-    /// The verdict is `never` if the session is empty or longer than key_bytes_max.
+    /// The verdict is `never` if the session is longer than 255 bytes, which encode() cannot store.
     decision judge(const request_key& key);
     /// Records the reply of a request for which judge() has just returned `execute`.
     void executed(const request_key& key, byte_span reply);
@@ -176,6 +176,11 @@ private:
     // sessions. At 15/16, it stores no additional replies or runs (ranges of consecutive requests
     // with the same result). The rest is reserved for attempts that cancel a request
     // (request_key::settles).
+    // An application's own table may receive sessions that a node would reject. Earlier versions
+    // execute those requests, so a lower limit would make the members of a mixed cluster diverge.
+    static bool is_valid_session(std::string_view session) noexcept {
+        return session.size() <= 255;
+    }
     u64 bytes_limit_for_sessions() const noexcept { return bounds_.table_bytes / 8 * 7; }
     u64 bytes_limit_for_runs() const noexcept { return bounds_.table_bytes / 16 * 15; }
     std::size_t runs_max() const noexcept {
@@ -300,7 +305,7 @@ inline decision table::judge(const request_key& key) {
     if (key.number < answered || clock_.now - bounds_.window > key.until)
         return {verdict::forgotten};
     if (clock_.now > key.until) return {verdict::never};
-    if (!raftkit::detail::is_valid_session(key.session)) return {verdict::never};
+    if (!is_valid_session(key.session)) return {verdict::never};
     if (key.until > latest_until()) return {verdict::too_early};
     const bool follows =
         key.number == answered || (known != nullptr && (key.number - 1 == known->highest() ||
@@ -340,7 +345,7 @@ inline void table::executed(const request_key& key, byte_span reply) {
 
 inline void table::record_outcome(const request_key& key, raftkit::detail::request_outcome end,
                                   byte_span reply) {
-    if (!raftkit::detail::is_valid_session(key.session)) return;
+    if (!is_valid_session(key.session)) return;
     record& one = mutable_record(key.session);
     std::size_t kept = bounds_.replies_a_session;
     if (bytes_ > bounds_.table_bytes / 2) kept = std::min(kept, replies_when_half_full);
@@ -379,7 +384,8 @@ inline void table::drop_expired() {
 
 inline bool table::forecast::executes(const request_key& key, i64 stamp) {
     clock_.pass(stamp);
-    if (!raftkit::detail::is_valid_session(key.session)) return key.session.empty();
+    if (key.session.empty()) return true;
+    if (!is_valid_session(key.session)) return false;
     const bounds& limits = of_->bounds_;
     const u64 worst = record().bytes() + record::run_bytes + limits.reply_bytes;
     const bool in_time = clock_.now <= key.until && key.until <= clock_.now + limits.window;

@@ -60,7 +60,6 @@ inline bool table::decode_record(byte_reader& from) {
     using raftkit::detail::request_outcome;
     const std::string_view session = as_text(from.take_bytes(from.take_u8()));
     const u64 answered = from.take_u64();
-    // The session's length is not checked, because versions before 0.4 stored invalid sessions.
     if (!from.ok() || answered == 0 || find(session) != nullptr) return false;
     record& one = mutable_record(session);
     one.expires = {from.take<i64>()};
