@@ -4,6 +4,8 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <deque>
+#include <map>
 #include <memory>
 
 #include <raftkit/exactly_once.hpp>
@@ -149,6 +151,15 @@ struct counts_memberships : Base {
     static constexpr bool receives_membership = Receives;
     void on_membership(log_id, const configuration&) { ++calls; }
     int calls = 0;
+};
+
+template <class Amount>
+struct ledger {
+    enum class currency : u8 { euro };
+    currency unit;
+    std::map<std::string, std::optional<Amount>> balances;
+    std::variant<bool, std::array<Amount, 2>> limits;
+    std::vector<ledger> branches;
 };
 
 template <class State, class Other>
@@ -309,4 +320,21 @@ TEST_CASE("only an overload of restore for a confusable type shows that the stat
     CHECK_FALSE(restores_other_state<two_restores<grant, grant>>);
     CHECK_FALSE(restores_other_state<two_restores<grant, old_grant>>);
     CHECK_FALSE(restores_other_state<two_restores<std::vector<i64>, std::string>>);
+}
+
+TEST_CASE("an overload of restore for a compatible or unrelated type rejects no schema") {
+    using detail::restores_other_state;
+    CHECK_FALSE(restores_other_state<two_restores<u64, u32>>);
+    CHECK_FALSE(restores_other_state<two_restores<std::deque<i64>, std::vector<int>>>);
+    CHECK_FALSE(restores_other_state<two_restores<ledger<u64>, ledger<u32>>>);
+    CHECK_FALSE(restores_other_state<two_restores<ledger<u64>, old_grant>>);
+    CHECK(restores_other_state<two_restores<ledger<i64>, ledger<u32>>>);
+    CHECK(restores_other_state<two_restores<ledger<u64>, ledger<u8>>>);
+}
+
+TEST_CASE("a deduplication table's header is accepted even if it exceeds table_bytes") {
+    using section = detail::table_section<once::bounds{.table_bytes = 1}>;
+    const std::size_t empty = once::table().encode().size();
+    CHECK_FALSE(section::check_size(empty));
+    CHECK(section::check_size(empty + 1).code == errc::incompatible);
 }

@@ -45,7 +45,8 @@ struct table_section {
     using decoded = any_member::once::table;
 
     static error check_size(std::size_t size) noexcept {
-        if (size <= Bounds.table_bytes) return {};
+        constexpr std::size_t header_bytes = magic.size() + 24;  // The size of an empty table.
+        if (size <= Bounds.table_bytes || size <= header_bytes) return {};
         return {errc::incompatible, 0, request_errors.table_too_large, Bounds.table_bytes};
     }
     static result<decoded> decode(byte_span section) { return decoded::decode(section, Bounds); }

@@ -5,6 +5,7 @@
 #include <type_traits>
 
 #include <raftkit/typed/command_set.hpp>
+#include <raftkit/typed/detail/misreading.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -32,18 +33,8 @@ struct schemas {
 
 namespace detail {
 
-template <class Old, class New>
-inline constexpr bool is_prefix_of = false;
-template <class... New>
-inline constexpr bool is_prefix_of<binary_format::type_list<>, binary_format::type_list<New...>> =
-    true;
-template <class First, class... Old, class... New>
-inline constexpr bool
-    is_prefix_of<binary_format::type_list<First, Old...>, binary_format::type_list<First, New...>> =
-        is_prefix_of<binary_format::type_list<Old...>, binary_format::type_list<New...>>;
-
 /// Holds if `Other` is the same kind of type as `State`, but may give the same bytes another
-/// meaning. Appending fields to a struct does not change the meaning.
+/// meaning.
 template <class Other, class State>
 concept confusable_with =
     !std::is_same_v<Other, State> && sizeof(Other) != 0 &&
@@ -51,8 +42,8 @@ concept confusable_with =
      (binary_format::tuple<Other> && binary_format::tuple<State>) ||
      (binary_format::has_allocator_argument<Other> &&
       binary_format::has_allocator_argument<State> && !binary_format::byte_string<Other>) ||
-     (binary_format::plain_struct<Other> && binary_format::plain_struct<State> &&
-      !is_prefix_of<binary_format::field_types<Other>, binary_format::field_types<State>>));
+     (binary_format::plain_struct<Other> && binary_format::plain_struct<State>)) &&
+    (binary_format::misreading<>::is_possible<Other, State>());
 
 /// Converts to the types that are confusable with `State`. Only unevaluated expressions use it.
 template <class State>
