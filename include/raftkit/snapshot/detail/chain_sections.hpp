@@ -6,10 +6,12 @@
 //   chain    [table][clock][state] [table'][clock'][changes]
 //   merged   [table'][clock'][Merge of state and changes]
 
+#include <span>
 #include <utility>
 #include <vector>
 
 #include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/detail/wrapper_sections.hpp>
 #include <raftkit/snapshot/manifest.hpp>
@@ -61,6 +63,18 @@ public:
         result<chunk> part = chain_.read(sections_.application[section], offset, bytes_max);
         if (part) part->section = section;
         return part;
+    }
+    result<void> read_from_disk() noexcept
+        requires doubting_reader<Reader>
+    {
+        return chain_.read_from_disk();
+    }
+    result<void> digests(u32 section, u64 first, std::span<digest128> into)
+        requires digesting_reader<Reader>
+    {
+        if (section >= sections_.application.size())
+            return error{errc::invalid_option, 0, store_errors.chain_read_no_section, section};
+        return chain_.digests(sections_.application[section], first, into);
     }
 
 private:
