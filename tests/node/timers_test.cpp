@@ -281,11 +281,15 @@ TEST_CASE("a restarted leader holds typed commands until it has applied its log 
         if (deposed) c.cut_off(elected);
 
         typed_request held(typed::encode<leases>(grant{"b", minutes(10)}));
-        asked<operation> direct;
+        asked<operation> direct, cancelled;
         c.node(elected).propose(held);
-        c.node(elected).propose(held.command, direct);
+        c.node(elected).propose(as_bytes(typed::encode<leases>(grant{"c", minutes(10)})), direct);
+        c.node(elected).propose(held.command, cancelled);
+        c.node(elected).cancel(cancelled);
+        (void)c.node(elected).poll(c.now);
+        CHECK(cancelled.done());
         REQUIRE(c.run_until([&] { return held.done() && direct.done(); }));
         CHECK(held.how.code == (deposed ? errc::not_leader : errc::ok));
-        CHECK(direct.how.code == errc::not_started);
+        CHECK(direct.how.code == held.how.code);
     }
 }

@@ -208,9 +208,12 @@ public:
     /// Returns the time of the next required poll(), including work that was added since the last
     /// one. Call it on the event loop.
     instant deadline() const noexcept { return impl_.deadline(); }
-    /// Replicates `command`, which is copied into the log during the call. This overload bypasses
+    /// Replicates `command`, which is copied before the call returns. This overload bypasses
     /// the queue between threads, so call it only on the event loop. It never waits for an
     /// election, even if `request.waits_for_leader` is set.
+    ///
+    /// While a restarted leader replays typed commands, it holds up to 64 MiB of new ones. Further
+    /// commands fail with `not_started`.
     void propose(byte_span command, operation& request) noexcept;
     /// Replaces the state of the whole running cluster with a snapshot that was made elsewhere.
     /// `snapshot` is a reader from a snapshot store, and must stay valid until `request` completes.

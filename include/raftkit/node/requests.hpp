@@ -11,6 +11,7 @@
 
 #include <initializer_list>
 #include <utility>
+#include <vector>
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/ring.hpp>
@@ -39,10 +40,18 @@ public:
     }
 
     // ---- requests that begin when a leader is known ----
-    void hold(operation& asked) { wait(held_, asked); }
+    struct held_request {
+        operation* request;
+        buffer
+            command;  // A copy of the command, if `request` proposes one but is not a `proposal`.
+    };
+    void hold(operation& asked, buffer command = {}) {
+        held_.push_back({&asked, std::move(command)});
+        deadline_ = earliest(deadline_, asked.deadline);
+    }
     bool holds_any() const noexcept { return !held_.empty(); }
     // Oldest first.
-    detail::lean_vector<operation*> take_held() noexcept { return std::exchange(held_, {}); }
+    std::vector<held_request> take_held() noexcept { return std::exchange(held_, {}); }
 
     // ---- requests that begin when the machine's step is over ----
     void put_off(operation& asked) { wait(put_off_, asked); }
@@ -127,7 +136,8 @@ private:
 
     operation* collected_ = nullptr;
     ring<operation*> asked_{1};  // chains by round; null: answered, or all gone
-    detail::lean_vector<operation*> held_, put_off_, applied_waits_, serving_waits_;
+    std::vector<held_request> held_;
+    detail::lean_vector<operation*> put_off_, applied_waits_, serving_waits_;
     detail::lean_vector<leaving_change> leaving_;
     operation* transfer_ = nullptr;
     instant deadline_ = never;
@@ -158,7 +168,8 @@ void requests::sweep(Which&& which, End&& end) {
             }
         }
     };
-    held_.erase_if([&](operation* who) {
+    std::erase_if(held_, [&](const held_request& each) {
+        operation* const who = each.request;
         const errc why = which(*who);
         if (why == errc::ok || why == errc::stopped) return ends(*who, false);
         // It may be a proposal, which `timed_out` and `cancelled` never end.

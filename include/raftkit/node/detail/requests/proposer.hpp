@@ -80,6 +80,8 @@ public:
 
     /// Proposes `command`, which is copied before the call returns.
     void propose_bytes(byte_span command, operation& request) noexcept {
+        // The command must not overtake those that the next poll will release.
+        if ((leads_before_replay() || holds_for_replay_) && hold_copy(command, request)) return;
         if (!admit(request, command.size()) || !prepare(request, command)) return;
         admission_.add_to_batch(record_bytes(static_cast<u32>(command.size())));
         track(request, append_command(command));
@@ -103,11 +105,13 @@ public:
         track(request, state_.core->propose(entry_kind::command, std::move(large), timestamp()));
     }
 
-    /// Returns true, once, when the proposals that submit() has held during the replay of the log
+    /// Returns true, once, when the proposals that were held during the replay of the log
     /// must be submitted again, because the replay has completed or leadership was lost.
     bool take_replay_release() noexcept {
-        return holds_for_replay_ && !leads_before_replay() &&
-               std::exchange(holds_for_replay_, false);
+        if (!holds_for_replay_ || leads_before_replay()) return false;
+        holds_for_replay_ = false;
+        copied_bytes_ = 0;
+        return true;
     }
 
     /// Proposes one attempt of an idempotent request. `frame` is the command's header, which holds
@@ -183,6 +187,18 @@ public:
 private:
     bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
 
+    // Holds `request` until the log is replayed. Returns false if it cannot be held.
+    [[gnu::cold]] bool hold_copy(byte_span command, operation& request) noexcept {
+        constexpr u64 copied_bytes_max = u64{64} << 20;
+        if (validate(request, 0) || command.size() > copied_bytes_max - copied_bytes_) return false;
+        buffer copy = buffer::copy_of(command);
+        if (!copy.valid()) return false;
+        copied_bytes_ += command.size();
+        holds_for_replay_ = true;
+        waiting_.hold(request, std::move(copy));
+        return true;
+    }
+
     // Returns true if `request` may be appended. Otherwise rejects it and returns false. If the
     // request fits into log space that an earlier proposal of this batch has reserved, the checks
     // that hold for the whole batch are skipped.
@@ -211,7 +227,8 @@ private:
             why = state_.check_command(command, state_.agreed_commands);
         if (why && state_.awaits_agreement)
             why = {errc::not_started, 0, service_errors.agreement_pending};
-        if (state_.awaits_replay) why = {errc::not_started, 0, node_errors.recovering};
+        if (state_.awaits_replay || holds_for_replay_)
+            why = {errc::not_started, 0, node_errors.recovering};
         if (!why && timers_enabled(state_))
             why = append_clock_entry(state_, admission_, clock_resolution);
         if (why) state_.reject(request, why);
@@ -249,6 +266,7 @@ private:
     pending in_flight_;
     instant cached_at_ = never;
     i64 cached_timestamp_ = 0;
+    u64 copied_bytes_ = 0;
     bool holds_for_replay_ = false;
 };
 

@@ -61,8 +61,8 @@ public:
     /// there were any.
     bool begin_submitted() noexcept {
         const bool released =
-            waiting.holds_any() && (proposals.take_replay_release() || state_.knows_leader());
-        if (released) resume(waiting.take_held());
+            proposals.take_replay_release() || (waiting.holds_any() && state_.knows_leader());
+        if (released) resume_held();
         operation* newest_first = state_.inbox.take_submitted();
         if (newest_first == nullptr) return released;
         operation* oldest_first = nullptr;
@@ -148,6 +148,11 @@ public:
     }
 
 private:
+    [[gnu::cold]] void resume_held() noexcept {
+        for (const auto& [request, command] : waiting.take_held())
+            command.valid() ? proposals.propose_bytes(command.bytes(), *request) : route(*request);
+    }
+
     void route(operation& request) noexcept {
         using enum operation::kind;
         RAFTKIT_ASSERT(state_.operations > 0);
