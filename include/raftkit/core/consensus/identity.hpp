@@ -29,6 +29,8 @@ inline bool names_other_directory(const configuration& members, node_id id,
 template <class Unused>
 inline bool basic_consensus<Unused>::has_entries() const noexcept {
     if (log_.last_index() > log_.base().index || members_.latest().index) return true;
+    // A newcomer whose backup was corrupt has nothing left but the backup's log position.
+    if (book_.newcomer && flow_.machine_lost && !newest_) return false;
     const bool imported = newest_ && newest_->origin == snapshot_origin::imported;
     return log_.base().index && !imported && !waits_to_bootstrap();
 }

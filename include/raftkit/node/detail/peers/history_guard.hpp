@@ -10,6 +10,7 @@
 #include <optional>
 
 #include <raftkit/base/detail/errors/transport.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
@@ -169,7 +170,10 @@ private:
         const history_claim own = claim_for(sender.peer);
         has_news_ = true;
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
-        if (own.empty && sender.leads && may_adopt_history(theirs, state_.self.incarnation)) {
+        // A wiped founder may already follow the sender, whose directory it has registered.
+        const bool leads = sender.leads || is_leader(sender);
+        if ((own.empty || missed_founding(own, theirs)) && leads &&
+            may_adopt_history(theirs, state_.self.incarnation)) {
             own_.adopt(theirs.history);
             sender.is = relation::joined;
             joining_ = sender.peer;
@@ -192,6 +196,17 @@ private:
             sender.report_at = sender.ask_at;
             notify_(rejected{sender.peer, record_foreign(sender.peer, theirs.history)});
         }
+    }
+
+    // Returns true if start_rule::trusted made this node a founder, but the cluster listed it as a
+    // learner before they ever met. Without entries, the directory is as good as empty.
+    bool missed_founding(const history_claim& own, const history_claim& theirs) const noexcept {
+        if (theirs.listing != peer_listing::new_learner || own.listing == peer_listing::known ||
+            own.history == theirs.history || state_.core->has_entries() ||
+            !state_.core->status().joined)
+            return false;
+        return some_of(state_.core->members().members,
+                       [this](const member& each) { return own_.directory_of(each.id) == 0; });
     }
 
     bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
