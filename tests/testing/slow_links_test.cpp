@@ -161,19 +161,45 @@ TEST_CASE("a deposed leader serves no read while old messages still arrive from 
 TEST_CASE("a leader whose followers' replies are late is replaced within five election timeouts") {
     network_cluster nodes;
     const node_id leader = nodes.leader();
-    const term_t term = nodes.status(leader).term;
     // At 300 bytes per second, a link carries fewer replies than the heartbeats cause.
     for (const u64 which : {0U, 1U})
         nodes.net().limit(nodes.other_than(leader, which), leader, {300});
+    SUBCASE("with few bytes in flight") {}
+    SUBCASE("with many small writes in flight") {
+        for (int count = 0; count < 200; ++count) {
+            nodes.write(leader, 1000);
+            nodes.run(milliseconds(1));
+        }
+    }
     for (int count = 0; count < 50; ++count) {
         nodes.write(leader, 100);
         nodes.run(milliseconds(100));
     }
     REQUIRE(nodes.leader());
     CHECK(nodes.leader() != leader);
+    const term_t term = nodes.status(nodes.leader()).term;
     nodes.run(seconds(20));
     CHECK(nodes.succeeds(nodes.write(nodes.leader(), 100)));
-    CHECK(nodes.status(nodes.leader()).term == term.next());
+    CHECK(nodes.status(nodes.leader()).term == term);
+}
+
+TEST_CASE("a leader whose late replies still acknowledge entries is replaced too") {
+    network_cluster nodes;
+    const node_id leader = nodes.leader();
+    for (const u64 which : {0U, 1U})
+        nodes.net().limit(nodes.other_than(leader, which), leader, {600});
+    duration timeout = seconds(60);
+    int writes_max = 150;
+    SUBCASE("the writes have a long timeout") {}
+    SUBCASE("the writes time out") {
+        timeout = seconds(2);
+        writes_max = 100;
+    }
+    for (int count = 0; count < writes_max && nodes.leader() == leader; ++count) {
+        nodes.write(leader, 10'000, timeout);
+        nodes.run(milliseconds(100));
+    }
+    CHECK(nodes.leader() != leader);
 }
 
 TEST_CASE("a leader stays healthy while large writes move over a thin link") {

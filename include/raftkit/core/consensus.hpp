@@ -130,8 +130,9 @@ public:
     u64 request_round() noexcept;
     /// Returns true if `round` has begun, and a quorum is active but has not confirmed it yet.
     bool awaits_round(u64 round) const noexcept;
-    /// Estimates how many bytes of entries must be sent before a new heartbeat reaches a quorum.
-    u64 bytes_ahead_of_heartbeat() const noexcept;
+    /// Estimates how many bytes of entries have delayed the requested round so far.
+    /// With `single_message`, at most the largest message of this group counts.
+    u64 bytes_ahead_of_heartbeat(bool single_message) const noexcept;
     /// Returns true if a peer's replies may be waiting behind other bytes that keep arriving.
     bool receives_large_message() const noexcept;
     /// Returns true if the active followers that have stored `upto`, or that wait for this
@@ -251,7 +252,8 @@ private:
         index_t barrier;     // first entry of this term
         read_queue reads;
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;
-        instant send_at = never;  // When entries that pacing has held back are due.
+        instant send_at = never;     // When entries that pacing has held back are due.
+        u64 other_groups_bytes = 0;  // In flight when the requested round began.
         bool heartbeat_due = false;
         bool round_requested = false;  // The next heartbeat begins a ReadIndex round.
         bool lease_revoked = false;
@@ -411,6 +413,9 @@ private:
             shared_->recount_uncommitted(std::exchange(counted_in_host_, bytes), bytes);
     }
     bool host_memory_is_full() const noexcept { return shared_ != nullptr && shared_->is_full(); }
+
+    // consensus/health.hpp
+    void mark_requested_round(leader_state& office) noexcept;
 
     // consensus/read.hpp
     void confirm_reads() noexcept;

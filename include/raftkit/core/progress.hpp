@@ -43,14 +43,30 @@ public:
         sent_.push_back({last, bytes, now});
         bytes_ += bytes;
     }
+    /// Records that a heartbeat is sent behind the messages that are in flight now.
+    void mark_heartbeat() noexcept {
+        marked_bytes_ = bytes_;
+        freed_bytes_ = largest_marked_ = 0;
+        for (u64 at = sent_.first(); at != sent_.end(); ++at)
+            largest_marked_ = std::max<u64>(largest_marked_, sent_[at].bytes);
+    }
+    /// Returns the size of the largest message that was in flight before the marked heartbeat.
+    u64 largest_marked() const noexcept { return largest_marked_; }
+    /// Returns how many of the bytes before the marked heartbeat the link can have been carrying:
+    /// those that have been acknowledged, and the oldest message that has not.
+    u64 bytes_moved() const noexcept {
+        return std::min(marked_bytes_, freed_bytes_ + (sent_.empty() ? 0 : sent_.front().bytes));
+    }
     void free_through(index_t stored) noexcept {
         while (!sent_.empty() && sent_.front().last <= stored) {
             bytes_ -= sent_.front().bytes;
+            freed_bytes_ += sent_.front().bytes;
             sent_.pop_front();
         }
     }
     void clear() noexcept {
         sent_.clear();
+        freed_bytes_ += bytes_;  // The link may still be carrying these messages.
         bytes_ = 0;
     }
 
@@ -64,7 +80,7 @@ private:
         instant at;
     };
     ring<entry> sent_;
-    u64 bytes_ = 0;
+    u64 bytes_ = 0, marked_bytes_ = 0, largest_marked_ = 0, freed_bytes_ = 0;
 };
 
 struct probing {
@@ -139,6 +155,7 @@ public:
     /// Limits the window to one message until the peer stores more entries. The reply to an empty
     /// probe does not show that the peer has space, and a peer without space drops a whole window.
     void limit_to_single_message() noexcept { single_message_ = true; }
+    void mark_heartbeat() noexcept { window_.mark_heartbeat(); }
     void heartbeat_passed() noexcept {
         if (probing* probe = mode_.get_if<probing>()) probe->waiting = false;
         load_paused = false;

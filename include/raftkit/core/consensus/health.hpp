@@ -16,6 +16,15 @@ inline u64 basic_consensus<Unused>::request_round() noexcept {
     return office->reads.round() + 1;
 }
 
+template <class Unused>
+[[gnu::noinline]] inline void basic_consensus<Unused>::mark_requested_round(
+    leader_state& office) noexcept {
+    office.round_requested = false;
+    for (progress& each : office.peers) each.mark_heartbeat();
+    if (shared_ != nullptr)
+        office.other_groups_bytes = shared_->uncommitted_bytes() - counted_in_host_;
+}
+
 // An idle leader sends no heartbeats of its own, so it would never repeat a round that was lost.
 // Followers that are silent instead of late are a matter for CheckQuorum.
 template <class Unused>
@@ -29,7 +38,7 @@ inline bool basic_consensus<Unused>::awaits_round(u64 round) const noexcept {
 }
 
 template <class Unused>
-inline u64 basic_consensus<Unused>::bytes_ahead_of_heartbeat() const noexcept {
+inline u64 basic_consensus<Unused>::bytes_ahead_of_heartbeat(bool single_message) const noexcept {
     const leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
     // The peers with the fewest bytes in flight complete the quorum. agreed() prefers large values,
@@ -37,9 +46,11 @@ inline u64 basic_consensus<Unused>::bytes_ahead_of_heartbeat() const noexcept {
     const u64 own = ~office->voters.agreed(~u64{0}, [&](u8 at) -> u64 {
         const progress& each = office->peers[at];
         if (!each.reachable) return ~options_.inflight_bytes_max;
-        return ~(each.is_probing() ? u64{probe_bytes_max} : each.window().bytes());
+        u64 bytes = each.window().bytes_moved();
+        if (single_message) bytes = std::min(bytes, each.window().largest_marked());
+        return ~(bytes + (each.is_probing() ? probe_bytes_max : 0));
     });
-    return shared_ != nullptr ? own + (shared_->uncommitted_bytes() - counted_in_host_) : own;
+    return own + office->other_groups_bytes;
 }
 
 template <class Unused>

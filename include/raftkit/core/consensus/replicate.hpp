@@ -172,7 +172,6 @@ template <class Unused>
         office->reads.wants_round() ||
         (office->heartbeat_due && (options_.lease_reads || office->round_requested));
     if (round_begins) office->reads.begin_round(now_);
-    office->round_requested &= !round_begins;
     const bool notice_due = now_ >= office->notice_at;
     office->send_at = never;
     bool behind = false;
@@ -186,6 +185,7 @@ template <class Unused>
         behind |= untold(each);
     }
     office->heartbeat_due = false;
+    if (round_begins && office->round_requested) mark_requested_round(*office);
     // An idle leader tells its followers the commit index a little later, unless an append does it
     // before.
     if (!behind) {

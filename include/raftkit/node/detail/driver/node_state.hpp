@@ -61,6 +61,7 @@ struct node_state {
     void complete(operation& request, error status, buffer reply = {}) noexcept {
         RAFTKIT_ASSERT(operations > 0);
         --operations;
+        if (status.code == errc::outcome_unknown && request.deadline <= now) ++expired_writes;
         queue_completion(*this, request, status, std::move(reply));
     }
     auto completer() noexcept {
@@ -105,6 +106,7 @@ struct node_state {
     appended_clock last_clock;
     listener_list listeners;
     blocking_writes blocked;
+    u64 expired_writes = 0;  // The number of proposals that timed out after entering the log.
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
     // True if this node is a founder whose log held no command when this process started.

@@ -210,7 +210,11 @@ private:
         std::array<u64, 5> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
-            const bool current = peer.match >= now.commit;
+            // If replies are late, a follower has probably stored all that it was sent.
+            const bool presumed =
+                found == problem::slow_network && peer.mode == core::peer_mode::replicating;
+            const index_t stored = presumed ? peer.next.previous() : peer.match;
+            const bool current = stored >= now.commit;
             // A leader with a hung disk or a slow link cannot wait for a follower to catch up.
             const bool may_lag = found == problem::slow_log || found == problem::slow_network;
             if (!may_succeed(peer) || (!current && !may_lag)) continue;
@@ -218,7 +222,7 @@ private:
             term_t led;
             for (const auto& [id, term] : past_leaders_) led = id == peer.id ? term : led;
             const std::array<u64, 5> rank{current, peer.id != last_target_, claims_fitness(peer.id),
-                                          peer.match.value, ~led.value};
+                                          stored.value, ~led.value};
             if (rank <= best_rank) continue;
             best = peer.id;
             best_rank = rank;

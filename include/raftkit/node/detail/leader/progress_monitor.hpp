@@ -96,7 +96,8 @@ private:
     struct timed_round {
         u64 round = 0;
         duration waited;
-        duration limit;  // 0 until the round has begun.
+        duration limit;          // 0 until the round has begun.
+        u64 expired_writes = 0;  // As of the start of the round.
     };
 
     duration timeout() const noexcept { return state_.options.election_timeout_min; }
@@ -138,20 +139,28 @@ private:
             // An idle leader of a hosted group begins no round, so its last result expires.
             if (has_begun ? trip.waited < trip.limit : trip.waited >= timeout())
                 replies_are_late_ = false;
-            trip = {raft.request_round(), has_begun ? duration{} : trip.waited + step, {}};
+            trip = {raft.request_round(),
+                    has_begun ? duration{} : trip.waited + step,
+                    {},
+                    state_.expired_writes};
             return;
         }
-        if (!has_begun) {
-            const u64 timeouts = raft.bytes_ahead_of_heartbeat() / link_activity::bytes_per_sign;
-            trip.limit = timeout() * static_cast<i64>(2 + std::min<u64>(timeouts, 10'000));
-            trip.waited = {};
-            return;
-        }
+        const u64 timeouts = bytes_that_justify_wait() / link_activity::bytes_per_sign;
+        trip.limit = timeout() * static_cast<i64>(2 + std::min<u64>(timeouts, 10'000));
         const bool receiving = raft.receives_large_message();
-        trip.waited = receiving ? duration{} : trip.waited + step;
+        trip.waited = receiving || !has_begun ? duration{} : trip.waited + step;
         replies_are_late_ |= trip.waited >= trip.limit;
         // The followers are not to blame for entries that are still on their way.
         if (receiving || trip.waited >= timeout()) commit_.waited = {};
+    }
+
+    // A backlog looks the same whether the entries or the replies are slow. Only its largest
+    // message therefore counts once writes time out, or once small messages have taken too long.
+    u64 bytes_that_justify_wait() const noexcept {
+        const u64 largest = state_.core->bytes_ahead_of_heartbeat(true);
+        const bool writes_expire = state_.expired_writes != round_trip_.expired_writes;
+        const bool too_long = largest < (64U << 10) && round_trip_.waited >= timeout() * 9 / 2;
+        return writes_expire || too_long ? largest : state_.core->bytes_ahead_of_heartbeat(false);
     }
 
     node_state& state_;
