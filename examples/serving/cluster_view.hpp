@@ -23,8 +23,10 @@ public:
         const std::string_view why = event.why.where;
         if (why.ends_with("hangs up on large entries")) small_limit_member_ = event.peer;
         if (!why.starts_with("transport") || !why.ends_with("with another directory")) return;
-        wiped_member_ = event.peer;
         self_wiped_ = why.find("refused") != why.npos;
+        // If the member is still connected, the rejected node only uses the same id.
+        if (std::ranges::find(connected_, event.peer) == connected_.end())
+            wiped_member_ = event.peer;
     }
     void on(const raftkit::role_changed& event) noexcept {
         if (leader_ != event.leader) leader_since_ = raftkit::monotonic_now();

@@ -75,9 +75,10 @@ def test_second_cluster_with_a_raised_level():
     """two wiped founders stop even if they have changed their configuration and were restarted"""
     with Cluster(2, election=ELECTION) as cluster:
         cluster_id = info(cluster.leader(), "cluster")["cluster_id"]
-        grow(cluster, 3)
-        *founders, added = cluster.nodes
-        added.kill()
+        grow(cluster, 5)  # The added members must be a quorum, or they might be leftovers.
+        founders, added = cluster.nodes[:2], cluster.nodes[2:]
+        for node in added:
+            node.kill()
         for node in founders:
             wipe(node)
         for node in founders:
@@ -89,7 +90,8 @@ def test_second_cluster_with_a_raised_level():
             assert node.stop() == 0
         for node in founders:
             node.start()
-        added.start("--join", cluster_id)
+        for node in added:
+            node.start("--join", cluster_id)
         for node in founders:
             assert node.process.wait(DEADLINE) == 3
 

@@ -1,7 +1,8 @@
 """Rolling upgrades from the kvd of 0.3, with one group and with many."""
 
+from identity import wipe
 from sharding import KEY, Sharded
-from support import KVD, Cluster, run, tests_of, wait_until
+from support import KVD, Cluster, Error, Node, info, run, tests_of, wait_until
 from upgrade import OLD, judged_load
 from upgrade_from_0_2 import replace_program
 
@@ -31,6 +32,27 @@ def test_one_group():
                 assert node.ask("PEXPIRETIME", "lock") == EXPIRES_AT
             goal = answered() + 100
             wait_until(lambda: answered() > goal, "replies after the upgrade")
+
+
+def test_leftover_of_0_3():
+    """a node of 0.3 is added with an empty directory, but not with the directory of an earlier cluster"""
+    with Cluster(1) as cluster:
+        founder, old = cluster.nodes[0], Node(cluster, 2)
+        founder.words = lambda words=founder.words(): words
+        old.program = OLD
+        cluster.nodes.append(old)
+        old.start("--join", info(founder, "cluster")["cluster_id"])
+        assert founder.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % old.peer) == "OK"
+        cluster.caught_up(old)
+        old.kill()
+        wipe(founder)
+        founder.start()
+        cluster.wait_for_agreement()
+        cluster.write(40)
+        assert founder.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % old.peer) == "OK"
+        old.start("--join", info(founder, "cluster")["cluster_id"])
+        founder.wait_for_log("cannot show which cluster they belong to")
+        assert isinstance(founder.ask("RAFT", "PROMOTE", 2), Error)
 
 
 def group_field(node, group, name):

@@ -21,7 +21,7 @@ constexpr const char* never_mix = "a directory holds the entries of one history"
 constexpr const char* only_wiped_stop = "only a wiped founder is stopped";
 constexpr const char* members_accepted = "a member accepts its leader";
 constexpr const char* never_stopped = "no founder is stopped";
-constexpr const char* own_founders = "a founder was registered only by its own cluster";
+constexpr const char* own_founders = "a founder registers only its own cluster";
 
 constexpr u8 none = 9;
 constexpr u64 incarnation_of(u8 directory) { return (directory + u64{1}) << 16; }
@@ -69,7 +69,7 @@ struct running_model {
         evidence.on_reached(expected, std::to_string(voter.reached_at));
         const peer_book book{true, {{evidence.location_of(expected), expected}}};
         evidence.book = &book;
-        evidence.is_voter = true;
+        evidence.is_voter = evidence.had_leader = true;
         const u64 details = evidence.details_for(expected, std::to_string(address));
         return has == flaw::any_address || detail::rejection_details::unpack(details).replaced;
     }
@@ -172,7 +172,7 @@ struct founding_model {
             next.seen[self][peer % 3] = peer;
             const bool agrees = is_complete(next, self) &&
                                 proposed_history(next, self) == proposed_history(next, peer);
-            if (has == flaw::any_founder || dials(self, peer) || agrees)
+            if (has == flaw::any_founder || (dials(self, peer) && dials(peer, self)) || agrees)
                 next.registered[self][peer % 3] = peer;
             visit(next, [&] { return std::to_string(peer) + " meets " + std::to_string(self); });
         }
@@ -181,7 +181,7 @@ struct founding_model {
         return !detail::is_among(none, now.seen[of]);
     }
     static const char* broken(const state& now) {
-        return now.registered[0][2] == 5 && now.registered[5][0] == 0 ? own_founders : nullptr;
+        return now.registered[0][2] == 5 || now.registered[5][0] == 0 ? own_founders : nullptr;
     }
 };
 

@@ -165,6 +165,7 @@ TEST_CASE("a voter of an unrelated cluster neither stops the founders nor depose
     production.take_disk(staging, 4);
     const term_t term = production.status(1).term;
     REQUIRE(!production.assign(4, member_role::learner));
+    production.at(4).heard.evidence->had_leader = true;  // Staging's leader is not simulated here.
     production.run(seconds(30));
     for (u64 id = 1; id <= 3; ++id) {
         CHECK(!production.at(id).heard.was_stopped);
@@ -177,13 +178,20 @@ TEST_CASE("restarted former peers stop a wiped founder, and resume_superseded re
     site one(100, 1);
     one.found(1);
     one.add_voter(2);
+    one.add_voter(3);
     one.crash(2);
+    one.crash(3);
     one.wipe(1);
     one.elect();
     REQUIRE(!one.set(7, 7));
     REQUIRE(one.start(2));
+    one.run(seconds(10));  // A single voter might be the leftover of an abandoned cluster.
+    REQUIRE(!one.at(1).heard.was_stopped);
+    CHECK(one.status(1).foreign_peer == node_id{2});
+    REQUIRE(one.start(3));
     REQUIRE(one.run_until([&] { return one.at(1).heard.was_stopped; }));
     one.crash(2);
+    one.crash(3);
     CHECK(one.start(1).why().code == errc::foreign);
     for (const bool resumes : {true, false}) {
         one.at(1).options.resume_superseded = resumes;
@@ -194,13 +202,27 @@ TEST_CASE("restarted former peers stop a wiped founder, and resume_superseded re
     }
 }
 
+TEST_CASE("a would-be founder that has dialled a running cluster by mistake does not give up") {
+    site running(100);
+    running.enable_healing();
+    running.found(1);
+    for (u64 id = 2; id <= 3; ++id) running.at(id).heard.dialled_address.reset();
+    running.crash(1);
+    running.elect();
+    running.run(seconds(1));
+    running.wipe(1);
+    running.run(seconds(3));
+    CHECK(!running.at(1).heard.rejections.empty());
+    CHECK(!running.at(1).disk.peers.newcomer);
+}
+
 TEST_CASE("a founder that cannot dial its peers registers them once all agree on the founders") {
     site one(100);
     one.at(1).heard.dialled_address.reset();
     for (u64 id = 1; id <= 2; ++id) REQUIRE(one.start(id));
     one.run(seconds(2));
     CHECK(one.at(1).disk.peers.find({2}) == 0);
-    CHECK(one.at(2).disk.peers.find({1}) != 0);
+    CHECK(one.at(2).disk.peers.find({1}) == 0);
     REQUIRE(one.start(3));
     CHECK(one.run_until([&] { return one.status(1).ready(); }));
 }

@@ -18,17 +18,19 @@ namespace detail {
 struct rejection_details {
     u64 history = 0;        ///< The history id of the rejecting node, or 0 if it has none.
     bool founding = false;  ///< The rejecting node has not received any entry from a leader yet.
-    /// The rejecting node is a voter, and reached the expected directory earlier at the very
-    /// address where the rejected one answers now. A wrong address cannot produce this.
+    /// The rejecting node is an active voter, and reached the expected directory earlier at the
+    /// very address where the rejected one answers now. A wrong address cannot produce this.
     bool replaced = false;
+    /// The rejected node has dialled, so the rejecting node may never have had it as a member.
+    bool incoming = false;
 
     constexpr u64 pack() const noexcept {
-        return history << 16 | mark | u64{founding} | u64{replaced} << 1;
+        return history << 16 | mark | u64{founding} | u64{replaced} << 1 | u64{incoming} << 2;
     }
     /// Returns the defaults if `word` is not a result of pack(), such as 0 or an incarnation.
     static constexpr rejection_details unpack(u64 word) noexcept {
         if ((word & mark) != mark) return {};
-        return {word >> 16, (word & 1) != 0, (word & 2) != 0};
+        return {word >> 16, (word & 1) != 0, (word & 2) != 0, (word & 4) != 0};
     }
 
     static constexpr u64 mark = 0xfff0;
@@ -40,6 +42,7 @@ public:
     const peer_book* book = nullptr;
     u64 history = 0;
     bool founding = true, is_voter = false;
+    bool had_leader = false;  // Since this process started. A leftover directory finds no leader.
 
     /// Records that the directory `incarnation` has answered at `address`, which was dialled.
     void on_reached(u64 incarnation, std::string_view address) noexcept {
@@ -55,8 +58,9 @@ public:
     /// directory `expected`. `address` is set if the peer has answered at that dialled address.
     u64 details_for(u64 expected, std::optional<std::string_view> address) const noexcept {
         if (book == nullptr) return 0;
-        const bool replaced = is_voter && address && book->find(key_of(expected, *address)) != 0;
-        return rejection_details{history, founding, replaced}.pack();
+        const bool replaced =
+            is_voter && had_leader && address && book->find(key_of(expected, *address)) != 0;
+        return rejection_details{history, founding, replaced, !address}.pack();
     }
 
     /// Returns a hash of a directory and the address at which this process last reached it, or 0.

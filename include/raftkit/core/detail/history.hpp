@@ -51,7 +51,9 @@ struct history_claim {
     u64 history = 0;
     bool empty = false;  ///< The sender's data directory belongs to no history yet.
     peer_listing listing = peer_listing::absent;
-    u64 directory = 0;  ///< With `known`: the incarnation that the sender expects of the peer.
+    /// With `known`: the incarnation that the sender expects of the peer. Otherwise, if the sender
+    /// is empty: the incarnation that has answered at the peer's address, or 0.
+    u64 directory = 0;
     bool answer = false;
 
     constexpr bool names(u64 incarnation) const noexcept {

@@ -134,6 +134,10 @@ template <class Stream>
 bool tcp_state<Stream>::detect_duplicate_id(tcp_link& link, const tcp_connection& next) noexcept {
     const instant now = next.opened;
     if (hung_up_on(link.accepted->socket())) return false;
+    // A process that is not the one at the peer's address must not keep the real peer out.
+    if (link.dialled != nullptr && link.dialled->said && link.accepted->said &&
+        link.dialled->said->process != link.accepted->said->process)
+        return false;
     if (now - link.taken_over_at > takeover_window) link.taken_over = 0;
     link.taken_over_at = now;
     link.taken_over = std::min(link.taken_over + 1, takeovers_max + 1);

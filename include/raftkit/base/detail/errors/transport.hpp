@@ -139,6 +139,10 @@ inline constexpr struct transport_error_group : error_group {
         "Correct the member's address if it leads to the wrong cluster. If one of the two nodes "
         "runs on a directory of an earlier cluster, keep that directory and restart the node on a "
         "new one"};
+    message unproven_history{"transport: of an unknown history",
+        "node # was not accepted as a learner, because it already has log entries, and its version "
+        "of raftkit cannot show which cluster they belong to",
+        "Upgrade that node, or keep its directory and restart it on a new one"};
     message metadata_too_large{"transport/tcp.announce_metadata",
         "the metadata for announce_metadata() is longer than 1024 bytes", "Shorten it"};
 } transport_errors;

@@ -40,6 +40,7 @@ public:
     void on_rejected_by(node_id peer, rejection_details details) noexcept {
         // The other founders may still need this node's answers to complete their first start.
         if (details.founding) return;
+        if (details.incoming) return;  // This node may have dialled a wrong address.
         if (!state_.core || rejoining_ || core::asks_to_return(state_.self.incarnation)) return;
         const bool rejoins = can_rejoin && state_.options.first_start == start_rule::returns;
         const bool is_second_cluster = reveals_second_cluster(peer);

@@ -39,7 +39,9 @@ public:
         const u64 known = own_.directory_of(peer);
         if (known != 0 && same_directory(known, incarnation)) return true;
         const contact* sender = find(peer, incarnation);
-        return sender != nullptr && sender->is == relation::trusted;
+        if (sender == nullptr) return false;
+        return sender->is == relation::trusted ||
+               (sender->is == relation::older && !is_new_learner(peer));
     }
     bool is_foreign(node_id peer, u64 incarnation) noexcept {
         const contact* sender = find(peer, incarnation);
@@ -72,7 +74,8 @@ public:
     /// that is another history.
     error on_rejected_by(node_id peer, u64 theirs) noexcept {
         if (theirs == 0 || own_.id() == 0 || theirs == own_.id()) return {};
-        return record_foreign(peer, theirs);
+        record_foreign(peer);
+        return other_history(peer, theirs);
     }
 
     void describe(node_status& into) const noexcept {
@@ -90,6 +93,7 @@ private:
         empty,      // The peer has no history, and this node has one.
         cofounder,  // This node has no history, and may register the peer as a founder.
         joined,     // This node has adopted the peer's history, but that is not durable yet.
+        older,      // The peer runs a release without history ids.
         trusted,
         foreign
     };
@@ -125,7 +129,9 @@ private:
             return false;
         }
         if (denies_claim(mail.body)) {
-            set_trusted(contact_of(mail));
+            contact& older = contact_of(mail);
+            accept(older, older.is == relation::trusted ? older.is : relation::older);
+            if (state_.leads() && !trusts(mail.peer, mail.incarnation)) probe_log(mail.peer);
             return false;
         }
         if (trusts(mail.peer, mail.incarnation)) return true;
@@ -134,6 +140,10 @@ private:
         if (introduces && admits_introduction(mail.peer, mail.incarnation)) return true;
 
         contact& sender = contact_of(mail);
+        if (sender.is == relation::older && state_.leads() && shows_empty_log(sender, mail.body)) {
+            sender.is = relation::trusted;
+            return true;
+        }
         sender.leads = std::holds_alternative<append_request>(mail.body) ||
                        std::holds_alternative<snapshot_offer>(mail.body);
         if (introduces || std::holds_alternative<vote_request>(mail.body)) {
@@ -146,6 +156,41 @@ private:
             sender.ask_at = state_.now + duration{state_.options.heartbeat_interval.ns / 2};
             send_claim(mail.peer, false);
         }
+        return false;
+    }
+
+    bool is_new_learner(node_id peer) const noexcept {
+        return state_.core->members().find(peer) != nullptr &&
+               !state_.core->members().votes(peer) && own_.directory_of(peer) == 0 &&
+               (state_.leads() || state_.core->membership_is_current());
+    }
+
+    // Sends an AppendEntries that an empty log must reject.
+    void probe_log(node_id learner) noexcept {
+        const core::status& now = state_.core->status();
+        const append_request probe{now.term, {now.last, now.last_term}, {}, now.last, 0, {}};
+        if (state_.transport_open)
+            transport_.send(envelope{learner, state_.self.incarnation, probe});
+    }
+
+    // Returns whether a message proves that a new learner of an older release holds no entries of
+    // another history.
+    bool shows_empty_log(contact& learner, const message& body) noexcept {
+        if (const auto* done = std::get_if<snapshot_done>(&body))
+            return done->status == install_status::installed;
+        // A would-be founder acknowledges nothing until it knows that the cluster exists.
+        if (const auto* asked = std::get_if<introduce>(&body);
+            asked != nullptr && !asked->answer && state_.transport_open) {
+            transport_.send(envelope{learner.peer, state_.self.incarnation,
+                                     core::answer_introduction(
+                                         learner.incarnation, core::verdict::already_founded, {})});
+        }
+        const auto* reply = std::get_if<append_reply>(&body);
+        if (reply == nullptr || reply->term < state_.core->term()) return false;
+        if (reply->term == state_.core->term() && !reply->match && !reply->conflict.index)
+            return bool(reply->rejected);
+        report_foreign(learner,
+                       {errc::foreign, 0, transport_errors.unproven_history, learner.peer.value});
         return false;
     }
 
@@ -163,7 +208,7 @@ private:
                    (is_voter || is_bound || state_.core->members().find(peer) == nullptr);
         }
         return !collects_evidence<Transport> || !is_voter || is == relation::cofounder ||
-               own_.evidence.location_of(incarnation);
+               (state_.core->status().awaits_founding && own_.evidence.location_of(incarnation));
     }
 
     void on_claim(contact& sender, const history_claim& theirs) noexcept {
@@ -181,20 +226,20 @@ private:
         }
         if (!theirs.answer) send_claim(sender.peer, true);
         if (own.empty) {
-            if (!theirs.empty || (own.history != 0 && theirs.history == own.history))
+            const bool reach_each_other = own_.evidence.location_of(sender.incarnation) &&
+                                          same_directory(theirs.directory, state_.self.incarnation);
+            if (!theirs.empty || reach_each_other ||
+                (own.history != 0 && theirs.history == own.history))
                 sender.is = relation::cofounder;
         } else if (theirs.empty) {
             if (sender.is != relation::trusted) sender.is = relation::empty;
         } else if (share_history(own, state_.self.incarnation, theirs, sender.incarnation)) {
             if (is_leader(sender) && theirs.history != own.history) own_.adopt(theirs.history);
-            set_trusted(sender);
+            accept(sender, relation::trusted);
         } else {
             sender.is = relation::foreign;
-            sender.ask_at = state_.now + state_.options.election_timeout_min;
             expected_.on_foreign(sender.peer);
-            if (state_.now < sender.report_at) return;
-            sender.report_at = sender.ask_at;
-            notify_(rejected{sender.peer, record_foreign(sender.peer, theirs.history)});
+            report_foreign(sender, other_history(sender.peer, theirs.history));
         }
     }
 
@@ -211,12 +256,12 @@ private:
 
     bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
 
-    void set_trusted(contact& sender) noexcept {
+    void accept(contact& sender, relation as) noexcept {
         // The peer has dropped this leader's first probe, which need not wait for a heartbeat.
         if (state_.leads() && !trusts(sender.peer, sender.incarnation) &&
             own_.directory_of(sender.peer) == 0)
             state_.core->peer_changed(sender.peer, true);
-        sender.is = relation::trusted;
+        sender.is = as;
         has_news_ = true;
         if (is_leader(sender)) confirmed_term_ = state_.core->term();
     }
@@ -253,6 +298,11 @@ private:
         }
         if (claim.history != 0) return claim;
         claim.empty = true;
+        for (const contact& each : contacts_) {
+            if (claim.listing != peer_listing::known && each.peer == peer &&
+                own_.evidence.location_of(each.incarnation))
+                claim.directory = each.incarnation;
+        }
         bool knows_all = true;
         const u64 proposed = derive_history(state_.self.cluster, members, [&](node_id id) {
             u64 candidate = own_.directory_of(id);
@@ -274,9 +324,18 @@ private:
         transport_.send(envelope{to, state_.self.incarnation, as_message(claim)});
     }
 
-    [[gnu::cold]] error record_foreign(node_id peer, u64 theirs) noexcept {
+    void report_foreign(contact& sender, error why) noexcept {
+        if (state_.now < sender.report_at) return;
+        sender.report_at = sender.ask_at = state_.now + state_.options.election_timeout_min;
+        record_foreign(sender.peer);
+        notify_(rejected{sender.peer, why});
+    }
+    void record_foreign(node_id peer) noexcept {
         foreign_peer_ = peer;
         foreign_until_ = state_.now + foreign_shown_for;
+    }
+
+    [[gnu::cold]] error other_history(node_id peer, u64 theirs) const noexcept {
         char subject[128];
         (void)std::snprintf(
             subject, sizeof subject, "node %llu has the history %012llx, and this node has %012llx",

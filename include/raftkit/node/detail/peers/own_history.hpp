@@ -44,6 +44,7 @@ public:
     /// new directory.
     bool advance() noexcept {
         const auto& core = *state_.core;
+        evidence.had_leader |= bool(core.leader());
         const bool reached = evidence.take_change();
         const bool is_settled = id_ != 0 && !evidence.founding;
         if (is_settled && !reached && members_at_ == core.members().index) return false;
