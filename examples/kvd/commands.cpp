@@ -143,6 +143,15 @@ bool arity_fits(int arity, std::size_t count) {
 
 bool arity_fits(const command_row& row, std::size_t count) { return arity_fits(row.arity, count); }
 
+// Both replies start with the text that clients of earlier releases recognize.
+std::string no_log_space(const raftkit::error& why) {
+    if (std::string_view(why.where) != "group: over the log's budget")
+        return "ERR no space for the log";
+    return "ERR no space for the log: the group has used up its share of the node's log budget. "
+           "Try again. If this lasts, check the node for failing snapshots and for a nearly full "
+           "disk";
+}
+
 std::string wrong_arity(std::string_view name) {
     return "ERR wrong number of arguments for '" + lower(name) + "' command";
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include <raftkit/base/error.hpp>
 #include <serving/role.hpp>
 
 #include "resp.hpp"
@@ -85,6 +86,8 @@ std::string help_of(const command_row& row, words args, int protocol, bool shard
 // Redis's words for what can't be run, and what may be run instead.
 std::string unknown_command(words args, bool hints = true);
 std::string wrong_arity(std::string_view name);
+/// Returns the error reply for a write that a full disk or the host's log budget has rejected.
+std::string no_log_space(const raftkit::error& why);
 
 // COMMAND, COMMAND INFO: all rows, or one.
 void describe(const command_row& row, reply_writer& reply);

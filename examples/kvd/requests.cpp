@@ -33,15 +33,13 @@ std::string error_text(const request& of, raftkit::error why) {
         case errc::not_leader: return of.owner->moved(*of.group, {why.detail}, of.slot);
         case errc::leader_changed:
             return of.owner->moved(*of.group, of.group->status().leader, of.slot);
-        case errc::no_space:
-            return write ? "ERR no space for the log" : "ERR no space on the device";
+        case errc::no_space: return write ? no_log_space(why) : "ERR no space on the device";
         case errc::too_large: return "ERR the request exceeds the maximum size of a log entry";
         case errc::not_started: return loading;
         case errc::timed_out: return "CLUSTERDOWN timed out";
         case errc::stopped: return "CLUSTERDOWN the node is stopping";
         case errc::busy:
-            if (write && static_cast<errc>(why.detail) == errc::no_space)
-                return "ERR no space for the log";
+            if (write && static_cast<errc>(why.detail) == errc::no_space) return no_log_space(why);
             if (write && static_cast<errc>(why.detail) == errc::timed_out)
                 return "CLUSTERDOWN the leader is too busy to commit the write in time, try again";
             return write ? "CLUSTERDOWN the leader is busy or transferring leadership, try again"

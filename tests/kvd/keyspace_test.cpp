@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/detail/errors/hosts.hpp>
 #include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/testing/conform/state_machine.hpp>
 
@@ -78,4 +79,11 @@ TEST_CASE("an empty APPEND has no share in the pending growth of its key") {
     kvd::growth empty;
     empty.add(growing, "key", 0);
     CHECK(growing.empty());
+}
+
+TEST_CASE("the reply to a rejected write distinguishes the log's budget from a full disk") {
+    CHECK(kvd::no_log_space({raftkit::errc::no_space}) == "ERR no space for the log");
+    const raftkit::error over_budget{raftkit::errc::busy, 0,
+                                     raftkit::detail::host_errors.over_budget};
+    CHECK(kvd::no_log_space(over_budget).starts_with("ERR no space for the log: the group"));
 }
