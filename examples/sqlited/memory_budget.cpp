@@ -10,6 +10,7 @@ namespace {
 
 thread_local memory_budget* active_budget = nullptr;
 std::atomic<u64> last_budget_id{0};
+sqlite3_pcache_methods2 builtin_page_cache;
 
 }  // namespace
 
@@ -52,6 +53,22 @@ struct counting_allocator {
         std::free(header_of(block));
     }
 
+    static sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned page, int create) {
+        memory_budget* const budget = active_budget;
+        if (budget != nullptr && !budget->limits_.counts_page_cache) active_budget = nullptr;
+        sqlite3_pcache_page* const fetched = builtin_page_cache.xFetch(cache, page, create);
+        active_budget = budget;
+        return fetched;
+    }
+
+    static bool wrap_page_cache() {
+        if (sqlite3_config(SQLITE_CONFIG_GETPCACHE2, &builtin_page_cache) != SQLITE_OK)
+            return false;
+        sqlite3_pcache_methods2 methods = builtin_page_cache;
+        methods.xFetch = fetch_page;
+        return sqlite3_config(SQLITE_CONFIG_PCACHE2, &methods) == SQLITE_OK;
+    }
+
     static bool install() {
         sqlite3_mem_methods methods{};
         methods.xMalloc = [](int size) { return resize(nullptr, size); };
@@ -63,7 +80,7 @@ struct counting_allocator {
         methods.xRoundup = [](int size) { return (size + 7) & ~7; };
         methods.xInit = [](void*) { return SQLITE_OK; };
         methods.xShutdown = [](void*) {};
-        return sqlite3_config(SQLITE_CONFIG_MALLOC, &methods) == SQLITE_OK;
+        return sqlite3_config(SQLITE_CONFIG_MALLOC, &methods) == SQLITE_OK && wrap_page_cache();
     }
 };
 

@@ -19,6 +19,8 @@ public:
     struct options {
         u64 bytes_max = ~u64{0};
         u64 block_bytes_min = 0;  ///< Smaller allocations are not counted.
+        /// Whether to count the growth of page caches, which depends on the earlier requests.
+        bool counts_page_cache = true;
     };
 
     explicit memory_budget(options limits) noexcept;

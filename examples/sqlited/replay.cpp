@@ -20,7 +20,7 @@ using raftkit::prng;
 
 namespace {
 
-// The page cache and the buffers for the WAL differ between nodes, but consist of smaller blocks.
+// Cached schema objects and the buffers for the WAL differ between nodes, but use smaller blocks.
 constexpr u64 counted_block_bytes_min = 128u << 10;
 
 struct running_entry {
@@ -34,7 +34,8 @@ struct running_entry {
     bool must_abort = false, allowed_by_0_3 = false;
     std::set<std::string> tables_with_rank_read{};
     memory_budget memory{{.bytes_max = of.rules_of_0_4 ? request_memory_max : ~u64{0},
-                          .block_bytes_min = counted_block_bytes_min}};
+                          .block_bytes_min = counted_block_bytes_min,
+                          .counts_page_cache = false}};
 };
 struct end_of_node {
     const std::atomic<raftkit::instant>& until;

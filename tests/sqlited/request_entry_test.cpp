@@ -64,7 +64,7 @@ std::string foreign_file(const std::string& sql) {
 TEST_CASE("SQL that needs an entry of 0.3 still fails in an entry of 0.2, with advice") {
     for (const std::string sql :
          {"PRAGMA foreign_keys = OFF", "PRAGMA defer_foreign_keys = ON", "SAVEPOINT a", "VACUUM",
-          "CREATE INDEX i ON t(json_extract(a, '$.b'))", "ALTER TABLE t RENAME TO u",
+          "CREATE INDEX IF NOT EXISTS i ON t(json_extract(a, '$.b'))", "ALTER TABLE t RENAME TO u",
           "ALTER TABLE t ADD b CHECK (b > 0)", "CREATE VIRTUAL TABLE f USING fts5(a)",
           "PRAGMA table_info(t)", "UPDATE sqlite_sequence SET seq = 5",
           "PRAGMA USER_VERSION = 1"}) {
@@ -377,4 +377,16 @@ TEST_CASE("a write may not call fts5_locale(), whose result is random") {
     std::string body = list_of("SELECT FTS5_LOCALE ('de', 'a')");
     CHECK(mentions(admit_statements(body, statement_use::write), "can differ between nodes"));
     CHECK(admit_statements(body, statement_use::query).empty());
+}
+
+// The header of a loaded file can ask for a cache whose hash table is a large block.
+TEST_CASE("a write is not charged for the page cache, which is empty on a restarted node") {
+    const auto db = connection::open(":memory:", SQLITE_OPEN_READWRITE);
+    REQUIRE(db);
+    REQUIRE(db->run("PRAGMA page_size = 512; CREATE TABLE t(a)"));
+    const replay scope(*db, then_in_0_4, sql_rules::of_0_3);
+    for (int row = 0; row < 100; ++row) REQUIRE(db->run("INSERT INTO t VALUES(zeroblob(50000))"));
+    CHECK_FALSE(replay::used_memory_budget());
+    REQUIRE(db->run("SELECT hex(zeroblob(200000))"));
+    CHECK(replay::used_memory_budget());
 }
