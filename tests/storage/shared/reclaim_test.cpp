@@ -168,6 +168,7 @@ TEST_CASE_FIXTURE(reclaiming_host, "on a full disk, groups can vote and reclaim 
         group.vote(group.hard.term.value + 1, 3);
         group.log.compact(base_at(last, 1));
         for (int i = 0; i < 5; ++i) host->pass(milliseconds(200));
+        REQUIRE(disk.files().sync_directory("/host/log"));  // Frees the deleted segments.
         CHECK(group.is_acknowledged());
     }
     cut_power_and_restart();
@@ -225,13 +226,13 @@ struct small_disk : reclaiming_host {
         wait();
     }
     void leave_free(u64 bytes) { disk.set_capacity(disk.used_bytes() + bytes); }
-    // Uses up the free space and the spare, before the log measures its disk again.
+    // Uses up the free space, and then most of the spare in one commit.
     void fill_suddenly() {
         leave_free(0);
-        const u64 before = counters().file_bytes;
-        while (counters().file_bytes == before || accepts_entries()) {
+        for (const std::string newest = segments_on(disk).back();
+             segments_on(disk).back() == newest;) {
             REQUIRE(last_of(*newer) < 300);
-            newer->append(last_of(*newer) + 1, 1, 1, 7, entry_bytes);
+            newer->append(last_of(*newer) + 1, 1, 9, 7, entry_bytes);
             host->settle();
         }
     }
@@ -276,12 +277,12 @@ TEST_CASE("after a pause, reclaim frees its segment on a full disk if the remain
     small_disk site(3 * small_disk::segment_bytes);
     site.disk.set_capacity(sim_disk::unlimited);
     site.interleave(24, 2);
-    site.pause_reclaim_after(4);
+    site.pause_reclaim_after(5);
+    const std::string oldest = segments_on(site.disk).front();
     site.fill_suddenly();
-    const u64 before = site.counters().file_bytes;
     site.compact(*site.newer);
     site.wait();
-    CHECK(site.counters().file_bytes < before);
+    CHECK(!site.disk.exists(oldest));
 }
 
 TEST_CASE_FIXTURE(small_disk, "on a full disk, reclaim frees segments that are half live") {

@@ -105,7 +105,7 @@ TEST_CASE_FIXTURE(finite_host, "large batches of many groups do not fill the dis
     for (test_group& group : groups) {
         if (group.log.ready_for(20 * entry_bytes)) group.append(1, 1, 20, 7, entry_bytes);
     }
-    CHECK(host->log.counters().live_bytes > disk_bytes / 3);
+    CHECK(host->log.counters().live_bytes > disk_bytes / 5);
     CHECK(host->log.counters().live_bytes < disk_bytes * 2 / 3);
     wait(20);
     CHECK(groups.back().log.ready_for(20 * entry_bytes));

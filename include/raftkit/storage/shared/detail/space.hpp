@@ -2,10 +2,10 @@
 // Measures how large the shared log may grow on its disk. The budget and reclaim derive their
 // limits from this *capacity*, which shrinks as snapshots and other files take more of the disk.
 //
-//   | other files | records | the wal's prepared files, and free space |
-//                 |◀────────── capacity ──────────▶|◀─ two segments ──▶|
+//   capacity = records + (free space + the wal's prepared files - two segments) / 2
 //
-// The last two segments are reserved for votes, for reclaim's copies and for snapshots.
+// The two segments are reserved for votes, for reclaim's copies and for snapshots. Only half of the
+// rest counts, because padding and the unused ends of segments can double the size of a record.
 
 #include <raftkit/storage/shared/detail/inner_storage.hpp>
 #include <raftkit/storage/shared/detail/writer.hpp>
@@ -28,9 +28,10 @@ public:
         // filling the disk would take its space.
         measure(log_->contents.extents.live_bytes() >= segment_bytes_ ? 0 : 1);
     }
-    // Repeats the measurement if it is old. The log's own writes do not change the capacity.
+    // Repeats the measurement if it is old, or if the log has gained or lost a file.
     void update(instant now) noexcept {
-        if (now < measure_at_) return;
+        if (now < measure_at_ && file_bytes_ == log_->counters.file_bytes) return;
+        file_bytes_ = log_->counters.file_bytes;
         measure_at_ = now + milliseconds(100);
         // A commit that is larger than a segment cannot use a spare, and votes wait behind it.
         measure(log_->writer.pending_bytes() > segment_bytes_ ? 0 : 1);
@@ -54,8 +55,8 @@ private:
         const std::optional<disk_space> space = inner_->space();
         if (!space) return;
         if (space->free < segment_bytes_ / 2) inner_->release_spares(spares_kept);
-        const u64 total = log_->contents.extents.bytes() + unused_bytes(*space);
-        capacity_ = std::max(total, 3 * segment_bytes_) - 2 * segment_bytes_;
+        const u64 total = log_->contents.extents.bytes() + unused_bytes(*space) / 2;
+        capacity_ = std::max(total, 2 * segment_bytes_) - segment_bytes_;
     }
     u64 unused_bytes(const disk_space& space) const noexcept {
         const u64 bytes = std::min(space.free, unlimited_bytes) + space.prepared;
@@ -66,6 +67,7 @@ private:
     inner_storage* inner_;
     u64 segment_bytes_ = 0;
     u64 capacity_ = unlimited_bytes;
+    u64 file_bytes_ = 0;  // The size of the files at the last measurement.
     instant measure_at_;
 };
 
