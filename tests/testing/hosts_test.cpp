@@ -58,7 +58,7 @@ TEST_CASE("hosts survive the rare combinations of faults that longer sweeps have
           wiped_learner_opens_late, broken_sector_after_io_error, witness_with_wiped_successor,
           large_batch_inherited, largest_group_cannot_compact, founder_joins_before_removal,
           import_interrupted, repair_undone_by_crash, learner_with_newest_log})
-        CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);
+        CHECK(host_runs::run_or_explain(draw_transient_plan(seed)).ok);
 }
 
 TEST_CASE("a seed gives the same run of hosts with and without a trace") {  // I-15

@@ -81,8 +81,17 @@ private:
     void perform(hosted_group& group, const fault_kind& what);
     void perform_on_disk(sim_host& target, const fault::disk& what);
 
+    // --- liveness while a fault lasts: sim/hosts/lasting.hpp
+    void survive_lasting_fault();
+    std::vector<node_id> choose_faulty_hosts(prng& dice);
+    void begin_lasting_fault(sim_host& target);
+    template <class IsHealthy>
+    void check_progress(duration length, duration gap_max, const std::string& despite,
+                        IsHealthy is_healthy);
+
     // --- the phases after the faults: sim/hosts/phases.hpp
     void end_faults();
+    void forget_transfers();
     void converge();
     void await_idle_groups();
     void check_idle_hosts();
@@ -121,10 +130,10 @@ inline void host_cluster::start() {
 
 inline run_outcome host_cluster::run() {
     start();
-    for (const auto phase :
-         {&host_cluster::under_faults, &host_cluster::end_faults, &host_cluster::converge,
-          &host_cluster::await_idle_groups, &host_cluster::check_idle_hosts,
-          &host_cluster::survive_outage, &host_cluster::check_recovery}) {
+    for (const auto phase : {&host_cluster::under_faults, &host_cluster::end_faults,
+                             &host_cluster::survive_lasting_fault, &host_cluster::converge,
+                             &host_cluster::await_idle_groups, &host_cluster::check_idle_hosts,
+                             &host_cluster::survive_outage, &host_cluster::check_recovery}) {
         if (world_.ok()) (this->*phase)();
     }
     return report();
@@ -176,5 +185,6 @@ inline run_outcome host_cluster::report() {
 
 RAFTKIT_NAMESPACE_END
 
+#include <raftkit/testing/sim/hosts/lasting.hpp>
 #include <raftkit/testing/sim/hosts/perform.hpp>
 #include <raftkit/testing/sim/hosts/phases.hpp>

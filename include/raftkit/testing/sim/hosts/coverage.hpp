@@ -38,6 +38,9 @@
     X(hosts_tombstone_enforced) \
     X(hosts_replica_moved)      \
     X(hosts_timer_fired)        \
+    X(hosts_disk_rejected)      \
+    X(hosts_snapshot_stalled)   \
+    X(hosts_apply_stalled)      \
     X(hosts_witness_led)        \
     X(hosts_idle_leader_replaced)
 
@@ -69,6 +72,7 @@ inline void mark_totals(const hosting::shared_log_counters& log) noexcept {
     if (log.compactions != 0) RAFTKIT_MARK(hosts_log_compacted);
     if (log.snapshots_requested != 0) RAFTKIT_MARK(hosts_snapshot_requested);
     if (log.budget_rejections != 0) RAFTKIT_MARK(hosts_budget_rejected);
+    if (log.disk_rejections != 0) RAFTKIT_MARK(hosts_disk_rejected);
     if (log.salvaged_records != 0) RAFTKIT_MARK(hosts_log_salvaged);
     if (log.lost_entries != 0) RAFTKIT_MARK(hosts_entries_lost);
 }

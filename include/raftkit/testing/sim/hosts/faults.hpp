@@ -85,6 +85,15 @@ inline std::vector<host_action> draw_host_actions(const hosts_plan& plan) {
         add(kind::move_replica, plan.groups[index].move_every, seconds(4),
             [index] { return index; });
     }
+    for (u32 count = 0; count < plan.founding_restarts; ++count) {
+        const duration within =
+            one_of(dice, {milliseconds(150), plan.common.numbers.election_timeout_max});
+        fault::kill crash;
+        crash.whom = targets.somebody(dice);
+        crash.power = dice.below(2) == 0;
+        crash.down_for = drawn(dice, {}, milliseconds(200));
+        actions.push_back({instant{} + drawn(dice, {}, within), any_group(), fault_kind(crash)});
+    }
     std::stable_sort(actions.begin(), actions.end(),
                      [](const host_action& a, const host_action& b) { return a.at < b.at; });
     return actions;

@@ -2,6 +2,7 @@
 // One Raft group of a simulation of hosts. It has the clients, the operator and the checkers of the
 // cluster simulator (sim/group.hpp), and a possible replica on every host.
 
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -77,6 +78,12 @@ public:
     void pause_clients(bool pause) noexcept { clients_pause_ = pause; }
     /// Sends one write to the replica on `host`, which must be open.
     void write_at(node_id host) { write(seat(host), world_.dice); }
+    /// Sends a write with `padding` extra bytes to the leader, if there is one.
+    void probe(u32 padding);
+    /// Returns when the newest probe that succeeded within half an election timeout was sent.
+    instant served_at() const noexcept { return served_at_; }
+    /// Describes the leader and the result of the last probe that has completed.
+    std::string why_not_served();
 
     /// Replaces the member on `from` by a new replica on a host that has none, as the manual says.
     void move_replica(node_id from, u64 choice, duration timeout);
@@ -115,10 +122,47 @@ private:
         return made;
     }
     void remove_former_members();
+    void on_probe_completed(asked_write& probe, error why, byte_span reply);
 
     const group_plan* plan_;
     u64 cluster_ = 0;
+    std::map<const asked_write*, instant> probes_;  // When each pending probe was sent.
+    instant served_at_;
+    error probe_error_;
 };
+
+inline void hosted_group::probe(u32 padding) {
+    sim_replica* const leader = reported_leader();
+    if (leader == nullptr || !runs()) return;
+    asked_write& made = *writes_.emplace_back(request<asked_write>(*leader));
+    made.began = world_.clients.begin();
+    made.bytes = register_command(register_op::add, 0, ++next_value_, padding);
+    made.command = byte_span(made.bytes);
+    made.finish = [](operation& done, error why, byte_span reply) noexcept {
+        auto& completed = static_cast<asked_write&>(done);
+        static_cast<hosted_group*>(completed.home)->on_probe_completed(completed, why, reply);
+    };
+    probes_[&made] = world_.time.now();
+    leader->node().propose(static_cast<proposal&>(made));
+    leader->nudge();
+}
+
+inline void hosted_group::on_probe_completed(asked_write& probe, error why, byte_span reply) {
+    if (std::exchange(probe.over, true)) return world_.fail(probe.at, "a request completed twice");
+    const instant sent_at = probes_.extract(&probe).mapped();
+    if (!why && world_.time.now() - sent_at <= world_.plan.numbers.election_timeout_min / 2)
+        served_at_ = std::max(served_at_, sent_at);
+    probe_error_ = why;
+    ended(probe, why, reply);
+}
+
+inline std::string hosted_group::why_not_served() {
+    const sim_replica* const leader = reported_leader();
+    if (leader == nullptr) return "there is no leader";
+    return "node " + words(leader->id()) + " leads, and writes " +
+           (probe_error_ ? std::string("fail with ") + name_of(probe_error_.code)
+                         : "are slow or hang");
+}
 
 inline void hosted_group::move_replica(node_id from, u64 choice, duration timeout) {
     sim_replica* const leader = reported_leader();

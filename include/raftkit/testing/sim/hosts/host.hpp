@@ -96,7 +96,7 @@ public:
     basic_sim_host(hosts_world& in, node_id id)
         : in_(&in),
           id_(id),
-          disk_(in.plan.common.seed * 64 + id.value),
+          disk_(in.plan.common.seed * 64 + id.value, capacity()),
           wake_(in.time, this, [](void* self) { static_cast<basic_sim_host*>(self)->poll(); }) {}
     basic_sim_host(basic_sim_host&&) = delete;
 
@@ -112,6 +112,8 @@ public:
     bool is_broken() const noexcept { return broken_; }
     /// Returns whether a spare segment had an unreadable sector, which a later write may fall on.
     bool has_bad_spare() const noexcept { return bad_spare_; }
+    /// Returns whether injected faults may still make disk operations fail.
+    bool has_faults() const noexcept { return in_->faults || stays_full_; }
     /// Returns whether `why` is an error that an injected fault of the disk explains.
     bool excuses(error why) const noexcept {
         return disturbed_ && (why.code == errc::io || why.code == errc::no_space);
@@ -169,6 +171,8 @@ public:
     void hang_disk(duration how_long) { workshop_->hangs_until = in_->time.now() + how_long; }
     /// Fills the disk, or makes one of its next calls fail.
     void disturb(const disk_action& what, duration down_for);
+    /// Takes all free space of the disk, including space that is freed later, until end_faults().
+    void keep_disk_full();
     /// Restarts the host, and corrupts a file while it is down.
     void damage(const disk_action& what);
     /// Corrupts a log segment other than the newest one, and makes the host scrub its log.
@@ -191,6 +195,10 @@ private:
         if (in_->log.in_words()) in_->log.say(in_->time.now(), "h" + words(id_) + " " + text);
     }
     void fail(const std::string& why) { in_->fail("host " + words(id_) + ": " + why); }
+    u64 capacity() const noexcept {
+        return in_->plan.disk_bytes != 0 ? in_->plan.disk_bytes : sim_disk::unlimited;
+    }
+    void take_free_space();
     void make_workshop();
     void make_process();
     void on_failure(error why);
@@ -215,7 +223,7 @@ private:
     death dies_by_ = death::process;
     duration down_for_;  // After a crash in a file operation, or after an error of the disk.
     bool stopping_ = false, disturbed_ = false, damaged_ = false, broken_ = false;
-    bool bad_spare_ = false;
+    bool bad_spare_ = false, stays_full_ = false;
     std::set<std::string> interrupted_imports_;
     std::shared_ptr<sim_workshop> workshop_;
     std::unique_ptr<process> running_;
@@ -270,7 +278,7 @@ void basic_sim_host<Replica>::start() {
     clock_ = host_clock(in_->time.now(), dice_);
     dies_by_ = dice_.below(2) == 0 ? death::process : death::power;
     down_for_ = drawn(dice_, milliseconds(1), in_->plan.common.down_for * 2);
-    disturbed_ = disturbed_ && in_->faults;
+    disturbed_ = disturbed_ && has_faults();
     stopping_ = false;
     paused_until_ = {};
     make_workshop();
@@ -317,7 +325,7 @@ void basic_sim_host<Replica>::on_failure(error why) {
     say("fails: " + to_string(why));
     if (excuses(why)) {
         RAFTKIT_MARK(hosts_log_failed);
-        return kill(death::process, in_->faults ? down_for_ : duration{});
+        return kill(death::process, has_faults() ? down_for_ : duration{});
     }
     if (!damaged_ || (why.code != errc::corrupt && why.code != errc::io))
         return fail("fails: " + to_string(why));

@@ -11,8 +11,22 @@ namespace testing {
 template <class Replica>
 void basic_sim_host<Replica>::disturb(const disk_action& what, duration down_for) {
     say("disk: " + perform(disk_, what));
+    if (what.what == disk_fault::room) disk_.set_capacity(capacity());
     disturbed_ = true;
     down_for_ = down_for;
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::keep_disk_full() {
+    stays_full_ = disturbed_ = true;
+    take_free_space();
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::take_free_space() {
+    if (!stays_full_) return;
+    disk_.set_capacity(disk_.used_bytes());
+    in_->time.after(milliseconds(200), 0, [this] { take_free_space(); });
 }
 
 template <class Replica>
@@ -28,7 +42,7 @@ void basic_sim_host<Replica>::damage(const disk_action& what) {
     if (broken_ || files_of(disk_, what.where).empty()) return;
     if (up()) kill(death::process, for_good);
     disk_.clear_faults();
-    disk_.set_capacity(sim_disk::unlimited);
+    disk_.set_capacity(capacity());
     start();
     if (!up() || !in_->ok()) return;
     kill(death::power, for_good);
@@ -72,16 +86,17 @@ void basic_sim_host<Replica>::wipe() {
     say("is wiped");
     (void)disk_.wipe("");
     disk_.clear_faults();
-    disk_.set_capacity(sim_disk::unlimited);
+    disk_.set_capacity(capacity());
     damaged_ = disturbed_ = broken_ = bad_spare_ = false;
     for (const auto& [group, replica] : replicas_) replica->on_disk_wiped();
 }
 
 template <class Replica>
 void basic_sim_host<Replica>::end_faults() {
+    stays_full_ = false;
     disk_.crash_at(0);
     disk_.clear_faults();
-    disk_.set_capacity(sim_disk::unlimited);
+    disk_.set_capacity(capacity());
     if (up() && disk_.crashed()) kill(death::process, for_good);
     if (!up() && !broken_) start();
     if (!up()) return;

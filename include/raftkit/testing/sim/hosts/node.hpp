@@ -3,6 +3,7 @@
 
 #include <raftkit/node/node.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
+#include <raftkit/testing/sim/hosts/gate.hpp>
 #include <raftkit/testing/sim/hosts/handles.hpp>
 #include <raftkit/testing/sim/member_options.hpp>
 #include <raftkit/testing/sim/switched_machine.hpp>
@@ -15,6 +16,8 @@ class sim_replica;
 
 struct hosted_sim_policies : sim_policies {
     snapshot_quota quota;
+    gated_executor<inline_executor> apply_on;
+    gated_executor<sim_executor> work_on;
 };
 
 /// A hosted node whose polls pass through its sim_replica, which runs the checks.

@@ -18,6 +18,11 @@ inline void host_cluster::end_faults() {
     replace_broken_hosts();
 }
 
+// The limit on leadership transfers applies to each phase separately.
+inline void host_cluster::forget_transfers() {
+    for (const auto& each : groups_) each->state().late_transfers = 0;
+}
+
 // The clients keep working, so each group only has to converge once, at any time.
 inline void host_cluster::converge() {
     const duration timeout = election_timeout();
@@ -109,7 +114,7 @@ inline std::vector<bool> host_cluster::begin_outage() {
 // Batched heartbeats must never keep the followers of a lost leader from electing another one.
 inline void host_cluster::survive_outage() {
     if (world_.plan.outage == final_outage::none) return;
-    for (const auto& each : groups_) each->state().late_transfers = 0;
+    forget_transfers();
     const std::vector<bool> connected = begin_outage();
     const auto is_connected = [&](node_id id) { return connected[id.value]; };
     const auto has_leader = [&](hosted_group& group) {
@@ -131,7 +136,7 @@ inline void host_cluster::survive_outage() {
     }
     if (loses_leader) RAFTKIT_MARK(hosts_idle_leader_replaced);
     end_faults();
-    for (const auto& each : groups_) each->state().late_transfers = 0;
+    forget_transfers();
     await_idle_groups();
 }
 

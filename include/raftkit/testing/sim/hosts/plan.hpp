@@ -21,10 +21,42 @@ struct group_plan {
     duration timer_delay{};     ///< 0 if the state machine has no timer.
     duration move_every{};      ///< The mean time between two moves of a replica to another host.
     bool opens_spares = false;  ///< The other hosts join at once, instead of when a leader asks.
+    bool has_apply_thread = false;  ///< Commands are not applied on the event loop.
 };
 
 /// The fault that strikes once all groups have converged and are idle.
 enum class final_outage : u8 { none, partition, crash, power_cut, closed_leaders, paused_host };
+
+/// A fault that stays while liveness is checked.
+enum class lasting_fault : u8 {
+    none,
+    hung_disk,          ///< The host's disk completes no write.
+    slow_disk,          ///< Each write of the host takes `delay` longer.
+    full_disk,          ///< The host's disk has no free space.
+    hung_loop,          ///< The host's event loop blocks, and its connections stay open.
+    slow_inbound,       ///< Each frame to the host takes `delay` longer.
+    stalled_snapshots,  ///< The snapshot jobs of one group do not complete.
+    stalled_apply       ///< The apply thread of one group blocks.
+};
+inline const char* name_of(lasting_fault fault) noexcept {
+    constexpr const char* names[] = {
+        "no fault",          "a hung disk",         "a slow disk",        "a full disk",
+        "a hung event loop", "a slow inbound link", "a stalled snapshot", "a stalled apply"};
+    return names[static_cast<u8>(fault)];
+}
+
+struct lasting_plan {
+    lasting_fault what = lasting_fault::none;
+    /// The index of the group that stalls, or whose leader the fault aims at.
+    std::size_t group = 0;
+    duration delay{};
+    duration length = seconds(4);  ///< The minimum time for which the fault lasts.
+    u32 probe_bytes_min = 0;       ///< The minimum size of the writes that measure progress.
+    /// If false, the fault begins as the other faults end, while replicas still lag.
+    bool converges_first = true;
+
+    bool strikes_one_group() const noexcept { return what >= lasting_fault::stalled_snapshots; }
+};
 
 struct hosts_plan {
     /// The seed, the timeouts, and the rates of the faults that strike a host or the network.
@@ -42,6 +74,9 @@ struct hosts_plan {
     duration hang_every, drop_batches_every, disconnect_every, close_every, wipe_every, decay_every,
         quiet_every;
     final_outage outage = final_outage::none;
+    lasting_plan lasting;
+    u64 disk_bytes = 0;         ///< The size of each host's disk, or 0 if it is unlimited.
+    u32 founding_restarts = 0;  ///< The number of crashes before or during the first elections.
 };
 
 /// Returns a plan without faults and clients, and with default options, in which every host is a
@@ -184,7 +219,8 @@ inline void draw_host_limits(prng& dice, hosts_plan& made) {
     made.poll_cost = one_of(dice, {duration{}, microseconds(5), microseconds(300)});
 }
 
-inline hosts_plan draw_hosts_plan(u64 seed) {
+/// Generates a plan with unlimited disks, in which all faults end before liveness is checked.
+inline hosts_plan draw_transient_plan(u64 seed) {
     prng dice(seed ^ 0x4057'5eed);
     hosts_plan made;
     made.common = draw_common(dice, seed);
@@ -205,6 +241,43 @@ inline hosts_plan draw_hosts_plan(u64 seed) {
         made.groups.back().id = ++id;
     }
     made.common.sleeps = dice.below(4) == 0;
+    return made;
+}
+
+// The disk holds a few log segments, and several snapshots of each group.
+inline void draw_disk_size(prng& dice, hosts_plan& made) {
+    made.segment_bytes = std::min<u64>(made.segment_bytes, 32U << 10);
+    made.disk_bytes = made.segment_bytes * one_of(dice, {16U, 24U});
+    for (const group_plan& each : made.groups)
+        made.disk_bytes += 6 * (u64{each.features.image_weight} + (4U << 10));
+    // The default limits of the log are larger than the disk.
+    if (dice.below(2) == 0) return;
+    made.log.live_bytes_max = hosting::shared_log_options{}.live_bytes_max;
+    made.log.reclaim_bytes_min = hosting::shared_log_options{}.reclaim_bytes_min;
+}
+
+inline void draw_lasting_fault(prng& dice, hosts_plan& made) {
+    const core::options& numbers = made.common.numbers;
+    lasting_plan& lasting = made.lasting;
+    lasting.what = static_cast<lasting_fault>(1 + dice.below(7));
+    lasting.group = dice.below(made.groups.size());
+    lasting.delay = drawn(dice, numbers.election_timeout_min * 3 / 5, numbers.election_timeout_max);
+    // An unhealthy node avoids leadership for a minute, so some faults must last longer.
+    lasting.length = dice.below(32) == 0 ? seconds(80) : numbers.election_timeout_max * 2;
+    lasting.probe_bytes_min = one_of(dice, {0U, 2000U, 8000U});
+    lasting.converges_first = dice.below(2) == 0;
+    made.groups[lasting.group].has_apply_thread = lasting.what == lasting_fault::stalled_apply;
+    // A stalled job keeps its slot of the quota, so the other groups need a second one.
+    if (lasting.strikes_one_group()) made.quota = {2, std::max(made.quota.installs_max, 2U)};
+}
+
+/// Generates the plan of a seed.
+inline hosts_plan draw_hosts_plan(u64 seed) {
+    hosts_plan made = draw_transient_plan(seed);
+    prng dice(seed ^ 0x1a57'5eed);
+    if (dice.below(2) == 0) draw_lasting_fault(dice, made);
+    if (dice.below(4) == 0) draw_disk_size(dice, made);
+    made.founding_restarts = one_of(dice, {0U, 0U, 0U, 0U, 1U, 4U});
     return made;
 }
 

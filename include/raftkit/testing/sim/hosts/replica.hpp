@@ -65,6 +65,15 @@ public:
     /// members(). Otherwise it joins the group when a leader addresses the host.
     void renew(bool from_list, start_rule rule);
 
+    /// Blocks the replica's snapshot jobs until resume_jobs().
+    void stall_snapshots() noexcept { snapshot_gate_.stall(); }
+    /// Blocks the replica's apply thread, if the plan gives it one, until resume_jobs().
+    void stall_apply() noexcept { apply_gate_.stall(); }
+    void resume_jobs() noexcept {
+        if (snapshot_gate_.resume()) RAFTKIT_MARK(hosts_snapshot_stalled);
+        if (apply_gate_.resume()) RAFTKIT_MARK(hosts_apply_stalled);
+    }
+
     // --- called by the host and the node
     void on_host_killed() {
         if (up()) destroy_node();
@@ -116,6 +125,8 @@ private:
     duration closed_for_;
     std::optional<renewal> renewal_;
     removal removal_;
+    job_gate<inline_executor> apply_gate_;
+    job_gate<sim_executor> snapshot_gate_;
     std::unique_ptr<hosting::hosted_node> handle_;  // Outlives the node and a crashed scheduler.
 };
 
@@ -155,6 +166,7 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
         }};
     sim_host::process& host = host_->running();
     host.resources = options_.resources;
+    snapshot_gate_.reset(host.executors[plan_->id % 2]);
     node_ = std::make_unique<hosted_sim_node>(
         options_, observed_group_log(witness_, host.log.log_of(plan_->id)),
         observed_group_transport(witness_, host.router.transport_of(plan_->id)),
@@ -162,8 +174,10 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
                          timer.delay.ns != 0, id_ == plan_->witness),
         observed_snapshots(witness_, basic_file_snapshots<sim_files>::for_group(
                                          sim_host::snapshot_root, disk().files())),
-        hosted_sim_policies{make_policies(in_->plan, numbers, host.executors[plan_->id % 2]),
-                            host.quota});
+        hosted_sim_policies{make_policies(in_->plan, numbers, {}),
+                            host.quota,
+                            {{}, plan_->has_apply_thread ? &apply_gate_ : nullptr},
+                            {{}, &snapshot_gate_}});
     node_->replica = this;
     handle_ = std::make_unique<hosting::hosted_node>(*node_);
     handle_->on_closed([](void* self) noexcept { static_cast<sim_replica*>(self)->on_closed(); },
@@ -230,6 +244,8 @@ inline void sim_replica::destroy_node() {
     in_->check.crashed(id_);
     opened_ = false;
     node_.reset();
+    apply_gate_.reset({});
+    snapshot_gate_.reset({});
 }
 
 // Runs inside the scheduler's poll().
@@ -252,7 +268,7 @@ inline void sim_replica::on_failure(error why, bool at_open) {
     const bool corrupt = damaged_ && (why.code == errc::corrupt || why.code == errc::io);
     const bool superseded = why.code == errc::foreign && directory_.renewed;
     // Once the faults have ended, only corruption can explain an error that keeps recurring.
-    const bool is_transient = host_->excuses(why) && (host_->run().faults || !corrupt ||
+    const bool is_transient = host_->excuses(why) && (host_->has_faults() || !corrupt ||
                                                       !std::exchange(retried_after_faults_, true));
     if (must_remove_ || is_transient || (corrupt && !at_open && !std::exchange(retried_, true)))
         return host_->after(milliseconds(100), [this] { start(); });
