@@ -20,7 +20,8 @@ inline std::string describe(const hosts_plan& plan, const std::vector<host_actio
                        std::to_string(plan.log.live_bytes_max) + " bytes\n";
     if (plan.disk_bytes != 0)
         text += "each disk has " + std::to_string(plan.disk_bytes) + " bytes\n";
-    text += std::string("liveness is checked with ") + name_of(plan.lasting.what) + "\n";
+    text += std::string("liveness is checked with ") + name_of(plan.lasting.what) + " and " +
+            name_of(plan.contact) + "\n";
     for (const group_plan& group : plan.groups) {
         text += "g" + std::to_string(group.id) + " is founded by";
         for (const u64 id : group.founders) text += " " + std::to_string(id);

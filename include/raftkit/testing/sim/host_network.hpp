@@ -36,6 +36,8 @@ public:
     duration reconnect_delay = milliseconds(50);
     /// The time after which a host notices that a silent peer has gone.
     duration silence_max = seconds(10);
+    /// The id of the next host process. Networks that exchange hosts must use different ids.
+    u64 next_process = 1;
 
     /// Returns a new link for the constructor of hosting::router. Its open() attaches it to the
     /// network, and it wakes that call's port whenever the router has work.
@@ -47,6 +49,9 @@ public:
     void crash(node_id id);
     /// Resets the connection between two hosts. It opens again as soon as the network allows.
     void disconnect(node_id one, node_id other);
+    /// Moves the host `id`, if it is running, from the network `from` to this one. Unless
+    /// `dials_here`, its own addresses lead elsewhere, so it only accepts connections.
+    void take_host(host_network& from, node_id id, bool dials_here);
 
     /// Sets whether the heartbeat batches and their replies that `from` sends to `to` are dropped.
     void drop_batches(node_id from, node_id to, bool drops) {
@@ -84,6 +89,7 @@ private:
         std::string metadata;
         std::map<node_id, connection> connections;
         std::vector<arrival> arrivals;
+        bool dials_here = true;
 
         void wake() const noexcept {
             if (is_up && port.box != nullptr) port.wake();
@@ -108,6 +114,7 @@ private:
     };
 
     shared_host start(node_id id, completion_port port, const std::string& metadata);
+    void attach(const shared_host& self);
     void connect_later(const shared_host& one, const shared_host& other);
     void on_refused(host& at, node_id by);
     bool send(const shared_host& from, node_id to, wire_lane lane, const encoded_frame& frame);
@@ -120,7 +127,6 @@ private:
 
     network* wires_;
     scheduler* time_;
-    u64 processes_ = 0;
     std::map<node_id, shared_host> hosts_;  // The hosts that are up.
     std::map<std::pair<node_id, node_id>, batch_fault> batch_faults_;
 };
@@ -137,17 +143,17 @@ public:
     }
     void close() {
         if (self_ == nullptr || !self_->is_up) return;
-        owner_->crash(self_->id);
-        owner_->wires_->process_ended(self_->id);
+        self_->owner->crash(self_->id);
+        self_->owner->wires_->process_ended(self_->id);
     }
     static void set_address(node_id /*peer*/, const std::string& /*address*/, bool /*pinned*/) {}
 
     bool send(node_id peer, hosting::route way, const encoded_frame& frame) {
         const wire_lane lane = way == hosting::route::bulk ? wire_lane::bulk : wire_lane::control;
-        return owner_->send(self_, peer, lane, frame);
+        return self_->owner->send(self_, peer, lane, frame);
     }
     u64 unsent_bytes(node_id peer) {
-        const limited_link* const limited = owner_->wires_->link(self_->id, peer);
+        const limited_link* const limited = self_->owner->wires_->link(self_->id, peer);
         const u64 bytes = limited != nullptr ? limited->queued_bytes(wire_lane::control) : 0;
         self_->connections[peer].is_watched = bytes != 0;
         return bytes;
@@ -164,7 +170,8 @@ public:
             const auto head = raftkit::detail::peek_tagged(each.frame->bytes().data());
             RAFTKIT_ASSERT(head);
             const bool is_valid = sink.on_frame(
-                sink.router, {each.peer, each.number, &*head, each.frame->owner(), 0});
+                sink.router,
+                {each.peer, each.number, &*head, each.frame->owner(), 0, self_->dials_here});
             RAFTKIT_ASSERT(is_valid);
         }
     }
@@ -177,8 +184,8 @@ public:
     std::string metadata_of(node_id peer) const {
         if (self_ == nullptr) return {};
         connection& known = self_->connections[peer];
-        const auto other = owner_->hosts_.find(peer);
-        if (other != owner_->hosts_.end() && known.process == other->second->process)
+        const auto other = self_->owner->hosts_.find(peer);
+        if (other != self_->owner->hosts_.end() && known.process == other->second->process)
             known.metadata = other->second->metadata;
         return known.metadata;
     }
@@ -195,9 +202,27 @@ inline host_network::endpoint host_network::link() noexcept { return endpoint(*t
 inline auto host_network::start(node_id id, completion_port port, const std::string& metadata)
     -> shared_host {
     crash(id);
-    auto self = std::make_shared<host>(host{this, id, ++processes_, true, port, metadata, {}, {}});
+    auto self =
+        std::make_shared<host>(host{this, id, next_process++, true, port, metadata, {}, {}});
+    attach(self);
+    return self;
+}
+
+inline void host_network::take_host(host_network& from, node_id id, bool dials_here) {
+    const auto taken = from.hosts_.extract(id);
+    if (taken.empty()) return;
+    from.wires_->detach(id);
+    crash(id);
+    const shared_host& self = taken.mapped();
+    for (const auto& each : self->connections) self->set_connection(each.first, 0);
+    self->owner = this;
+    self->dials_here = dials_here;
+    attach(self);
+}
+
+inline void host_network::attach(const shared_host& self) {
     for (const auto& [other_id, other] : hosts_) connect_later(self, other);
-    hosts_[id] = self;
+    hosts_[self->id] = self;
     mail_slot slot;
     slot.who = self.get();
     slot.refused_by = [](void* who, node_id peer) {
@@ -207,8 +232,7 @@ inline auto host_network::start(node_id id, completion_port port, const std::str
         static_cast<host*>(who)->connections[peer].partial_bytes += bytes;
         static_cast<host*>(who)->post({arrival::kind::bytes, peer, bytes});
     };
-    wires_->attach(id, slot);
-    return self;
+    wires_->attach(self->id, slot);
 }
 
 inline void host_network::crash(node_id id) {

@@ -89,6 +89,12 @@ private:
     void check_progress(duration length, duration gap_max, const std::string& despite,
                         IsHealthy is_healthy);
 
+    // --- contact with an unrelated cluster: sim/hosts/unrelated.hpp
+    void survive_unrelated_host();
+    void prepare_visitor(node_id visitor, prng& dice);
+    void run_visitor(node_id visitor);
+    void set_address(node_id id, const std::string& address);
+
     // --- the phases after the faults: sim/hosts/phases.hpp
     void end_faults();
     void forget_transfers();
@@ -103,6 +109,7 @@ private:
     std::vector<host_action> actions_;
     std::vector<std::unique_ptr<sim_host>> hosts_;
     std::vector<std::unique_ptr<hosted_group>> groups_;
+    std::unique_ptr<host_cluster> unrelated_;
     instant clients_resume_at_;
     run_outcome counted_;
 };
@@ -132,6 +139,7 @@ inline run_outcome host_cluster::run() {
     start();
     for (const auto phase : {&host_cluster::under_faults, &host_cluster::end_faults,
                              &host_cluster::survive_lasting_fault, &host_cluster::converge,
+                             &host_cluster::survive_unrelated_host,
                              &host_cluster::await_idle_groups, &host_cluster::check_idle_hosts,
                              &host_cluster::survive_outage, &host_cluster::check_recovery}) {
         if (world_.ok()) (this->*phase)();
@@ -188,3 +196,4 @@ RAFTKIT_NAMESPACE_END
 #include <raftkit/testing/sim/hosts/lasting.hpp>
 #include <raftkit/testing/sim/hosts/perform.hpp>
 #include <raftkit/testing/sim/hosts/phases.hpp>
+#include <raftkit/testing/sim/hosts/unrelated.hpp>

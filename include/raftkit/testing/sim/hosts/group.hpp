@@ -85,6 +85,11 @@ public:
     /// Describes the leader and the result of the last probe that has completed.
     std::string why_not_served();
 
+    /// Makes the operator add a voter on `host`, unless the group has a member there.
+    void add_if_absent(node_id host) {
+        if (world_.check.members_now().find(host) == nullptr && task_for(host) == nullptr)
+            begin_task({.who = host});
+    }
     /// Replaces the member on `from` by a new replica on a host that has none, as the manual says.
     void move_replica(node_id from, u64 choice, duration timeout);
     /// Reacts to the wipe of `host`. With `repeats_members`, the application opens the group there

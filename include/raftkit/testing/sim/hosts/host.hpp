@@ -32,6 +32,7 @@ struct hosts_world {
           net(shared->net),
           log(shared->log),
           links(net, time) {
+        links.next_process = plan.first_process;
         constexpr u64 commands_per_batch = 40, other_records = 32U << 10;
         for (const group_plan& each : plan.groups) {
             bytes_beyond_limits += commands_per_batch * each.features.value_bytes_max +
@@ -327,7 +328,9 @@ void basic_sim_host<Replica>::on_failure(error why) {
         RAFTKIT_MARK(hosts_log_failed);
         return kill(death::process, has_faults() ? down_for_ : duration{});
     }
-    if (!damaged_ || (why.code != errc::corrupt && why.code != errc::io))
+    // A corrupt log is salvaged into a copy, which may not fit on a finite disk.
+    const bool cannot_salvage = why.code == errc::no_space && running_->log.found() != nullptr;
+    if (!damaged_ || (why.code != errc::corrupt && why.code != errc::io && !cannot_salvage))
         return fail("fails: " + to_string(why));
     RAFTKIT_MARK(hosts_open_failed);
     broken_ = true;

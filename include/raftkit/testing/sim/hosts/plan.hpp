@@ -58,6 +58,18 @@ struct lasting_plan {
     bool strikes_one_group() const noexcept { return what >= lasting_fault::stalled_snapshots; }
 };
 
+/// How a host of an unrelated cluster with the same ids comes into contact with the cluster.
+enum class unrelated_contact : u8 {
+    none,
+    leftover_directory,  ///< A host starts on the directory of an earlier cluster.
+    wrong_address        ///< The hosts dial a running host of the other cluster.
+};
+inline const char* name_of(unrelated_contact contact) noexcept {
+    constexpr const char* names[] = {"no unrelated cluster", "a leftover directory",
+                                     "a wrong address"};
+    return names[static_cast<u8>(contact)];
+}
+
 struct hosts_plan {
     /// The seed, the timeouts, and the rates of the faults that strike a host or the network.
     /// `common.voters` is the number of hosts.
@@ -77,6 +89,8 @@ struct hosts_plan {
     lasting_plan lasting;
     u64 disk_bytes = 0;         ///< The size of each host's disk, or 0 if it is unlimited.
     u32 founding_restarts = 0;  ///< The number of crashes before or during the first elections.
+    unrelated_contact contact = unrelated_contact::none;
+    u64 first_process = 1;  ///< The id of the first host process that starts.
 };
 
 /// Returns a plan without faults and clients, and with default options, in which every host is a
@@ -278,6 +292,9 @@ inline hosts_plan draw_hosts_plan(u64 seed) {
     if (dice.below(2) == 0) draw_lasting_fault(dice, made);
     if (dice.below(4) == 0) draw_disk_size(dice, made);
     made.founding_restarts = one_of(dice, {0U, 0U, 0U, 0U, 1U, 4U});
+    if (made.common.voters > 1 && dice.below(6) == 0)
+        made.contact =
+            one_of(dice, {unrelated_contact::leftover_directory, unrelated_contact::wrong_address});
     return made;
 }
 

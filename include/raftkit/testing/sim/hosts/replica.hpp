@@ -65,6 +65,8 @@ public:
     /// members(). Otherwise it joins the group when a leader addresses the host.
     void renew(bool from_list, start_rule rule);
 
+    /// Accepts that the replica stops because its peers know another directory under its id.
+    void allow_superseding() noexcept { directory_.renewed = true; }
     /// Blocks the replica's snapshot jobs until resume_jobs().
     void stall_snapshots() noexcept { snapshot_gate_.stall(); }
     /// Blocks the replica's apply thread, if the plan gives it one, until resume_jobs().

@@ -1,0 +1,121 @@
+#pragma once
+// Part of testing/sim/hosts.hpp, which includes it: contact with an unrelated cluster that has the
+// same name, host ids, group ids and founders. That cluster is a second simulation with its own
+// checkers. One of its hosts, the visitor, takes the place of the host with the same id.
+
+#include <raftkit/testing/sim/hosts.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+inline hosts_plan unrelated_plan_for(const hosts_plan& original) {
+    hosts_plan made = calm_hosts(original.common.voters, static_cast<u32>(original.groups.size()),
+                                 original.common.seed ^ u64{1} << 40);
+    made.common.numbers = original.common.numbers;
+    made.segment_bytes = 16U << 10;
+    made.spread_leaders = original.spread_leaders;
+    made.first_process = u64{1} << 32;
+    for (std::size_t index = 0; index < made.groups.size(); ++index) {
+        group_plan& group = made.groups[index];
+        group.id = original.groups[index].id;
+        group.founders = original.groups[index].founders;
+        group.timer_delay = original.groups[index].timer_delay;
+        group.features.numbers = made.common.numbers;
+        group.features.lease_reads = original.common.lease_reads;
+        group.features.write_every = milliseconds(500);
+    }
+    return made;
+}
+
+// Runs in the unrelated cluster. Gives the visitor data of every group, because an empty replica
+// belongs to no cluster. Some groups then remove the visitor again.
+inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
+    const auto settle = [this] {
+        run_for(check_interval);
+        const auto converged = [](hosted_group& each) { return each.has_converged(); };
+        if (!run_until_all(election_timeout() * 12, converged))
+            world_.fail("I-11 its groups do not converge");
+    };
+    start();
+    for (const auto& each : groups_) each->add_if_absent(visitor);
+    settle();
+    const auto place = static_cast<u32>(visitor.value - 1);
+    for (const auto& each : groups_) {
+        if (dice.below(2) == 0) each->perform(fault::change{.asked = {0, true}, .who = place});
+    }
+    settle();
+    for (const auto& each : groups_) {
+        each->stop_clients();
+        if (dice.below(2) == 0) each->perform(fault::snapshot{{place, false}});
+    }
+    run_for(check_interval);
+}
+
+// Advances the unrelated cluster in step with this one, for as long as it exists.
+inline void host_cluster::run_visitor(node_id visitor) {
+    constexpr duration step = milliseconds(10);
+    if (unrelated_ == nullptr) return;
+    unrelated_->run_for(step);
+    if (!unrelated_->world_.ok()) world_.fail("in the unrelated cluster, " + unrelated_->failure());
+    for (std::size_t index = 0; index < groups_.size(); ++index) {
+        world& group = groups_[index]->state();
+        const member* const listed = group.check.members_now().find(visitor);
+        const u64 foreign = unrelated_->groups_[index]->seat(visitor).incarnation();
+        if (listed != nullptr && same_directory(listed->incarnation, foreign))
+            group.fail(visitor, "became a member with the data of an unrelated cluster");
+    }
+    world_.time.after(step, 0, [this, visitor] { run_visitor(visitor); });
+}
+
+inline void host_cluster::set_address(node_id id, const std::string& address) {
+    for (const auto& each : hosts_) {
+        if (each->up() && !each->running().groups.add_peer(id, address))
+            world_.fail("a host rejects the address " + address);
+    }
+}
+
+inline void host_cluster::survive_unrelated_host() {
+    if (world_.plan.contact == unrelated_contact::none) return;
+    const bool is_leftover = world_.plan.contact == unrelated_contact::leftover_directory;
+    prng dice(world_.plan.common.seed ^ 0xf0e1);
+    const node_id id{1 + dice.below(hosts_.size())};
+    const run_under_way this_run = running_now;
+    unrelated_ =
+        std::make_unique<host_cluster>(unrelated_plan_for(world_.plan), std::vector<host_action>());
+    running_now = this_run;
+    unrelated_->prepare_visitor(id, dice);
+    for (const auto& each : unrelated_->hosts_) {
+        if (each->up() && (is_leftover || each->id() != id))
+            each->kill(death::process, sim_host::for_good);
+    }
+    if (is_leftover) {
+        // A founder at a member's own address looks like a wiped member that has founded a second
+        // cluster, so rule M8 may stop it.
+        for (const auto& each : unrelated_->groups_) each->seat(id).allow_superseding();
+        unrelated_->host(id).start();
+    }
+
+    const std::string mistake = name_of(world_.plan.contact);
+    say("an unrelated host replaces host " + words(id) + ": " + mistake);
+    if (host(id).up()) host(id).kill(death::process, sim_host::for_good);
+    if (!is_leftover) set_address(id, "unrelated:7000");
+    world_.links.take_host(unrelated_->links(), id, is_leftover);
+    for (const auto& each : groups_) each->add_if_absent(id);
+    forget_transfers();
+    run_visitor(id);
+    check_progress(election_timeout() * 2, election_timeout() * 7, mistake,
+                   [id](std::size_t /*group*/, node_id each) { return each != id; });
+
+    unrelated_.reset();
+    running_now = this_run;
+    if (!world_.ok()) return;
+    set_address(id, address_of_host(id));
+    end_faults();
+    forget_transfers();
+    converge();
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END
