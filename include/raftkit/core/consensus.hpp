@@ -378,7 +378,7 @@ private:
 
     // consensus/replicate.hpp, consensus/persist.hpp
     void append_own(entry_kind kind, run_view& made) noexcept;
-    result<void> may_propose(u64 bytes) const noexcept;
+    result<void> may_propose(entry_kind kind, u64 bytes) const noexcept;
     result<log_id> append_copy(entry_kind kind, byte_span frame, byte_span command,
                                i64 unix_ns) noexcept;
     void empty(turn& taken) noexcept;
@@ -527,6 +527,7 @@ private:
     // update_idle() notes the time, because `now_` is out of date between the polls of an idle
     // node.
     bool had_request_ = false;
+    bool ends_with_barrier_ = false;  // The last entry that this node created is a barrier.
     instant last_request_at_ = long_ago;
 
     error stopped_;

@@ -35,7 +35,7 @@ inline bool basic_consensus<Unused>::can_read(const progress& peer) const noexce
 template <class Unused>
 inline result<log_id> basic_consensus<Unused>::propose_members(configuration next,
                                                                bool forced) noexcept {
-    if (result<void> may = may_propose(0); !may) return may.why();
+    if (result<void> may = may_propose(entry_kind::membership, 0); !may) return may.why();
     const configuration& now = members_.latest();
     const leader_state& office = *leading();
     // One change at a time, and none before an entry of this term is committed: else two leaders

@@ -9,7 +9,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace core {
 
 template <class Unused>
-inline result<void> basic_consensus<Unused>::may_propose(u64 bytes) const noexcept {
+inline result<void> basic_consensus<Unused>::may_propose(entry_kind kind,
+                                                         u64 bytes) const noexcept {
     if (!running()) return error{errc::stopped, 0, "core.propose"};
     const leader_state* office = leading();
     if (office == nullptr) return error{errc::not_leader, 0, "core.propose", leader().value};
@@ -23,7 +24,11 @@ inline result<void> basic_consensus<Unused>::may_propose(u64 bytes) const noexce
     if (log_.tail().block_bytes_held() > options_.tail_bytes_max && applied_ < log_.last_index()) {
         return error{errc::busy, 0, detail::core_errors.tail_full};
     }
-    if (host_memory_is_full() && applied_ < log_.last_index())
+    // A clock entry is a barrier that directly precedes its command. If it counted as a backlog, a
+    // group with timers would accept nothing for as long as other groups hold the memory.
+    const bool follows_clock_entry = ends_with_barrier_ && kind != entry_kind::barrier;
+    if (host_memory_is_full() &&
+        (follows_clock_entry ? applied_.next() : applied_) < log_.last_index())
         return error{errc::busy, 0, detail::core_errors.host_memory_full};
     return {};
 }
@@ -47,7 +52,7 @@ template <class Unused>
 inline result<log_id> basic_consensus<Unused>::append_copy(entry_kind kind, byte_span frame,
                                                            byte_span command,
                                                            i64 unix_ns) noexcept {
-    if (result<void> may = may_propose(command.size()); !may) return may.why();
+    if (result<void> may = may_propose(kind, command.size()); !may) return may.why();
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
         return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     }
@@ -70,7 +75,7 @@ inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer c
                       start - before + record_bytes(payload) <=
                           command.owner()->bytes() + command.owner()->capacity;
     if (!fits) return propose(kind, command.bytes(), unix_ns);
-    if (result<void> may = may_propose(command.size()); !may) return may.why();
+    if (result<void> may = may_propose(kind, command.size()); !may) return may.why();
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
         return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     }
@@ -92,6 +97,7 @@ template <class Unused>
 inline void basic_consensus<Unused>::append_own(entry_kind kind, run_view& made) noexcept {
     made.commands_only = kind == entry_kind::command;
     had_request_ |= kind == entry_kind::command;
+    ends_with_barrier_ = kind == entry_kind::barrier;
     log_.append(made);
     uncommitted_bytes_ += made.bytes;
     touch();
