@@ -174,6 +174,10 @@ public:
             // discard the entries that an older snapshot would need.
             keep = clamp_keep_from(bounds.newest.next(), bounds);
             bounds.fallback &= keep > now.first;
+            // If the log still rejects entries, a peer's snapshot transfer must not hold it either,
+            // because that peer may be stuck. The peer then needs a newer snapshot.
+            if (clamp_keep_from(bounds.newest.next(), bounds) == now.first && log_is_full())
+                bounds.shipped = {};
             keep = clamp_keep_from(bounds.newest.next(), bounds);
         }
         if (parts_.archived && !corrupt_upto_)
