@@ -224,6 +224,13 @@ public:
         transfer* one = find(peer);
         if (one != nullptr && one->holds_lease() && one->steps == steps) one->quota_slot.release();
     }
+    /// Repeats the offer soon after `peer` has answered `busy`, if the sender is a hosted group. The
+    /// peer's free install slot and this host's send slot are both unused until the next offer.
+    void note_busy(node_id peer, instant now) noexcept {
+        transfer* one = find(peer);
+        if (one != nullptr && quota_ != nullptr && one->offer_at != never)
+            one->offer_at = earliest(one->offer_at, now + offer_interval_);
+    }
     /// Lets the running transfers continue without their slots of the host's quota.
     void release_quota() noexcept {
         for (auto& each : transfers_) {

@@ -94,6 +94,7 @@ public:
         if (done.status == install_status::busy && current) {
             progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
                              {errc::busy, 0, snapshot_errors.receiver_busy});
+            sender_.note_busy(from, parts_.now);
         }
         if (done.status == install_status::installing)
             sender_.release_quota_if_stalled(from, done.steps);
