@@ -264,4 +264,44 @@ TEST_CASE("a follower beyond its log budget accepts the entries that a new leade
     hosts.await(election_timeout_max * 5, [&](hosted_group&) { return group.has_converged(); });
 }
 
+TEST_CASE("a leader with a full log does not keep entries for a follower whose install is stuck") {
+    hosts_plan plan = calm_hosts(3, 1);
+    plan.log.live_bytes_max = 32U << 10;
+    plan.groups[0].features.value_bytes_max = 4000;
+    settled_hosts hosts(plan);
+    hosted_group& group = *hosts.groups()[0];
+    REQUIRE(leader_of(group) == host_2);
+    group.seat(host_1).stall_snapshots();
+
+    for (int second = 0; second < 8; ++second) {
+        const u64 before = acknowledged_writes(group);
+        for (int count = 0; count < 20; ++count) {
+            hosts.write_everywhere();
+            hosts.run_for(milliseconds(50));
+        }
+        CHECK(acknowledged_writes(group) >= before + 15);
+    }
+    CHECK(leader_of(group) == host_2);
+
+    group.seat(host_1).resume_jobs();
+    hosts.await(seconds(10), [](hosted_group& each) { return each.has_converged(); });
+}
+
+TEST_CASE("a group with timers accepts commands while another group holds the host's memory") {
+    hosts_plan plan = calm_hosts(1, 2);
+    plan.scheduler.memory = {.resident_bytes = 0, .bytes_max = 1};
+    plan.groups[0].has_apply_thread = true;
+    plan.groups[1].timer_delay = minutes(10);
+    settled_hosts hosts(plan);
+    hosted_group &stalled = *hosts.groups()[0], &timed = *hosts.groups()[1];
+    stalled.seat(host_1).stall_apply();
+    stalled.write_at(host_1);
+    hosts.run_for(milliseconds(50));
+    REQUIRE(hosts.host(host_1).running().resources->blocks.is_full());
+
+    timed.write_at(host_1);
+
+    hosts.await(seconds(1), [&](hosted_group&) { return acknowledged_writes(timed) == 1; });
+}
+
 }  // namespace host_scenarios_test

@@ -92,6 +92,7 @@ private:
     // --- contact with an unrelated cluster: sim/hosts/unrelated.hpp
     void survive_unrelated_host();
     void prepare_visitor(node_id visitor, prng& dice);
+    void start_leftover(node_id visitor);
     void run_visitor(node_id visitor);
     void set_address(node_id id, const std::string& address);
 
@@ -111,6 +112,7 @@ private:
     std::vector<std::unique_ptr<hosted_group>> groups_;
     std::unique_ptr<host_cluster> unrelated_;
     instant clients_resume_at_;
+    duration disk_full_for_;  // The time for which a lasting fault kept a disk full.
     run_outcome counted_;
 };
 

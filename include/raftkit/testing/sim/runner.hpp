@@ -11,6 +11,7 @@
 #include <deque>
 #include <memory>
 
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 #include <raftkit/testing/sim/coverage.hpp>
 #include <raftkit/testing/sim/scheduler.hpp>
@@ -37,6 +38,17 @@ struct sim_workshop {
     duration slower_by;
     instant slower_until;
     instant hangs_until;  // No disk operation that starts before this time completes before it.
+    bool disk_hangs = false, apply_hangs = false;  // These faults have no planned end.
+    duration apply_max{};                          // The longest step of an apply thread.
+
+    /// Runs `task` after `delay`, or later if the member `hangs` is set by then. The task must keep
+    /// this object alive.
+    template <class Task>
+    void run_unless(bool sim_workshop::*hangs, duration delay, Task task) {
+        time->after(delay, group, [this, hangs, task = std::move(task)] {
+            this->*hangs ? run_unless(hangs, milliseconds(250), task) : task();
+        });
+    }
 
     duration drawn(duration low, duration high) noexcept {
         return {
@@ -98,8 +110,10 @@ private:
     static persisted commit_here(state& mine) noexcept {
         RAFTKIT_MARK(sim_log_blocked);
         sim_workshop& in = *mine.in;
-        in.blocked(in.who, in.disk_takes(in.commit_min, in.commit_max));
+        const duration took = in.disk_takes(in.commit_min, in.commit_max);
+        in.blocked(in.who, took);
         mine.told = mine.work.commit();
+        mine.told.sync = took;
         in.durable(in.who, mine.told);
         return mine.told;
     }
@@ -107,8 +121,8 @@ private:
         if (shared->busy) return;
         shared->busy = true;
         sim_workshop& in = *shared->in;
-        in.time->after(in.disk_takes(in.commit_min, in.commit_max), in.group,
-                       [shared] { commit(shared); });
+        in.run_unless(&sim_workshop::disk_hangs, in.disk_takes(in.commit_min, in.commit_max),
+                      [shared] { commit(shared); });
     }
     static void commit(const std::shared_ptr<state>& shared) {
         if (!shared->running) return;
@@ -117,7 +131,6 @@ private:
         in.durable(in.who, done);
         // The next group may begin before anybody has heard of this one.
         shared->busy = false;
-        if (shared->work.waiting()) schedule(shared);
         in.time->after(in.drawn({}, microseconds(200)), in.group, [shared, done] {
             if (!shared->running) return;
             const bool newer = done.upto >= shared->told.upto;
@@ -146,7 +159,7 @@ public:
 private:
     using queue = std::shared_ptr<std::deque<operation*>>;
     static void begin(const std::shared_ptr<sim_workshop>& in, const queue& jobs) {
-        in->time->after(in->disk_takes({}, in->job_max), in->group, [in, jobs] {
+        in->run_unless(&sim_workshop::disk_hangs, in->disk_takes({}, in->job_max), [in, jobs] {
             operation& job = *jobs->front();
             job.finish(job, {}, {});
             jobs->pop_front();
@@ -157,6 +170,26 @@ private:
 
     std::shared_ptr<sim_workshop> in_;
     queue jobs_;
+};
+
+/// Substitutes for an apply thread. A default-constructed executor makes the node apply commands on
+/// its event loop instead.
+class sim_apply_thread : public raftkit::detail::type_erased_proxy {
+public:
+    sim_apply_thread() noexcept = default;
+    explicit sim_apply_thread(std::shared_ptr<sim_workshop> in) noexcept : in_(std::move(in)) {}
+
+    bool runs_in_poll() const noexcept { return in_ == nullptr; }
+    void run(operation& job) noexcept {
+        in_->run_unless(&sim_workshop::apply_hangs, in_->drawn({}, in_->apply_max),
+                        [in = in_, &job] {
+                            job.finish(job, {}, {});
+                            in->posted(in->who, {});
+                        });
+    }
+
+private:
+    std::shared_ptr<sim_workshop> in_;
 };
 
 }  // namespace testing

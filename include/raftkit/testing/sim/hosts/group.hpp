@@ -82,6 +82,11 @@ public:
     void probe(u32 padding);
     /// Returns when the newest probe that succeeded within half an election timeout was sent.
     instant served_at() const noexcept { return served_at_; }
+    /// Advances served_at() if any write has succeeded since the last call, however slowly.
+    void count_slow_writes() noexcept {
+        if (std::exchange(writes_seen_, world_.clients.writes) != world_.clients.writes)
+            served_at_ = world_.time.now();
+    }
     /// Describes the leader and the result of the last probe that has completed.
     std::string why_not_served();
 
@@ -133,6 +138,7 @@ private:
     u64 cluster_ = 0;
     std::map<const asked_write*, instant> probes_;  // When each pending probe was sent.
     instant served_at_;
+    u64 writes_seen_ = 0;
     error probe_error_;
 };
 

@@ -3,7 +3,6 @@
 // The disk survives a crash, and everything else is created again. `Replica` is sim_replica, which
 // in turn refers to this class.
 
-#include <array>
 #include <map>
 #include <memory>
 #include <optional>
@@ -82,14 +81,12 @@ public:
             : log(disk, files, sim_runner(work), plan.log),
               router(links.link(), plan.router),
               groups(std::move(options), log, router, limits),
-              quota(plan.quota),
-              executors{sim_executor(work), sim_executor(work)} {}
+              quota(plan.quota) {}
 
         hosting::shared_log log;
         hosting::router router;
         hosting::scheduler groups;
         snapshot_quota quota;
-        std::array<sim_executor, 2> executors;
         const hosting::group_resources* resources = nullptr;  ///< Null until a group has opened.
         u64 peak_live_bytes = 0;
     };
@@ -121,6 +118,8 @@ public:
     }
 
     void add_replica(u64 group, Replica& replica) { replicas_[group] = &replica; }
+    /// Returns a new queue for snapshot jobs. As on a real host, each group has its own.
+    sim_executor make_executor() const { return sim_executor(workshop_); }
     void count_poll() noexcept { ++polls_; }
     /// Calls `task` after `delay`, unless the host has crashed or stopped by then.
     template <class Task>
@@ -349,6 +348,7 @@ template <class Replica>
 void basic_sim_host<Replica>::poll() {
     scheduled_ = never;
     if (disk_.crashed()) return kill(dies_by_, down_for_);
+    if (disk_.used_bytes() > capacity() / 2) disk_.commit_journal();
     // The wall clocks of the hosts differ by seconds, and one is a day ahead.
     sim_time_of_day = (clock() + minutes(id_.value == 2 ? 24 * 60 : 1)).ns;
     sim_slept = slept_;

@@ -57,17 +57,23 @@ template <class IsHealthy>
 void host_cluster::check_progress(duration length, duration gap_max, const std::string& despite,
                                   IsHealthy is_healthy) {
     constexpr u64 probes = 100, probe_bytes_max = 12'000;
+    const lasting_plan& plan = world_.plan.lasting;
     const u64 rounds = std::max<u64>(probes / groups_.size(), 12);
     const duration interval = std::min(length / static_cast<i64>(rounds), election_timeout() / 2);
     // The probes amount to twice the size of a finite disk.
     const u64 bytes = std::clamp<u64>(2 * world_.plan.disk_bytes / (rounds * groups_.size()),
-                                      world_.plan.lasting.probe_bytes_min, probe_bytes_max);
+                                      plan.probe_bytes_min, probe_bytes_max);
+    // A leader tolerates a round trip of up to two timeouts, which may be normal for its network.
+    const bool may_be_slow =
+        plan.what == lasting_fault::slow_inbound &&
+        plan.delay < world_.plan.common.numbers.election_timeout_min * 2 + check_interval;
     const instant end = now() + length;
     std::vector<instant> healthy_since(groups_.size(), now());
     for (bool waits = true; waits && world_.ok(); run_for(interval)) {
         waits = now() < end;
         for (std::size_t index = 0; index < groups_.size(); ++index) {
             hosted_group& group = *groups_[index];
+            if (may_be_slow) group.count_slow_writes();
             if (group.served_at() >= end) continue;
             group.probe(static_cast<u32>(bytes));
             if (!group.has_quorum_on([&](node_id id) { return is_healthy(index, id); })) {
@@ -76,7 +82,7 @@ void host_cluster::check_progress(duration length, duration gap_max, const std::
             }
             waits = true;
             if (now() - std::max(healthy_since[index], group.served_at()) <= gap_max) continue;
-            group.state().fail({}, "I-11 a healthy quorum serves no writes with " + despite + ": " +
+            group.state().fail({}, "I-22 a healthy quorum serves no writes with " + despite + ": " +
                                        group.why_not_served());
         }
     }
@@ -91,6 +97,8 @@ inline void host_cluster::survive_lasting_fault() {
     const std::vector<node_id> faulty = choose_faulty_hosts(dice);
     for (const node_id id : faulty) begin_lasting_fault(host(id));
     forget_transfers();
+    const instant began = now();
+    if (plan.length > minutes(1)) pause_clients(minutes(1));  // This keeps a long run cheap.
 
     // Each faulty host may lead once. It gives way within five timeouts, and an election follows.
     duration gap_max = election_timeout() * (faulty.size() == 2 ? 14 : 7);
@@ -101,6 +109,7 @@ inline void host_cluster::survive_lasting_fault() {
     });
     if (!world_.ok()) return;
 
+    if (plan.what == lasting_fault::full_disk) disk_full_for_ = now() - began;
     for (const node_id id : faulty) {
         groups_[plan.group]->seat(id).resume_jobs();
         if (plan.what == lasting_fault::hung_disk && host(id).up())

@@ -29,8 +29,8 @@ inline void host_cluster::converge() {
     std::size_t tasks = 0;
     for (const auto& each : groups_) tasks = std::max(tasks, each->operator_tasks());
     // A replica whose disk was full backs off from installs for as long as the disk was full.
-    const duration bound =
-        timeout * (12 + 3 * static_cast<i64>(tasks)) + faults_last(world_.plan.common);
+    const duration bound = timeout * (12 + 3 * static_cast<i64>(tasks)) +
+                           faults_last(world_.plan.common) + disk_full_for_;
     const instant quorum_due = now() + seconds(6);
     std::vector<hosted_group*> pending;
     pending.reserve(groups_.size());

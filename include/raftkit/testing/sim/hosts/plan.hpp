@@ -275,14 +275,13 @@ inline void draw_lasting_fault(prng& dice, hosts_plan& made) {
     lasting_plan& lasting = made.lasting;
     lasting.what = static_cast<lasting_fault>(1 + dice.below(7));
     lasting.group = dice.below(made.groups.size());
-    lasting.delay = drawn(dice, numbers.election_timeout_min * 3 / 5, numbers.election_timeout_max);
+    lasting.delay =
+        drawn(dice, numbers.election_timeout_min * 3 / 5, numbers.election_timeout_min * 3);
     // An unhealthy node avoids leadership for a minute, so some faults must last longer.
-    lasting.length = dice.below(32) == 0 ? seconds(80) : numbers.election_timeout_max * 2;
+    lasting.length = dice.below(64) == 0 ? seconds(80) : numbers.election_timeout_max * 2;
     lasting.probe_bytes_min = one_of(dice, {0U, 2000U, 8000U});
     lasting.converges_first = dice.below(2) == 0;
     made.groups[lasting.group].has_apply_thread = lasting.what == lasting_fault::stalled_apply;
-    // A stalled job keeps its slot of the quota, so the other groups need a second one.
-    if (lasting.strikes_one_group()) made.quota = {2, std::max(made.quota.installs_max, 2U)};
 }
 
 /// Generates the plan of a seed.

@@ -168,7 +168,7 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
         }};
     sim_host::process& host = host_->running();
     host.resources = options_.resources;
-    snapshot_gate_.reset(host.executors[plan_->id % 2]);
+    snapshot_gate_.reset(host_->make_executor());
     node_ = std::make_unique<hosted_sim_node>(
         options_, observed_group_log(witness_, host.log.log_of(plan_->id)),
         observed_group_transport(witness_, host.router.transport_of(plan_->id)),

@@ -52,6 +52,19 @@ inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
     run_for(check_interval);
 }
 
+// Runs in the unrelated cluster. To a voter that was added later, a founder of the other cluster at
+// the same address is a wiped member that has founded a second cluster, and rule M8 stops it. The
+// visitor may therefore stop, and it closes the groups in which it is such a voter itself.
+inline void host_cluster::start_leftover(node_id visitor) {
+    host(visitor).start();
+    for (const auto& each : groups_) {
+        sim_replica& replica = each->seat(visitor);
+        replica.allow_superseding();
+        if (!each->state().founds(visitor) && replica.newest_members().votes(visitor))
+            replica.close({}, minutes(60));
+    }
+}
+
 // Advances the unrelated cluster in step with this one, for as long as it exists.
 inline void host_cluster::run_visitor(node_id visitor) {
     constexpr duration step = milliseconds(10);
@@ -63,7 +76,7 @@ inline void host_cluster::run_visitor(node_id visitor) {
         const member* const listed = group.check.members_now().find(visitor);
         const u64 foreign = unrelated_->groups_[index]->seat(visitor).incarnation();
         if (listed != nullptr && same_directory(listed->incarnation, foreign))
-            group.fail(visitor, "became a member with the data of an unrelated cluster");
+            group.fail(visitor, "I-23 became a member with the data of an unrelated cluster");
     }
     world_.time.after(step, 0, [this, visitor] { run_visitor(visitor); });
 }
@@ -89,12 +102,7 @@ inline void host_cluster::survive_unrelated_host() {
         if (each->up() && (is_leftover || each->id() != id))
             each->kill(death::process, sim_host::for_good);
     }
-    if (is_leftover) {
-        // A founder at a member's own address looks like a wiped member that has founded a second
-        // cluster, so rule M8 may stop it.
-        for (const auto& each : unrelated_->groups_) each->seat(id).allow_superseding();
-        unrelated_->host(id).start();
-    }
+    if (is_leftover) unrelated_->start_leftover(id);
 
     const std::string mistake = name_of(world_.plan.contact);
     say("an unrelated host replaces host " + words(id) + ": " + mistake);
