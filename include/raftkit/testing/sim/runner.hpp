@@ -88,6 +88,9 @@ public:
     }
     bool flush_waits() const noexcept { return state_->in->blocking && state_->work.waiting(); }
     instant tick(instant now) noexcept {
+        // A commit that waits for space is retried at once, but needs prepare() to delete files.
+        if (state_->running && state_->busy && std::exchange(state_->lacks_space, false))
+            return state_->work.prepare(now);
         if (!state_->running || state_->busy) return never;
         const instant idle = state_->work.idle(now);
         const persisted seen = state_->work.watermark();
@@ -103,7 +106,7 @@ private:
     struct state {
         std::shared_ptr<sim_workshop> in;
         wal_work work;
-        bool running = false, busy = false;
+        bool running = false, busy = false, lacks_space = false;
         persisted told;  // what the node knows already
     };
 
@@ -131,6 +134,7 @@ private:
         in.durable(in.who, done);
         // The next group may begin before anybody has heard of this one.
         shared->busy = false;
+        shared->lacks_space = done.upto == shared->told.upto && shared->work.waiting();
         in.time->after(in.drawn({}, microseconds(200)), in.group, [shared, done] {
             if (!shared->running) return;
             const bool newer = done.upto >= shared->told.upto;
