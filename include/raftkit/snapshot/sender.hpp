@@ -224,7 +224,7 @@ public:
         transfer* one = find(peer);
         if (one != nullptr && one->holds_lease() && one->steps == steps) one->quota_slot.release();
     }
-    /// Repeats the offer soon after `peer` has answered `busy`, if the sender is a hosted group. The
+    /// Repeats the offer soon after `peer` has answered `busy`, in a hosted group. The
     /// peer's free install slot and this host's send slot are both unused until the next offer.
     void note_busy(node_id peer, instant now) noexcept {
         transfer* one = find(peer);

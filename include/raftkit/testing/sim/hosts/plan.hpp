@@ -258,12 +258,15 @@ inline hosts_plan draw_transient_plan(u64 seed) {
     return made;
 }
 
-// The disk holds a few log segments, and several snapshots of each group.
+// A host needs eight times its largest batch or segment, and space for its snapshots.
 inline void draw_disk_size(prng& dice, hosts_plan& made) {
     made.segment_bytes = std::min<u64>(made.segment_bytes, 32U << 10);
-    made.disk_bytes = made.segment_bytes * one_of(dice, {16U, 24U});
-    for (const group_plan& each : made.groups)
+    constexpr u64 batch_bytes_max = 64U << 10;
+    made.disk_bytes = batch_bytes_max * one_of(dice, {8U, 12U});
+    for (group_plan& each : made.groups) {
+        each.features.numbers.uncommitted_bytes_max = batch_bytes_max;
         made.disk_bytes += 6 * (u64{each.features.image_weight} + (4U << 10));
+    }
     // The default limits of the log are larger than the disk.
     if (dice.below(2) == 0) return;
     made.log.live_bytes_max = hosting::shared_log_options{}.live_bytes_max;

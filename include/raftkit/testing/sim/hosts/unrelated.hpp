@@ -52,17 +52,12 @@ inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
     run_for(check_interval);
 }
 
-// Runs in the unrelated cluster. To a voter that was added later, a founder of the other cluster at
-// the same address is a wiped member that has founded a second cluster, and rule M8 stops it. The
-// visitor may therefore stop, and it closes the groups in which it is such a voter itself.
+// Runs in the unrelated cluster. To a voter that was added later, a founder of another cluster at
+// a member's address looks like a wiped member that has founded a second cluster. Rule M8 may
+// therefore stop the visitor's replicas.
 inline void host_cluster::start_leftover(node_id visitor) {
     host(visitor).start();
-    for (const auto& each : groups_) {
-        sim_replica& replica = each->seat(visitor);
-        replica.allow_superseding();
-        if (!each->state().founds(visitor) && replica.newest_members().votes(visitor))
-            replica.close({}, minutes(60));
-    }
+    for (const auto& each : groups_) each->seat(visitor).allow_superseding();
 }
 
 // Advances the unrelated cluster in step with this one, for as long as it exists.
