@@ -3,9 +3,10 @@
 # its cases (cluster_test.cpp, wiped_members_test.cpp and hosts_test.cpp) runs as many, from N on.
 #
 #   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR]
-#                    [--cores | --hosts] [PROGRAM]
+#                    [--cores | --hosts | --nodes] [PROGRAM]
 #
-# --hosts runs only the simulation of hosts with many groups.
+# --hosts runs only the simulation of hosts with many groups, and --nodes only the main case of
+# single clusters, which generates every feature and fault.
 # PROGRAM is a build of the tests (default: build/release/bin/raftkit_testing_tests, with --cores, for
 # bare cores, raftkit_core_tests). Seeds are run in blocks; the blocks that are done are remembered in
 # DIR (default: build/sim), so that a run that was stopped goes on where it was: give it the same
@@ -17,7 +18,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 2
 
 first=1 seeds=100000 jobs=$(nproc) block=250 state=build/sim program=
 name=raftkit_testing_tests hosts_case='hosts keep every group*'
-declare -A cases=([nodes]='*real nodes*every seed*' [chains]='*whose snapshots are chains*'
+nodes_case='*real nodes*every seed*'
+declare -A cases=([nodes]=$nodes_case [chains]='*whose snapshots are chains*'
     [rot]='*whose disks rot*' [replaced]='*whose state is replaced*' [keys]='*whose clients ask again*'
     [heals]='*whose disks are emptied*' [wipes]='*whose members are wiped in turn*'
     [hosts]=$hosts_case)
@@ -29,6 +31,7 @@ while (($#)); do
         --block) block=$2; shift ;;
         --state) state=$2; shift ;;
         --cores) name=raftkit_core_tests cases=([cores]='*bare cores*every seed*') ;;
+        --nodes) cases=([nodes]=$nodes_case) ;;
         --hosts) cases=([hosts]=$hosts_case) ;;
         -*) sed -n '2,/^set/{/^#/s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 2 ;;
         *) program=$1 ;;

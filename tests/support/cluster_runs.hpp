@@ -127,11 +127,20 @@ std::optional<run_totals> run_seeds(seed_range seeds, Draw draw) {
     return total;
 }
 
+// Removes the features that the simulator gained after version 0.3.
+inline swarm with_features_of_0_3(swarm drawn) {
+    drawn.machine = {};
+    drawn.lasting = {};
+    drawn.mistake = {};
+    drawn.disk_bytes = drawn.founding_restarts = 0;
+    return drawn;
+}
+
 // Returns the swarm of a regression seed that was found before links had limits.
 inline swarm with_unlimited_links(u64 seed) {
     swarm drawn = draw_swarm(seed);
     drawn.links = {};
-    return drawn;
+    return with_features_of_0_3(drawn);
 }
 
 // A seed that is kept as a regression test was found with fewer features. This takes the later ones
@@ -149,7 +158,7 @@ inline swarm without_identity_features(swarm drawn) {
     drawn.dead_at_rest = 0;
     drawn.time_scale = 1;
     drawn.links = {};
-    return drawn;
+    return with_features_of_0_3(drawn);
 }
 inline run_outcome run_kept_seed(const swarm& drawn) {
     return run_or_tell(without_identity_features(drawn));

@@ -83,7 +83,7 @@ void check_enough_happened(const run_totals& total, u64 seeds) {
 
 // Nothing happens to it but what a plan says.
 swarm calm(u32 voters) {
-    swarm made = draw_swarm(1);
+    swarm made = with_features_of_0_3(draw_swarm(1));
     made.voters = voters;
     made.spares = made.dead_at_rest = 0;
     made.wire = {};
@@ -106,7 +106,7 @@ u64 hits() {
 }
 
 swarm sabotaged(u64 seed, sabotage defect) {
-    swarm made = draw_swarm(seed);
+    swarm made = with_features_of_0_3(draw_swarm(seed));
     made.defect = defect;
     return made;
 }
@@ -209,6 +209,48 @@ TEST_CASE("a cluster whose disks are emptied heals without an operator") {  // I
     const u64 healed = hits<marks::sim_healed>();
     if (!run_seeds(seeds, left_to_heal) || seeds.count < few) return;
     CHECK(hits<marks::sim_healed>() > healed);
+}
+
+TEST_CASE("writes continue while a minority stays impaired") {  // I-22
+    using enum swarm::impairment;
+    const u64 impaired = hits<marks::sim_leader_impaired>();
+    u64 runs = 0;
+    for (const auto how : {hung_disk, slow_disk, full_disk, stuck_apply, slow_inbound}) {
+        for (u64 seed = 1; seed <= 4; ++seed, ++runs) {
+            swarm drawn = calm(seed % 2 == 0 ? 3 : 5);
+            drawn.seed = seed;
+            drawn.numbers.prevote = drawn.numbers.check_quorum = drawn.machine.apply_thread = true;
+            drawn.lasting = {{how, how}, seconds(20), false, seed > 2};
+            CHECK(run_or_tell(drawn, {}).exercised.has(coverage::feature::lasting_fault));
+        }
+    }
+    CHECK(hits<marks::sim_leader_impaired>() >= impaired + runs / 2);
+}
+
+TEST_CASE("a node of an unrelated cluster with the same ids affects neither cluster") {  // I-23
+    for (u64 seed = 8; seed < 16; ++seed) {
+        swarm drawn = calm(3);
+        drawn.seed = seed;
+        drawn.heals = false;
+        drawn.checks_directories = (seed & 1) != 0;
+        drawn.mistake = {true, (seed & 2) != 0, (seed & 4) != 0};
+        CHECK(run_or_tell(drawn, {}).exercised.has(drawn.mistake.leftover_directory
+                                                       ? coverage::feature::leftover_directory
+                                                       : coverage::feature::wrong_address));
+    }
+}
+
+TEST_CASE("timers fire in a cluster whose founders all restarted before the first election") {
+    for (const i64 restart_ms : {1, 3, 10, 500}) {
+        CAPTURE(restart_ms);
+        swarm drawn = calm(3);
+        drawn.old_members = drawn.heals = false;
+        drawn.raise_every = {};
+        drawn.machine.timer_delay = milliseconds(100);
+        const fault_plan plan =
+            admit(drawn, {at(restart_ms, fault::blackout{milliseconds(5), {}})});
+        CHECK(run_or_tell(drawn, plan).exercised.has(coverage::feature::timers));
+    }
 }
 
 TEST_CASE("the same seed gives the same run of real nodes") {  // I-15

@@ -106,6 +106,8 @@ TEST_CASE("a leader whose raise most can't read gives way to one that can be ele
 TEST_CASE("a raise that half of the voters can't read is reported, and ends with their upgrade") {
     const u64 reported = RAFTKIT_MARK_HITS(sim_upgrade_requested);
     CHECK(run_kept_seed(draw_swarm(10009399)).ok);
+    for (u64 seed = 1; seed <= 200 && RAFTKIT_MARK_HITS(sim_upgrade_requested) == reported; ++seed)
+        CHECK(run_or_tell(downgraded_during_a_raise(seed)).ok);
     CHECK(RAFTKIT_MARK_HITS(sim_upgrade_requested) > reported);
 }
 

@@ -92,6 +92,7 @@ struct ghost_disk {
 
 struct ghost_node {
     bool up = false, failed = false;
+    index_t applying;    // The last entry that an apply thread received before a write failed.
     ghost_disk memory;   // as if everything asked for were done
     ghost_disk durable;  // what a power cut leaves for certain
     std::deque<ghost_batch> waiting;

@@ -32,6 +32,8 @@ public:
         }
         half_ = true;
     }
+    /// Tolerates one more election after settle().
+    void allow_election() noexcept { term_ = term_.next(); }
 
     // Empty if the cluster is at rest. `nodes`: those that are up and connected.
     std::string unrest(const std::vector<observed_node>& nodes) const {

@@ -23,6 +23,11 @@ public:
     index_t acknowledged() const noexcept { return acknowledged_; }
 
     void failed(node_id who) { nodes_[who].failed = true; }
+    /// Records that the node's apply thread may have received the entries up to `last`. The thread
+    /// may still acknowledge those after a later write has failed.
+    void applies_in_background(node_id who, index_t last) {
+        if (!nodes_[who].failed) nodes_[who].applying = last;
+    }
     void persisting(node_id who, const persist_batch& wanted);
     void compacting(node_id who, const log_base& upto);
     void sending(node_id from, const envelope& mail);

@@ -20,6 +20,7 @@
 
 #include <raftkit/testing/sim/cluster/foreign_state.hpp>
 #include <raftkit/testing/sim/core_cluster.hpp>
+#include <raftkit/testing/sim/detail/unrelated_cluster.hpp>
 #include <raftkit/testing/sim/group.hpp>
 #include <raftkit/testing/sim/nemesis.hpp>
 #include <raftkit/testing/sim/seat.hpp>
@@ -42,7 +43,8 @@ public:
         if (world_.plan.from_backup) world_.check.begins_from_backup(foreign_state::position);
         for (u64 id = 1; id <= plan.voters + plan.spares; ++id) {
             all_.push_back({id});
-            seats_.push_back(std::make_unique<sim_seat>(world_, node_id{id}, draw_seat(id)));
+            seats_.push_back(
+                std::make_unique<sim_seat>(world_, node_id{id}, draw_seat_plan(world_, {id})));
         }
         if (plan.links.is_limited()) limit_links();
     }
@@ -62,9 +64,18 @@ public:
     }
 
 private:
-    seat_plan draw_seat(u64 id) const;
     void limit_links();
     void run_until(instant until);
+    // Returns false if `done` is still false after `bound`.
+    bool run_until_true(duration bound, auto done) {
+        for (const instant end = world_.time.now() + bound; runs() && world_.time.now() < end;) {
+            run_until(world_.time.now() + probe_interval);
+            if (done()) return true;
+        }
+        return false;
+    }
+    void run_optional_phases();
+    void check_timers();
     void heal();
     void end_faults();
     bool converge();
@@ -96,21 +107,29 @@ private:
     bool first_cluster_contacts(node_id founder);
     void check_second_cluster_stops();
 
+    // --- liveness while a minority is impaired: sim/cluster/lasting_faults.hpp
+    void run_with_lasting_faults();
+    std::string impair(sim_seat& node, swarm::impairment how);
+    bool has_healthy_quorum();
+    bool probe();
+    void check_writes_continue(duration at_least, const std::string& situation);
+
+    // --- wrong addresses and leftover directories: sim/cluster/mistakes.hpp
+    void meet_unrelated_cluster();
+    void start_unrelated_cluster(node_id exposed);
+    std::vector<node_id> connect_unrelated_node(node_id id, prng& random);
+    void request_role(node_id id, member_role wanted);
+    void check_clusters_are_separate(const std::vector<node_id>& running);
+
+    static constexpr duration probe_interval = milliseconds(250);
     static constexpr u64 messages_max = 2'000'000;
     static constexpr u64 rest_steps_max = 10'000;  // a second; a few hundred are usual
 
     fault_plan faults_;
     std::optional<fault::interrupt> interrupt_;  // of the next snapshot that is sent
+    std::vector<node_id> impaired_;
+    std::unique_ptr<detail::unrelated_cluster> unrelated_;
 };
-
-inline seat_plan cluster::draw_seat(u64 id) const {
-    seat_plan made = draw_member_options(world_.plan, id, id > world_.plan.voters);
-    node_options& options = made.options;
-    const configuration list = voters_upto(world_.plan.voters);
-    options.who.cluster = cluster_id_of("sim", list);
-    if (id <= world_.plan.voters) options.bootstrap = list;
-    return made;
-}
 
 inline void cluster::limit_links() {
     const node_id only = world_.plan.limited_node;
@@ -122,6 +141,8 @@ inline void cluster::run_until(instant until) {
     while (runs() && world_.time.next_at() <= until) {
         world_.time.step();
         note_change();
+        if (unrelated_ && !unrelated_->state().ok())
+            world_.fail({}, "I-23 in the unrelated cluster: " + unrelated_->state().what());
         if (world_.net.sent > messages_max)
             world_.fail({}, "the run exceeded its limit on messages");
     }
@@ -132,6 +153,8 @@ inline void cluster::run_until(instant until) {
 
 RAFTKIT_NAMESPACE_END
 
+#include <raftkit/testing/sim/cluster/lasting_faults.hpp>
 #include <raftkit/testing/sim/cluster/losses.hpp>
+#include <raftkit/testing/sim/cluster/mistakes.hpp>
 #include <raftkit/testing/sim/cluster/perform.hpp>
 #include <raftkit/testing/sim/cluster/phases.hpp>

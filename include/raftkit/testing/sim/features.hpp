@@ -49,7 +49,16 @@ namespace testing::coverage {
     X(disk_error, 0)             \
     X(corruption, 0)             \
     X(limited_bandwidth, 0)      \
-    X(long_round_trip, 0)
+    X(long_round_trip, 0)        \
+    X(timers, 0)                 \
+    X(typed_commands, 0)         \
+    X(apply_thread, 0)           \
+    X(witness, 0)                \
+    X(finite_disks, 0)           \
+    X(founding_restart, 0)       \
+    X(lasting_fault, 0)          \
+    X(wrong_address, 3)          \
+    X(leftover_directory, 3)
 
 #define RAFTKIT_SIM_FEATURE(name, group) name,
 /// A feature of the product or a kind of fault that a simulated run can exercise.

@@ -11,6 +11,7 @@
 #include <raftkit/testing/check/liveness.hpp>
 #include <raftkit/testing/sim/cluster/foreign_state.hpp>
 #include <raftkit/testing/sim/core_cluster.hpp>
+#include <raftkit/testing/sim/detail/typed_registers.hpp>
 #include <raftkit/testing/sim/nemesis.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,7 +37,7 @@ protected:
         bool over = false;
     };
     struct asked_write : asked<proposal> {
-        bool refused = false;
+        bool refused = false, succeeded = false;
         index_t began;
         std::vector<std::byte> bytes;
     };
@@ -70,6 +71,7 @@ protected:
     Seat* somebody(prng& dice);
     void write(Seat& at, prng& dice, bool once = false);
     std::vector<std::byte> next_command(prng& dice);
+    std::vector<std::byte> make_command(prng& dice, u64 padding, bool always_valid);
     void acknowledged(node_id at, index_t began, byte_span command, byte_span reply);
     void read(prng& dice);
     void raise_level();

@@ -13,23 +13,38 @@
 #include <raftkit/testing/sim/disk_actions.hpp>
 #include <raftkit/testing/sim/member_options.hpp>
 #include <raftkit/testing/sim/observed.hpp>
-#include <raftkit/testing/sim/observed/keyed_machine.hpp>
 #include <raftkit/testing/sim/observed/member.hpp>
 #include <raftkit/testing/sim/process.hpp>
+#include <raftkit/testing/sim/switched_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing {
 
+struct seat_policies : sim_policies {
+    sim_apply_thread apply_on{};
+};
+
 using sim_node =
-    node<observed_wal, sim_transport, sim_keyed_machine, observed_snapshots, sim_policies>;
+    node<observed_wal, sim_transport, switched_machine, observed_snapshots, seat_policies>;
+
+/// Generates the options of node `id` of the cluster `in`.
+inline seat_plan draw_seat_plan(const world& in, node_id id) {
+    seat_plan made = draw_member_options(in.plan, id.value, !in.founds(id));
+    configuration founders;
+    for (const node_id each : in.founders)
+        founders.members.push_back({each, member_role::voter, {}, 0, {}});
+    made.options.who.cluster = cluster_id_of("sim", founders);
+    if (in.founds(id)) made.options.bootstrap = founders;
+    return made;
+}
 
 class sim_seat : public observed_member<sim_node> {
 public:
     sim_seat(world& in, node_id id, seat_plan plan)
         : observed_member(in, id),
           plan_(std::move(plan)),
-          disk_(in.plan.seed * 64 + id.value),
+          disk_(in.plan.seed * 64 + id.value, capacity()),
           wake_(in.time, this, [](void* self) { static_cast<sim_seat*>(self)->wake(); }) {
         directory_.founder = directory_.has_list = plan_.options.bootstrap.has_value();
         directory_.rule = plan_.options.first_start;
@@ -90,6 +105,9 @@ public:
         slow_disk(duration::from(by), duration::from(time));
     }
 
+    /// Gives the running node a fault that lasts until mend(), even across restarts. The caller is
+    /// responsible for faults of the network.
+    void impair(swarm::impairment how);
     void mend();
     void work_fast();
     // --- its data directories: sim/seat/directories.hpp
@@ -119,7 +137,15 @@ private:
     old_disk take_disk();
     bool stops_as_superseded(error why);
     node_options make_options();
-    u64 group() const noexcept { return id_.value << 32 | life_; }
+    switched_machine make_machine();
+    u64 capacity() const noexcept {
+        return in_->plan.disk_bytes != 0 ? in_->plan.disk_bytes : sim_disk::unlimited;
+    }
+    void apply_impairment();
+    // Identifies this process in the scheduler, which an unrelated cluster may share.
+    u64 group() const noexcept {
+        return (in_->own_network ? u64{1} << 63 : 0) | id_.value << 32 | life_;
+    }
     void wake();
     void poll();
     void schedule(instant when);
@@ -159,6 +185,7 @@ private:
     duration troubled_for_;        // how long it is down when an error of its disk ends it
     duration slower_by_;
     instant slower_until_;
+    swarm::impairment impairment_{};
 
     std::shared_ptr<sim_workshop> workshop_;
 };
@@ -207,17 +234,18 @@ inline void sim_seat::start() {
     wal_options log;
     log.directory = "log";
     log.segment_bytes = numbers.segment_bytes;
+    // A log that fills its disk leaves the space of one segment, in which a snapshot must fit.
+    if (in_->plan.disk_bytes != 0) log.segment_bytes = std::max<u64>(log.segment_bytes, 128U << 10);
     log.seed = dice_.next() | 1;
     // Each life may write in the other way than the one before.
     const bool direct = (log.seed & 2) != 0 && !in_->plan.as_before;
     disk_.direct_writes(direct ? wal_disk::page_bytes : 0);
     log.background_rotation = !in_->plan.as_before;
-    sim_policies rules = make_policies(in_->plan, numbers, sim_executor(workshop_));
-    const bool misreads = in_->plan.defect == sabotage::misread_command;
-    node_ = std::make_unique<sim_node>(
-        options_, observed_wal(witness_, log, sim_runner(workshop_)), sim_transport(witness_),
-        sim_keyed_machine(sim_machine(watch(), misreads, in_->plan.image_weight), frame_watch()),
-        observed_snapshots(witness_), std::move(rules));
+    seat_policies rules{make_policies(in_->plan, numbers, sim_executor(workshop_))};
+    if (in_->plan.machine.apply_thread) rules.apply_on = sim_apply_thread(workshop_);
+    node_ = std::make_unique<sim_node>(options_, observed_wal(witness_, log, sim_runner(workshop_)),
+                                       sim_transport(witness_), make_machine(),
+                                       observed_snapshots(witness_), std::move(rules));
     in_->check.started(id_);
     sim_time_of_day = 0;
     node_->use_clocks({.unix_ns = &sim_unix_ns, .slept = in_->plan.sleeps ? &sim_sleep : nullptr});
@@ -232,6 +260,7 @@ inline void sim_seat::start() {
     settled_ = false;
     rot();
     paused_until_ = {};
+    apply_impairment();
     scheduled_ = never;
     sort_out();
     if (node_) nudge();
@@ -289,6 +318,7 @@ inline void sim_seat::wake() {
 
 inline void sim_seat::poll() {
     if (disk_.crashed()) return sort_out();  // it died in a task of its own
+    if (disk_.used_bytes() > capacity() / 2) disk_.commit_journal();
     polling_ = true;
     sim_slept = slept_;
     witness_->now = clock();
@@ -328,7 +358,12 @@ inline void sim_seat::deliver() {
         trace_sent(mail);
         in_->net.send_note(id_, mail);
     }
-    if (witness_->failed) in_->check.failed(id_);
+    if (!witness_->failed) return;
+    if (in_->plan.machine.apply_thread) {
+        const node_status now = node_->status();
+        in_->check.applies_in_background(id_, std::min(now.commit, now.stable));
+    }
+    in_->check.failed(id_);
 }
 
 }  // namespace testing

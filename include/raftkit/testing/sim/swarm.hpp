@@ -5,6 +5,7 @@
 // sim/nemesis.hpp.
 
 #include <algorithm>
+#include <array>
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/core/options.hpp>
@@ -93,6 +94,30 @@ struct swarm {
     // to `limited_node`, or to all links if that is 0.
     link_limits links{};
     node_id limited_node{};
+
+    /// The optional features of the state machine.
+    struct machine_features {
+        duration timer_delay{};  ///< The delay of a timer that commands start, or 0 for no timers.
+        bool typed = false;      ///< Clients send typed commands, some of which are invalid.
+        bool apply_thread = false;  ///< Commands are applied outside the event loop.
+        node_id witness{};          ///< 0 if no node is a witness.
+    } machine{};
+    enum class impairment : u8 { none, hung_disk, slow_disk, full_disk, stuck_apply, slow_inbound };
+    /// The faults of a minority that continue while liveness is checked.
+    struct lasting_faults {
+        std::array<impairment, 2> of_nodes{};
+        duration at_least{};
+        bool before_convergence = false;  ///< The faults begin as soon as all other faults end.
+        bool follower_lags = false;       ///< A healthy follower has just missed some writes.
+    } lasting{};
+    /// A mistake that connects the cluster to a node of an unrelated cluster with the same ids.
+    struct operator_mistake {
+        bool happens = false;
+        bool adds_member = false;  ///< The node is added, instead of taking a member's address.
+        bool leftover_directory = false;  ///< The rest of the unrelated cluster no longer exists.
+    } mistake{};
+    u64 disk_bytes = 0;         ///< The capacity of each disk for the whole run, or 0 for no limit.
+    u32 founding_restarts = 0;  ///< The number of crashes of founders around the first election.
 };
 
 inline duration drawn(prng& dice, duration low, duration high) noexcept {
@@ -217,6 +242,37 @@ inline void draw_links(swarm& made) noexcept {
     if (dice.below(3) == 0) made.limited_node = {1 + dice.below(made.voters)};
 }
 
+inline void draw_state_machine(swarm& made) noexcept {
+    prng random(made.seed ^ 0x57a7e);
+    const duration delay = drawn(random, milliseconds(10), milliseconds(1500));
+    if (random.below(4) == 0) made.machine.timer_delay = delay;
+    made.machine.typed = random.below(4) == 0;
+    made.machine.apply_thread = random.below(3) == 0;
+    if (random.below(5) == 0) made.machine.witness = {1 + random.below(made.voters)};
+}
+
+inline void draw_lasting_faults(swarm& made) noexcept {
+    using enum swarm::impairment;
+    prng random(made.seed ^ 0x1a57);
+    made.disk_bytes = one_of(random, {0U, 0U, 0U, 2U << 20, 4U << 20});
+    if (random.below(3) == 0) return;
+    for (swarm::impairment& each : made.lasting.of_nodes)
+        each = one_of(random, {hung_disk, slow_disk, full_disk, stuck_apply, slow_inbound});
+    // A few runs outlast the minute for which a leader that has stepped down avoids campaigning.
+    made.lasting.at_least =
+        random.below(32) == 0 ? seconds(80) : drawn(random, seconds(2), seconds(8));
+    made.lasting.before_convergence = random.below(3) == 0;
+    made.lasting.follower_lags = random.below(2) == 0;
+}
+
+inline void draw_mistakes(swarm& made) noexcept {
+    prng random(made.seed ^ 0x3157a4e);
+    made.founding_restarts = one_of(random, {0U, 0U, 0U, 1U, 4U});
+    made.mistake.happens = random.below(4) == 0;
+    made.mistake.adds_member = random.below(2) == 0;
+    made.mistake.leftover_directory = random.below(2) == 0;
+}
+
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.
 inline void draw_hosts(swarm& made) noexcept {
     prng dice(made.seed ^ 0xb0a7);
@@ -233,6 +289,9 @@ inline void draw_hosts(swarm& made) noexcept {
     draw_programs(made);
     draw_identities(made);
     draw_links(made);
+    draw_state_machine(made);
+    draw_lasting_faults(made);
+    draw_mistakes(made);
 }
 
 inline swarm draw_swarm(u64 seed) noexcept {

@@ -5,6 +5,7 @@
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/detail/machines/timer_adapter.hpp>
+#include <raftkit/testing/sim/detail/typed_registers.hpp>
 #include <raftkit/testing/sim/observed/keyed_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -23,6 +24,11 @@ public:
 
     timed_registers(machine_watch watch, u32 weight, timer_settings timer) noexcept
         : sim_machine(watch, false, weight), timer_(timer) {}
+    /// If `is_typed` is set, the commands are those of `typed_registers`.
+    timed_registers(sim_machine registers, timer_settings timer, bool is_typed) noexcept
+        : sim_machine(std::move(registers)), timer_(timer), is_typed_(is_typed) {}
+
+    bool is_typed() const noexcept { return is_typed_; }
 
     void apply(const command& entry, reply_sink& replies) noexcept {
         if (timer_.delay.ns != 0 && next_due() == never)
@@ -44,6 +50,7 @@ private:
     static constexpr u32 deadline_key = 1'000'000;  // No client writes this register.
 
     timer_settings timer_;
+    bool is_typed_ = false;
 };
 
 /// Answers the node's questions about its state machine at run time, as precompiled mode does. A
@@ -66,10 +73,14 @@ public:
     bool is_durable() const noexcept { return false; }
     bool cuts_log() const noexcept { return false; }
     log_id durable_index() const noexcept { return {}; }
-    u32 commands_known() const noexcept { return 0; }
+    u32 commands_known() const noexcept {
+        return machine().is_typed() ? detail::typed_registers::commands : 0;
+    }
     u32 schema_written() const noexcept { return 0; }
     bool reads_schema(u32 version) const noexcept { return version == 0; }
-    raftkit::detail::command_check command_check() const noexcept { return nullptr; }
+    raftkit::detail::command_check command_check() const noexcept {
+        return machine().is_typed() && !is_witness_ ? &detail::typed_registers::check : nullptr;
+    }
     raftkit::detail::readable_check readable_check() const noexcept {
         return &check_readable<base>;
     }

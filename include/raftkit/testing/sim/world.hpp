@@ -37,11 +37,13 @@ struct world {
         : world(drawn_plan, std::move(bootstrap),
                 std::make_shared<environment>(drawn_plan, in_words)) {}
     /// Creates the world of one of the groups that run in `shared`.
-    world(const swarm& drawn_plan, configuration bootstrap, std::shared_ptr<environment> shared)
+    world(const swarm& drawn_plan, configuration bootstrap, std::shared_ptr<environment> shared,
+          std::unique_ptr<network> separate = nullptr)
         : plan(drawn_plan),
           owner(std::move(shared)),
+          own_network(std::move(separate)),
           time(owner->time),
-          net(owner->net),
+          net(own_network ? *own_network : owner->net),
           log(owner->log),
           check(std::move(bootstrap)),
           dice(drawn_plan.seed * 4 + 3) {
@@ -52,8 +54,17 @@ struct world {
             plan.raise_every = plan.keyed_every = {};
             plan.from_backup = plan.founds_on_request = plan.exceeds_fault_model = false;
         }
+        // A cluster needs a founder that can serve its clients.
+        if (plan.voters == 1 && plan.machine.witness) plan.machine.witness = {2};
         check.limit(plan.numbers);
     }
+    struct separate_network {
+        std::shared_ptr<environment> shared;
+    };
+    /// Creates the world of a second cluster, which shares only the time and the trace.
+    world(const swarm& drawn_plan, configuration bootstrap, const separate_network& in)
+        : world(drawn_plan, std::move(bootstrap), in.shared,
+                std::make_unique<network>(in.shared->time, drawn_plan.seed)) {}
     world(world&&) = delete;
 
     bool ok() const noexcept {
@@ -85,6 +96,7 @@ struct world {
 
     swarm plan;
     std::shared_ptr<environment> owner;
+    std::unique_ptr<network> own_network;  // Null if the group uses the network of `owner`.
     scheduler& time;
     network& net;
     trace& log;

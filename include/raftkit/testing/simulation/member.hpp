@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include <raftkit/testing/check/core_invariants.hpp>
+#include <raftkit/testing/check/detail/core_invariants.hpp>
 #include <raftkit/testing/sim/swarm.hpp>
 #include <raftkit/testing/simulation/retrying_client.hpp>
 #include <raftkit/testing/simulation/watched_parts.hpp>

@@ -72,7 +72,7 @@ inline void safety::digest(node_id who, index_t at, u64 value) {
 }
 
 inline void safety::acknowledged(node_id who, log_id at) {
-    if (nodes_[who].failed)
+    if (nodes_[who].failed && at.index > nodes_[who].applying)
         broken(raft_rule::silence, who, "acknowledges after a failed write", at.index);
     if (!is_committed(at))  // known bug 31
         return broken(raft_rule::quorum, who, "acknowledges an uncommitted entry", at.index);

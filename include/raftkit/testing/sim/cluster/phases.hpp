@@ -49,8 +49,32 @@ inline bool cluster::converge() {
     return quorum_is_up();
 }
 
+inline void cluster::run_optional_phases() {
+    const swarm& plan = world_.plan;
+    const i64 usual = std::exchange(rest_between_, 16);  // These phases are long, and have probes.
+    if (plan.lasting.at_least.ns != 0 && (plan.lasting.before_convergence || converge())) {
+        if (runs()) run_with_lasting_faults();
+        world_.late_transfers = 0;
+    }
+    if (plan.mistake.happens && converge() && come_to_rest(probe_interval * 4) && runs()) {
+        meet_unrelated_cluster();
+        world_.late_transfers = 0;
+    }
+    rest_between_ = usual;
+}
+
+// Requires that the clients have been idle for longer than the timer's delay.
+inline void cluster::check_timers() {
+    sim_seat* leader = reported_leader();
+    const bool enabled = (world_.check.members_now().traits & core::trait_timers) != 0;
+    if (enabled && leader != nullptr && leader->node().machine()->next_due() != never)
+        world_.fail(leader->id(), "I-11 a timer never fires");
+}
+
 inline void cluster::heal() {
     end_faults();
+    run_optional_phases();
+    if (!runs()) return;
     stop_nodes_permanently();
     // The bound is the nodes'; that much to do meanwhile is nobody's.
     rest_between_ = 4;
@@ -66,10 +90,17 @@ inline void cluster::heal() {
             each->kill(death::process, sim_seat::for_good);
         }
     }
-    run_until(world_.time.now() + timeout * 2);
+    const instant settled = world_.time.now() + timeout * 2;
+    if (world_.plan.disk_bytes != 0) check_writes_continue({}, "the disks are finite");
+    run_until(settled);
     liveness rest;
     std::vector<node_status> kept;
     rest.settle(observed(kept));
+    // A witness of version 0.1 counts as the highest priority, and passes leadership on at once.
+    for (const auto& each : seats_) {
+        if (world_.plan.priorities && each->id() == world_.plan.machine.witness && each->speaks_1())
+            rest.allow_election();
+    }
     if (runs() && !tasks_.empty())
         return world_.fail(tasks_.front().who, "I-11 the operator cannot make this node a voter");
     quiet_ = true;
@@ -87,6 +118,7 @@ inline void cluster::heal() {
     if (world_.plan.priorities) come_to_rest(timeout);
     const std::string why = rest.unrest(observed(kept));
     if (!why.empty()) return world_.fail({}, "I-11 " + why);
+    check_timers();
     if (raises) {
         for (int tries = 0; tries < 4 && world_.check.members_now().level == 1; ++tries) {
             raise_level();
@@ -110,11 +142,7 @@ inline void cluster::heal() {
 
 // Runs until the cluster has converged, and returns false if `bound` expires first.
 inline bool cluster::come_to_rest(duration bound) {
-    for (const instant end = world_.time.now() + bound; runs() && world_.time.now() < end;) {
-        run_until(world_.time.now() + milliseconds(250));
-        if (has_converged()) return true;
-    }
-    return false;
+    return run_until_true(bound, [this] { return has_converged(); });
 }
 
 // A rolling upgrade, for a cluster that is meant to reach the next feature level. It begins only
@@ -172,6 +200,10 @@ inline void cluster::note_features() {
     seen.add(feature::leadership_transfer, counted_.transfers != 0);
     seen.add(feature::limited_bandwidth, plan.links.bytes_per_second != 0);
     seen.add(feature::long_round_trip, plan.links.latency.ns != 0);
+    seen.add(feature::typed_commands, plan.machine.typed && world_.clients.writes != 0);
+    seen.add(feature::apply_thread, plan.machine.apply_thread);
+    seen.add(feature::finite_disks, plan.disk_bytes != 0);
+    seen.add(feature::founding_restart, plan.founding_restarts != 0);
     counted_.exercised = seen;
 }
 

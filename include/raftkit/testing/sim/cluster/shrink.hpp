@@ -35,6 +35,10 @@ inline constexpr calmer calmers[] = {
     {"a fast disk", [](swarm& of) { of.disk_max = microseconds(200); }},
     {"no spare nodes", [](swarm& of) { of.spares = 0; }},
     {"no node that stays down", [](swarm& of) { of.dead_at_rest = 0; }},
+    {"a plain state machine", [](swarm& of) { of.machine = {}; }},
+    {"no lasting faults", [](swarm& of) { of.lasting = {}; }},
+    {"no unrelated cluster", [](swarm& of) { of.mistake = {}; }},
+    {"unlimited disks", [](swarm& of) { of.disk_bytes = 0; }},
 };
 
 // Requires: cluster(in, plan, false).run() fails with `failed`. Every try is a process: it may end

@@ -55,6 +55,13 @@ template <class Seat>
 std::vector<std::byte> sim_group<Seat>::next_command(prng& dice) {
     const u64 padding =
         world_.plan.value_bytes_max == 0 ? 0 : dice.below(world_.plan.value_bytes_max);
+    return make_command(dice, padding, false);
+}
+
+template <class Seat>
+std::vector<std::byte> sim_group<Seat>::make_command(prng& dice, u64 padding, bool always_valid) {
+    if (world_.plan.machine.typed)
+        return detail::typed_registers::generate(dice, ++next_value_, padding, always_valid);
     return register_command(register_op::add, static_cast<u32>(dice.below(5)), ++next_value_,
                             static_cast<u32>(padding));
 }
@@ -93,6 +100,7 @@ void sim_group<Seat>::ended(asked_write& mine, error why, byte_span reply) {
                 RAFTKIT_MARK(sim_reply_lost);
                 return;
             }
+            mine.succeeded = true;
             return acknowledged(mine.at, mine.began, mine.bytes, reply);
         case outcome::not_done:
             RAFTKIT_MARK(sim_write_refused);

@@ -54,6 +54,9 @@ bool sim_group<Seat>::has_intact_quorum(Counts counts) {
 // running and still has its bootstrap configuration.
 template <class Seat>
 bool sim_group<Seat>::quorum_is_up(node_id without) {
+    // A witness serves no request, so a cluster that has no other voter is lost.
+    const node_id stateless = world_.plan.machine.witness;
+    if (stateless && core::is_only_voter(world_.check.members_now(), stateless)) return false;
     bool can_found = true;
     for (const node_id id : world_.founders) {
         const Seat& founder = seat(id);

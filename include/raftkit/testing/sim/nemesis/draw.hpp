@@ -30,6 +30,20 @@ public:
             actions_.push_back({at, std::move(what)});
         }
     }
+    /// Adds brief crashes of founders, during their introductions or around the first election.
+    void add_founding_restarts() {
+        prng random(in_->seed ^ 0xf0d1);
+        for (u32 left = in_->founding_restarts; left > 0; --left) {
+            const duration within =
+                one_of(random, {milliseconds(5), milliseconds(200), seconds(2)});
+            const instant at = instant{} + drawn(random, {}, std::min(within, faults_last(*in_)));
+            fault::kill crash;
+            crash.whom = {static_cast<u32>(random.below(in_->voters)), true};
+            crash.power = random.below(2) == 0;
+            crash.down_for = drawn(random, milliseconds(1), milliseconds(100));
+            actions_.push_back({at, crash});
+        }
+    }
     u32 place(prng& dice) const noexcept {
         return static_cast<u32>(dice.below(in_->voters + in_->spares));
     }
@@ -262,6 +276,7 @@ inline std::vector<fault_action> wanted_faults(const swarm& in) {
         const aim whom{from.place(dice), false};
         return fault::kill{whom, false, drawn(dice, faults_last(in) / 4, faults_last(in))};
     });
+    from.add_founding_restarts();
     return from.by_time();
 }
 inline fault_plan draw_faults(const swarm& in) { return admit(in, wanted_faults(in)); }

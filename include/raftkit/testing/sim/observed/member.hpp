@@ -5,8 +5,11 @@
 
 #include <memory>
 
+#include <raftkit/node/detail/node_access.hpp>
 #include <raftkit/node/node.hpp>
+#include <raftkit/testing/check/detail/core_invariants.hpp>
 #include <raftkit/testing/sim/cluster/foreign_state.hpp>
+#include <raftkit/testing/sim/detail/typed_registers.hpp>
 #include <raftkit/testing/sim/observed.hpp>
 #include <raftkit/testing/sim/observed/keyed_machine.hpp>
 
@@ -96,6 +99,7 @@ protected:
     node_phase phase_{};
     role_kind role_{};
 
+    detail::core_invariants invariants_;
     witness_handle witness_;
     std::unique_ptr<Node> node_;
 };
@@ -125,6 +129,9 @@ template <class Node>
 void observed_member<Node>::check_state() {
     if (opened_) look();
     if (opened_ && settled_) {
+        const core::consensus* own = raftkit::detail::node_access::impl(*node_).consensus();
+        if (const char* broken = invariants_.check(own, life_))
+            in_->fail(id_, std::string("the core violates its invariant: ") + broken);
         in_->check.check_commit(id_);
         // The core of a node that has stopped may hold a configuration that never reached the log.
         const bool logs = !witness_->disk->crashed() && !witness_->failed && !node_->closed();
@@ -164,34 +171,39 @@ void observed_member<Node>::trace_sent(const core::note_envelope& mail) {
 
 template <class Node>
 machine_watch observed_member<Node>::watch() noexcept {
-    return {this,
-            [](void* who, const command& done, const register_state& now) {
-                auto* self = static_cast<observed_member*>(who);
-                if (done.at.index > self->in_->check.committed()) self->look();
-                if (self->node_->machine().takes_keys_now()) {
-                    self->in_->check.executes(self->id_, done.at.index, done.body);
-                } else {
-                    self->in_->check.applied_command(self->id_,
-                                                     {done.at, entry_kind::command, done.body});
-                }
-                self->in_->check.digest(self->id_, done.at.index, digest_of(now));
-                self->in_->log.note(now.chain);
-            },
-            [](void* who, const snapshot_meta& from, const register_state& now) {
-                auto* self = static_cast<observed_member*>(who);
-                const bool replaced = from.through_log;
-                // A state that was replaced through the log learns its log position only later.
-                // This callback is then called again, and checks the state at that time.
-                if (replaced && now.at != from.id.at) return;
-                self->look();
-                if (replaced)
-                    return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));
-                ++self->installs_;
-                if (self->in_->log.in_words())
-                    self->in_->say(self->id_, "restored " + words(from.id.at));
-                self->in_->check.restored(self->id_, from.id.at);
-                self->in_->check.digest(self->id_, now.at.index, digest_of(now));
-            }};
+    return {
+        this,
+        [](void* who, const command& done, const register_state& now) {
+            auto* self = static_cast<observed_member*>(who);
+            if (done.at.index > self->in_->check.committed()) self->look();
+            if (self->in_->plan.machine.typed &&
+                detail::typed_registers::check(done.body, self->in_->check.members_now().commands))
+                self->in_->fail(self->id_,
+                                "I-17 applies a command that the cluster has not agreed on");
+            if (self->node_->machine().takes_keys_now()) {
+                self->in_->check.executes(self->id_, done.at.index, done.body);
+            } else {
+                self->in_->check.applied_command(self->id_,
+                                                 {done.at, entry_kind::command, done.body});
+            }
+            self->in_->check.digest(self->id_, done.at.index, digest_of(now));
+            self->in_->log.note(now.chain);
+        },
+        [](void* who, const snapshot_meta& from, const register_state& now) {
+            auto* self = static_cast<observed_member*>(who);
+            const bool replaced = from.through_log;
+            // A state that was replaced through the log learns its log position only later.
+            // This callback is then called again, and checks the state at that time.
+            if (replaced && now.at != from.id.at) return;
+            self->look();
+            if (replaced)
+                return self->in_->check.replaced(self->id_, now.at, now.chain, digest_of(now));
+            ++self->installs_;
+            if (self->in_->log.in_words())
+                self->in_->say(self->id_, "restored " + words(from.id.at));
+            self->in_->check.restored(self->id_, from.id.at);
+            self->in_->check.digest(self->id_, now.at.index, digest_of(now));
+        }};
 }
 
 template <class Node>

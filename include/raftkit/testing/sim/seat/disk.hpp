@@ -22,6 +22,7 @@ inline bool sim_seat::disturb(const disk_action& what, duration down_for) {
     if (!up()) return false;
     const std::string said = testing::perform(disk_, what, in_->plan.as_before);
     if (said.empty()) return false;
+    if (what.what == disk_fault::room) disk_.set_capacity(capacity());
     disturbed_ = true;
     troubled_for_ = down_for;
     if (in_->log.in_words()) in_->say(id_, "disk: " + said);
@@ -36,7 +37,7 @@ inline bool sim_seat::damage(const disk_action& what) {
     if (nowhere && !in_->plan.as_before) return false;
     if (up()) kill(death::process, for_good);
     disk_.clear_faults();
-    disk_.set_capacity(sim_disk::unlimited);
+    disk_.set_capacity(capacity());
     start();
     if (!up() || !in_->ok()) return false;
     kill(death::power, for_good);
@@ -90,7 +91,7 @@ inline void sim_seat::slow_disk(duration by, duration how_long) {
 }
 inline void sim_seat::work_fast() {
     workshop_->commit_max = microseconds(500);
-    workshop_->job_max = microseconds(200);
+    workshop_->job_max = workshop_->apply_max = microseconds(200);
     slow_disk({}, {});
 }
 
@@ -98,7 +99,31 @@ inline void sim_seat::work_fast() {
 // in.
 inline void sim_seat::mend() {
     disk_.clear_faults();
-    disk_.set_capacity(sim_disk::unlimited);
+    disk_.set_capacity(capacity());
+    impairment_ = {};
+    if (up()) apply_impairment();
+}
+
+inline void sim_seat::impair(swarm::impairment how) {
+    impairment_ = how;
+    if (how == swarm::impairment::full_disk) {
+        disk_.commit_journal();
+        disk_.set_capacity(disk_.used_bytes());
+    }
+    apply_impairment();
+}
+
+inline void sim_seat::apply_impairment() {
+    using enum swarm::impairment;
+    constexpr duration longer_than_a_run = minutes(60);
+    workshop_->disk_hangs = impairment_ == hung_disk;
+    workshop_->apply_hangs = impairment_ == stuck_apply;
+    if (impairment_ == slow_disk)
+        this->slow_disk(drawn(dice_, milliseconds(300), milliseconds(800)), longer_than_a_run);
+    // Work that hangs on the event loop stops the whole node.
+    if ((workshop_->disk_hangs && in_->plan.blocking_log) ||
+        (workshop_->apply_hangs && !in_->plan.machine.apply_thread))
+        pause(longer_than_a_run);
 }
 
 inline power_cut_odds sim_seat::odds() const noexcept {
@@ -109,11 +134,12 @@ inline power_cut_odds sim_seat::odds() const noexcept {
 // Somebody sees to its disk meanwhile. When the faults are over that was done already.
 inline void sim_seat::gives_up() {
     kill(death::process, in_->faults ? troubled_for_ : for_good);
-    if (!in_->faults) start();
+    if (!in_->faults && impairment_ != swarm::impairment::full_disk) start();
 }
 
 // An error of a call excuses an end that says so.
 inline bool sim_seat::excused(error why) const noexcept {
+    if (impairment_ == swarm::impairment::full_disk && why.code == errc::no_space) return true;
     return disturbed_ && (why.code == errc::io || why.code == errc::no_space);
 }
 

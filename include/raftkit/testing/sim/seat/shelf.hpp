@@ -15,7 +15,7 @@ namespace testing {
 
 namespace detail {
 template <class Store>
-error restore_stored(Store& store, const snapshot_manifest& of, sim_keyed_machine& into) {
+error restore_stored(Store& store, const snapshot_manifest& of, switched_machine& into) {
     auto reader = store.open(of.meta.id);
     if (!reader) return reader.why();
     auto writer = into.restore(of.meta);
@@ -68,7 +68,7 @@ inline void sim_seat::check_shelf() {
         return in_->fail(id_, "I-12 exceeds its retention limit with " +
                                   std::to_string(listing->size()) + " snapshots");
     for (const snapshot_manifest& each : *listing) {
-        sim_keyed_machine machine(sim_machine({}, false, in_->plan.image_weight));
+        switched_machine machine({{}, in_->plan.image_weight, {}}, {}, true, false);
         if (const error why = detail::restore_stored(store, each, machine))
             return in_->fail(id_,
                              std::string("I-6 a listed snapshot cannot be restored: ") + why.where);

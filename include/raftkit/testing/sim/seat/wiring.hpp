@@ -16,6 +16,7 @@ inline void sim_seat::make_workshop() {
     workshop_->blocking = in_->plan.blocking_log;
     workshop_->commit_max = in_->plan.disk_max;
     workshop_->job_max = in_->plan.disk_max;
+    workshop_->apply_max = in_->plan.apply_max;
     workshop_->slower_by = slower_by_;
     workshop_->slower_until = slower_until_;
     if (!in_->faults) work_fast();
@@ -35,6 +36,23 @@ inline void sim_seat::make_workshop() {
         auto* self = static_cast<sim_seat*>(who);
         self->paused_until_ = std::max(self->paused_until_, self->in_->time.now() + how_long);
     };
+}
+
+inline switched_machine sim_seat::make_machine() {
+    const swarm& plan = in_->plan;
+    const timed_registers::timer_settings timer{
+        plan.machine.timer_delay, this, [](void* who, const register_state& now) {
+            auto* self = static_cast<sim_seat*>(who);
+            self->in_->exercised.add(coverage::feature::timers);
+            self->in_->check.digest(self->id_, now.at.index, digest_of(now));
+        }};
+    sim_machine registers(watch(), plan.defect == sabotage::misread_command, plan.image_weight);
+    const bool is_witness = id_ == plan.machine.witness;
+    in_->exercised.add(coverage::feature::witness, is_witness);
+    return {{std::move(registers), timer, plan.machine.typed},
+            frame_watch(),
+            timer.delay.ns != 0 && !is_witness,
+            is_witness};
 }
 
 inline void sim_seat::make_witness() {

@@ -1,0 +1,120 @@
+#pragma once
+// Part of testing/sim/cluster.hpp, which includes it: the check that writes continue while a
+// minority of the nodes stays impaired (I-22 in testing/README.md). As in the liveness mode of
+// TigerBeetle's simulator, the faults do not end until the healthy quorum has made progress.
+
+#include <raftkit/testing/sim/cluster.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace testing {
+
+inline bool cluster::has_healthy_quorum() {
+    return quorum_is_up() && has_intact_quorum([this](const sim_seat& node) {
+               return node.up() && node.has_joined() &&
+                      !raftkit::detail::is_among(node.id(), impaired_);
+           });
+}
+
+// Impairs `node` and returns a description of that, unless the quorum needs the node.
+inline std::string cluster::impair(sim_seat& node, swarm::impairment how) {
+    using enum swarm::impairment;
+    if (how == none || !node.up() || raftkit::detail::is_among(node.id(), impaired_)) return {};
+    impaired_.push_back(node.id());
+    if (!has_healthy_quorum()) {
+        impaired_.pop_back();
+        return {};
+    }
+    // Without PreVote and CheckQuorum, Raft does not tolerate a node that sends but cannot receive.
+    if (how == slow_inbound && !(world_.plan.numbers.prevote && world_.plan.numbers.check_quorum))
+        how = hung_disk;
+    for (const node_id other : all_) {
+        if (how == slow_inbound && other != node.id())
+            world_.net.limit(other, node.id(),
+                             {.bytes_per_second = 600, .queue_bytes_max = 64U << 10});
+    }
+    node.impair(how);
+    world_.exercised.add(coverage::feature::lasting_fault);
+    if (node.leads()) RAFTKIT_MARK(sim_leader_impaired);
+    constexpr std::array names{
+        "", "a hung disk", "a slow disk", "a full disk", "a stuck apply", "a slow inbound link"};
+    const std::string state = std::string("has ") + names[static_cast<std::size_t>(how)];
+    if (world_.log.in_words()) world_.say(node.id(), state);
+    return (impaired_.size() > 1 ? " and node " : "node ") + words(node.id()) + " " + state;
+}
+
+inline void cluster::run_with_lasting_faults() {
+    const swarm::lasting_faults& plan = world_.plan.lasting;
+    prng random(world_.plan.seed ^ 0x1a57ed);
+    sim_seat& lagging = seat(all_[random.below(all_.size())]);
+    if (plan.follower_lags && lagging.up() && !lagging.leads()) {
+        lagging.kill(death::process, sim_seat::for_good);
+        sim_seat* leader = reported_leader();
+        for (int count = 0; leader != nullptr && count < 20; ++count) write(*leader, random);
+        run_until(world_.time.now() + milliseconds(500));
+        if (runs() && !lagging.up() && !lagging.lost()) lagging.start();
+    }
+    if (!runs()) return;
+    std::string faults;
+    for (const swarm::impairment how : plan.of_nodes) {
+        const auto place = static_cast<u32>(random.below(all_.size()));
+        faults += impair(seat(id_of({place, faults.empty() && random.below(4) != 0})), how);
+    }
+    if (faults.empty()) return;
+    const instant began = world_.time.now();
+    const u64 steps = world_.time.steps();
+    check_writes_continue(plan.at_least, faults);
+    const auto seconds_passed = static_cast<u64>((world_.time.now() - began).ns / seconds(1).ns);
+    if (runs() && world_.time.steps() - steps > rest_steps_max * (seconds_passed + 1))
+        world_.fail({}, "I-22 a node is in a busy loop while " + faults);
+    impaired_.clear();
+    if (runs()) end_faults();
+}
+
+// Sends a write to every node that claims to lead. Returns true if one of the writes is
+// acknowledged within `probe_interval`.
+inline bool cluster::probe() {
+    prng random(next_value_);
+    const std::size_t first = writes_.size();
+    for (auto& each : seats_) {
+        if (!each->leads()) continue;
+        auto& sent = *writes_.emplace_back(request<asked_write>(*each));
+        sent.began = world_.clients.begin();
+        sent.bytes = make_command(random, 1000, true);
+        sent.command = byte_span(sent.bytes);
+        each->node().propose(static_cast<proposal&>(sent));
+        each->nudge();
+    }
+    const std::size_t end = writes_.size();
+    run_until(world_.time.now() + probe_interval);
+    for (std::size_t each = first; each < end; ++each) {
+        if (writes_[each]->succeeded) return true;
+    }
+    return false;
+}
+
+// Probes the cluster for `at_least`, and then until it serves writes, which means that four probes
+// in a row succeed. Each impaired node may lead for five election timeouts, and each election may
+// take three more.
+inline void cluster::check_writes_continue(duration at_least, const std::string& situation) {
+    const duration bound = world_.plan.numbers.election_timeout_max * 8 *
+                           std::max<i64>(1, static_cast<i64>(impaired_.size()));
+    const instant end = world_.time.now() + at_least;
+    instant served_at = world_.time.now();
+    // A membership change that is in progress may make the quorum depend on an impaired node.
+    for (u32 successes = 0; runs() && has_healthy_quorum();) {
+        successes = probe() ? successes + 1 : 0;
+        if (successes >= 4) {
+            served_at = world_.time.now();
+            if (served_at >= end) return;
+        } else if (runs() && successes == 0 && world_.time.now() - served_at > bound) {
+            if (!upgrade_reported_nodes())
+                return world_.fail({}, "I-22 writes stall while " + situation);
+            served_at = world_.time.now();
+        }
+    }
+}
+
+}  // namespace testing
+
+RAFTKIT_NAMESPACE_END
