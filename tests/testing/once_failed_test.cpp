@@ -106,8 +106,19 @@ TEST_CASE("a leader whose raise most can't read gives way to one that can be ele
 TEST_CASE("a raise that half of the voters can't read is reported, and ends with their upgrade") {
     const u64 reported = RAFTKIT_MARK_HITS(sim_upgrade_requested);
     CHECK(run_kept_seed(draw_swarm(10009399)).ok);
-    for (u64 seed = 1; seed <= 200 && RAFTKIT_MARK_HITS(sim_upgrade_requested) == reported; ++seed)
-        CHECK(run_or_tell(downgraded_during_a_raise(seed)).ok);
+    // Two voters restart often, each time with either software version, while the leader tries to
+    // raise the feature level over a slow network. Few seeds end with an unreadable raise.
+    swarm two;
+    two.voters = 2;
+    two.old_members = true;
+    two.wire.delay_max = milliseconds(150);
+    two.disk_max = milliseconds(1);
+    two.staging_ttl = minutes(60);
+    two.run_for = seconds(16);
+    two.raise_every = milliseconds(50);
+    two.restart_every = seconds(1);
+    while (++two.seed <= 3000 && RAFTKIT_MARK_HITS(sim_upgrade_requested) == reported)
+        CHECK(run_or_tell(two).ok);
     CHECK(RAFTKIT_MARK_HITS(sim_upgrade_requested) > reported);
 }
 
@@ -129,4 +140,10 @@ TEST_CASE("what the checks themselves had wrong") {
 
 TEST_CASE("a start reports the corruption if its fallback snapshot was quarantined as well") {
     CHECK(run_or_tell(with_unlimited_links(43'008'077)).ok);
+}
+
+TEST_CASE("an unused directory is not taken for one of an unrelated cluster") {
+    // 81: a wiped founder has registered its leader. 791: a newcomer's backup is corrupt. 835: a
+    // trusted founder is demoted before its first contact.
+    for (const u64 seed : {81U, 791U, 835U}) CHECK(run_or_tell(draw_swarm(seed)).ok);
 }
