@@ -105,6 +105,7 @@ private:
         instant ask_at = core::long_ago, report_at = core::long_ago;
         // The last RequestVote or introduction that was dropped. Its sender would repeat it late.
         owned<message> held{};
+        u64 history = 0;  // The id in the peer's last claim, or 0 if its directory was empty.
     };
 
     contact* find(node_id peer, u64 incarnation) noexcept {
@@ -213,6 +214,7 @@ private:
 
     void on_claim(contact& sender, const history_claim& theirs) noexcept {
         const history_claim own = claim_for(sender.peer);
+        sender.history = theirs.empty ? 0 : theirs.history;
         has_news_ = true;
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
         // A wiped founder may already follow the sender, whose directory it has registered.
@@ -284,7 +286,17 @@ private:
         const node_id leader = state_.leader();
         if (!leader || state_.leads() || state_.now < ask_leader_at_ || joining_) return;
         ask_leader_at_ = state_.now + state_.options.election_timeout_min;
-        if (state_.core->peers().find(leader) != 0) send_claim(leader, false);
+        const u64 directory = state_.core->peers().find(leader);
+        if (directory == 0) return;
+        // Founders that started with start_rule::trusted derive different ids. One that became the
+        // leader before it had adopted the first leader's id would reject that leader's learners.
+        if (!confirmed_term_ && state_.options.first_start == start_rule::trusted) {
+            ask_leader_at_ = state_.now + state_.options.heartbeat_interval;
+            const contact* known = find(leader, directory);
+            if (known != nullptr && known->history != 0 && known->history != own_.id())
+                own_.adopt(known->history);
+        }
+        send_claim(leader, false);
     }
 
     history_claim claim_for(node_id peer) const noexcept {
