@@ -19,7 +19,7 @@ struct typed_registers {
     /// The newest command version. Version 0 has only `add`, and version 1 also has `set`.
     static constexpr u32 commands = 1;
 
-    /// Returns a command. Unless `always_valid` is set, it may need version 1 or have an unknown id.
+    /// Returns a command. Unless `always_valid` is set, it may need version 1 or be unknown.
     static std::vector<std::byte> generate(prng& random, u64 value, u64 padding,
                                            bool always_valid) {
         const auto key = static_cast<u32>(random.below(5));
