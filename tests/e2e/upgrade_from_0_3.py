@@ -36,6 +36,11 @@ def test_one_group():
 
 def test_leftover_of_0_3():
     """a node of 0.3 is added with an empty directory, but not with the directory of an earlier cluster"""
+    for was_removed in (False, True):
+        add_leftover(was_removed)
+
+
+def add_leftover(was_removed):
     with Cluster(1) as cluster:
         founder, old = cluster.nodes[0], Node(cluster, 2)
         founder.words = lambda words=founder.words(): words
@@ -44,6 +49,9 @@ def test_leftover_of_0_3():
         old.start("--join", info(founder, "cluster")["cluster_id"])
         assert founder.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % old.peer) == "OK"
         cluster.caught_up(old)
+        if was_removed:
+            wait_until(lambda: founder.ask("RAFT", "REMOVE", 2) == "OK", "the removal")
+            wait_until(lambda: len(old.ask("RAFT", "MEMBERS")) == 1, "node 2 to learn of its removal")
         old.kill()
         wipe(founder)
         founder.start()

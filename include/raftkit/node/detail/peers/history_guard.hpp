@@ -145,6 +145,11 @@ private:
             sender.is = relation::trusted;
             return true;
         }
+        // An older learner that knows this node's id by another directory answers no claim.
+        if (introduces && state_.leads() && is_new_learner(mail.peer) &&
+            core::verdict_of(*std::get_if<introduce>(&mail.body), state_.self.incarnation) ==
+                core::verdict::unexpected_directory)
+            report_unproven(sender);
         sender.leads = std::holds_alternative<append_request>(mail.body) ||
                        std::holds_alternative<snapshot_offer>(mail.body);
         if (introduces || std::holds_alternative<vote_request>(mail.body)) {
@@ -190,8 +195,7 @@ private:
         if (reply == nullptr || reply->term < state_.core->term()) return false;
         if (reply->term == state_.core->term() && !reply->match && !reply->conflict.index)
             return bool(reply->rejected);
-        report_foreign(learner,
-                       {errc::foreign, 0, transport_errors.unproven_history, learner.peer.value});
+        report_unproven(learner);
         return false;
     }
 
@@ -341,6 +345,10 @@ private:
         sender.report_at = sender.ask_at = state_.now + state_.options.election_timeout_min;
         record_foreign(sender.peer);
         notify_(rejected{sender.peer, why});
+    }
+    void report_unproven(contact& learner) noexcept {
+        report_foreign(learner,
+                       {errc::foreign, 0, transport_errors.unproven_history, learner.peer.value});
     }
     void record_foreign(node_id peer) noexcept {
         foreign_peer_ = peer;
