@@ -147,3 +147,11 @@ TEST_CASE("an unused directory is not taken for one of an unrelated cluster") {
     // trusted founder is demoted before its first contact.
     for (const u64 seed : {81U, 791U, 835U}) CHECK(run_or_tell(draw_swarm(seed)).ok);
 }
+
+TEST_CASE("a leader with a slow link steps down for a witness that is ahead of the successor") {
+    CHECK(run_or_tell(draw_swarm(8'000'144)).ok);
+}
+
+TEST_CASE("a leader that blocks on a slow disk transfers leadership without any announcements") {
+    CHECK(run_or_tell(draw_swarm(8'000'465)).ok);
+}

@@ -124,7 +124,7 @@ private:
         last_target_ = successor;
         // A transfer waits for the successor's reply, which a slow link would deliver too late.
         if (transfer_failed || found == problem::slow_network)
-            return state_.core->step_aside_for(successor);
+            return state_.core->step_aside_for(choose_candidate(now, found, successor));
         (void)state_.core->hand_over(successor);
     }
 
@@ -136,10 +136,10 @@ private:
         const problem measured = monitor_.leader_problem();
         if (measured != problem::ok) return measured;
         if (is_full_) return problem::no_space;
-        const bool slower =
-            monitor_.keeps_blocking_on_disk() &&
-            claims_fitness(choose_successor(state_.core->status(), problem::slow_log));
-        return slower ? problem::slow_log : problem::ok;
+        if (!monitor_.keeps_blocking_on_disk()) return problem::ok;
+        // A successor that announces nothing may be equally slow. The back-off covers that case.
+        const node_id successor = choose_successor(state_.core->status(), problem::slow_log);
+        return successor && !denies_fitness(successor) ? problem::slow_log : problem::ok;
     }
 
     error reason_for(problem found) const noexcept {
@@ -195,13 +195,28 @@ private:
         const core::about* announced = peers_.running_at(peer);
         return announced != nullptr && announced->speaks_max > 1 && announced->priority != 0;
     }
+    // Returns true if `peer` has announced priority 0, which protocol version 1 cannot express.
+    bool denies_fitness(node_id peer) const noexcept {
+        const core::about* announced = peers_.running_at(peer);
+        return announced != nullptr && announced->speaks_max > 1 && announced->priority == 0;
+    }
+    bool is_witness(node_id peer) const noexcept {
+        const core::about* announced = peers_.running_at(peer);
+        return announced != nullptr && announced->traits == witness_traits;
+    }
 
-    bool may_succeed(const core::peer_status& peer) const noexcept {
+    // If replies are late, a follower has probably stored all that it was sent.
+    static index_t estimate_stored(const core::peer_status& peer, problem found) noexcept {
+        const bool presumed =
+            found == problem::slow_network && peer.mode == core::peer_mode::replicating;
+        return presumed ? peer.next.previous() : peer.match;
+    }
+
+    bool may_campaign(const core::peer_status& peer) const noexcept {
         if (peer.role != member_role::voter || !peer.reachable || !peer.active) return false;
         const core::about* announced = peers_.running_at(peer.id);
         return announced == nullptr ||
-               (!announced->stalled && announced->traits != witness_traits &&
-                core::can_follow(*announced, state_.core->members()));
+               (!announced->stalled && core::can_follow(*announced, state_.core->members()));
     }
 
     // Returns the voter that is most likely to do better than this node, or 0 if there is none.
@@ -210,14 +225,11 @@ private:
         std::array<u64, 5> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
-            // If replies are late, a follower has probably stored all that it was sent.
-            const bool presumed =
-                found == problem::slow_network && peer.mode == core::peer_mode::replicating;
-            const index_t stored = presumed ? peer.next.previous() : peer.match;
+            const index_t stored = estimate_stored(peer, found);
             const bool current = stored >= now.commit;
             // A leader with a hung disk or a slow link cannot wait for a follower to catch up.
             const bool may_lag = found == problem::slow_log || found == problem::slow_network;
-            if (!may_succeed(peer) || (!current && !may_lag)) continue;
+            if (!may_campaign(peer) || is_witness(peer.id) || (!current && !may_lag)) continue;
             if (may_be_full_too(found, peer.id) && peer.match != now.last) continue;
             term_t led;
             for (const auto& [id, term] : past_leaders_) led = id == peer.id ? term : led;
@@ -226,6 +238,25 @@ private:
             if (rank <= best_rank) continue;
             best = peer.id;
             best_rank = rank;
+        }
+        return best;
+    }
+
+    // Returns the node that should campaign when this leader steps down for `successor`. A witness
+    // with a longer log would deny the successor its vote. That witness therefore campaigns
+    // instead, replicates its entries, and then transfers leadership.
+    node_id choose_candidate(const core::status& now, problem found,
+                             node_id successor) const noexcept {
+        node_id best = successor;
+        index_t longest;
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const core::peer_status& peer = now.peers[i];
+            const index_t stored = estimate_stored(peer, found);
+            const bool better =
+                peer.id == successor ? stored >= longest : stored > longest && is_witness(peer.id);
+            if (!better || !may_campaign(peer)) continue;
+            best = peer.id;
+            longest = stored;
         }
         return best;
     }
