@@ -153,5 +153,14 @@ TEST_CASE("a leader with a slow link steps down for a witness that is ahead of t
 }
 
 TEST_CASE("a leader that blocks on a slow disk transfers leadership without any announcements") {
-    CHECK(run_or_tell(draw_swarm(8'000'465)).ok);
+    for (const u64 seed : {8'000'465U, 8'001'139U, 8'001'245U})
+        CHECK(run_or_tell(draw_swarm(seed)).ok);
+}
+
+TEST_CASE("a node that is elected while it closes transfers leadership if its apply is stuck") {
+    CHECK(run_or_tell(draw_swarm(8'002'470)).ok);
+}
+
+TEST_CASE("a full follower saves a snapshot that covers fewer bytes than the rejected append") {
+    CHECK(run_or_tell(draw_swarm(8'001'131)).ok);
 }

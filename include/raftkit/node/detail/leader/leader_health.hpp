@@ -35,7 +35,8 @@ public:
         if (monitor_.is_stuck() || admission_.rejects_leaders_entries())
             stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
         unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
-        if (state_.leads() && !state_.closing) watch_leader();
+        // A closing leader is watched too, because a stuck apply or disk also holds up its close.
+        if (state_.leads()) watch_leader();
     }
 
     void on_role_change(const role_change& now) noexcept {

@@ -296,11 +296,14 @@ private:
         return is_shrinking() && shared_.saves.newest() < shrink_upto_;
     }
     // Returns true if a new snapshot is worthwhile for a full log. A nearly full log may still
-    // accept small entries, which should not cause one snapshot each.
+    // accept small entries, which should not cause one snapshot each. The snapshot need not cover
+    // as many bytes as a large rejected append, because some space may be free already, and
+    // compaction also releases older entries that share a segment with the covered ones.
     bool save_frees_space() const noexcept {
         const kept_snapshots::entry* newest = shared_.saves.kept().newest();
         if (newest == nullptr) return true;
-        return shared_.cost.replay_bytes(newest->manifest.meta.id.at.index) >= rejected_bytes_ ||
+        const u64 worthwhile = std::min<u64>(rejected_bytes_, 64U << 10);
+        return shared_.cost.replay_bytes(newest->manifest.meta.id.at.index) >= worthwhile ||
                parts_.now - newest->published_at >= seconds(60);
     }
 
