@@ -164,3 +164,7 @@ TEST_CASE("a node that is elected while it closes transfers leadership if its ap
 TEST_CASE("a full follower saves a snapshot that covers fewer bytes than the rejected append") {
     CHECK(run_or_tell(draw_swarm(8'001'131)).ok);
 }
+
+TEST_CASE("a sole founder that raises the feature level does not imitate version 0.1") {
+    CHECK(run_or_tell(draw_swarm(8'001'766)).ok);
+}

@@ -66,7 +66,11 @@ inline void sim_seat::make_witness() {
     const bool old =
         in_->plan.old_members && !upgraded_ && prng(in_->plan.seed * 977 ^ group()).below(2) == 0;
     if (old && stored_level_2_) RAFTKIT_MARK(sim_old_program_refuses);
-    witness_->speaks_1 = old && !stored_level_2_;
+    // A sole founder with timers or typed commands raises the feature level at once, which version
+    // 0.1 cannot do.
+    const bool raises_alone = in_->plan.voters == 1 && id_ == node_id{1} &&
+                              (in_->plan.machine.typed || in_->plan.machine.timer_delay.ns != 0);
+    witness_->speaks_1 = old && !stored_level_2_ && !raises_alone;
     in_->exercised.add(coverage::feature::old_version, witness_->speaks_1);
     witness_->stored_level_2 = &stored_level_2_;
     witness_->look = [](void* self) { static_cast<sim_seat*>(self)->look(); };
