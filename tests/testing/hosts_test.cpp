@@ -77,6 +77,10 @@ TEST_CASE("every compiler and optimization level gives the same runs of hosts") 
                               [](u64 seed) { return host_cluster(draw_hosts_plan(seed)).run(); });
 }
 
+TEST_CASE("a follower accepts part of an AppendEntries that exceeds its share of the budget") {
+    CHECK(host_runs::run_or_explain(draw_hosts_plan(8'000'382)).ok);
+}
+
 TEST_CASE("the checkers of a hosted group notice a defect, and the report names the group") {
     hosts_plan plan = calm_hosts(3, 3);
     plan.common.run_for = seconds(8);

@@ -90,7 +90,7 @@ public:
     }
 
     /// Returns nothing if the entries of an AppendEntries fit. Otherwise returns the request to
-    /// pass to the core instead, which lacks those entries but still counts as a heartbeat.
+    /// pass to the core instead, which lacks some or all of them but still counts as a heartbeat.
     std::optional<append_request> trim_if_full(const append_request& request) noexcept {
         if (request.entries.bytes == 0) return std::nullopt;
         const bool was_full = state_.now < full_until_;
@@ -115,10 +115,30 @@ public:
                               ? request.entries.slice(first, first)
                               : run_view{};
         if (after_gap) trimmed.previous = {};
+        if (const run_view prefix = prefix_within_budget(request); !prefix.empty()) {
+            trimmed.entries = prefix;
+            batch_bytes_ += prefix.bytes;
+        }
         return trimmed;
     }
 
 private:
+    // Returns the first entries of an AppendEntries that only a host's budget rejects, if they fit.
+    // The leader repeats the same message, which may exceed the share of even an empty log.
+    run_view prefix_within_budget([[maybe_unused]] const append_request& request) const noexcept {
+        if constexpr (need::storage_ready_despite_budget<Storage>) {
+            const run_view& all = request.entries;
+            if (!matches_log(request.previous) ||
+                !storage_.ready_despite_budget(batch_bytes_ + all.bytes))
+                return {};
+            for (u32 count = all.count / 2; count > 0; count /= 2) {
+                const run_view prefix = all.slice(all.first, index_t{all.first.value + count - 1});
+                if (storage_can_hold(batch_bytes_ + prefix.bytes)) return prefix;
+            }
+        }
+        return {};
+    }
+
     // A budget makes a follower wait until a snapshot has shrunk its log. That wait would never end
     // if the snapshot needs further entries. Uncommitted entries of an earlier term are committed
     // or overwritten only by entries of the new leader, and no snapshot is taken until a
