@@ -12,6 +12,7 @@
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/testing/conform/executor.hpp>
+#include <raftkit/testing/sim/hosts/gate.hpp>
 #include <raftkit/testing/sim/runner.hpp>
 
 #include <support/conform_checks.hpp>
@@ -62,10 +63,11 @@ struct loop_places {
     void end() { held.reset(); }
 };
 
+template <class Executor>
 struct simulated_places {
     testing::scheduler time{1};
-    std::optional<testing::sim_executor> held;
-    testing::sim_executor& fresh() {
+    std::optional<Executor> held;
+    Executor& fresh() {
         auto shop = std::make_shared<testing::sim_workshop>();
         shop->time = &time;
         shop->posted = [](void*, error) {};
@@ -73,6 +75,16 @@ struct simulated_places {
     }
     void wait() { (void)time.step(); }
     void end() { held.reset(); }
+};
+
+struct gated_places : simulated_places<testing::sim_executor> {
+    testing::job_gate<testing::sim_executor> gate;
+    testing::gated_executor<testing::sim_executor> gated;
+    auto& fresh() {
+        gate.reset(simulated_places::fresh());
+        gated.gate = &gate;
+        return gated;
+    }
 };
 
 enum class defect {
@@ -167,8 +179,12 @@ TEST_CASE("the executor of manual drives conforms") {
 TEST_CASE("the executor on the loop conforms") {
     conform::check_executor(loop_places{}, executor_kind::turns, each_check);
 }
-TEST_CASE("the simulator's executor conforms") {
-    conform::check_executor(simulated_places{}, executor_kind::turns, each_check);
+TEST_CASE("the simulator's executors conform") {
+    conform::check_executor(simulated_places<testing::sim_executor>{}, executor_kind::turns,
+                            each_check);
+    conform::check_executor(simulated_places<testing::sim_apply_thread>{}, executor_kind::turns,
+                            each_check);
+    conform::check_executor(gated_places{}, executor_kind::turns, each_check);
 }
 TEST_CASE("the executor with a thread conforms") {
     conform::check_executor(thread_places<thread_executor>{}, executor_kind::thread, each_check);

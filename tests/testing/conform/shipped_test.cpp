@@ -75,6 +75,7 @@ const std::map<std::string, std::string> exempt = {
     {"detail::shared_disk::inner_storage", "forwards the calls of shared_log to a Storage"},
     {"detail::timer_adapter", "needs clock entries, which only a node writes"},
     {"drive::shared_loop", "runs the jobs that are submitted to a host"},
+    {"detail::free_space_probe", "is a job, not an executor"},
     {"hosting::scheduler", "runs the jobs that are submitted to a host"},
     {"testing::observed_log", "wraps a Storage for the checkers of every simulated run"},
     {"testing::observed_group_log", "wraps group_log for the checkers of every simulated run"},
