@@ -241,6 +241,11 @@ TEST_CASE(
     SUBCASE("one founder is wiped") {
         one.wipe(2);
         all_are_intact = false;
+        // Over TCP, node 1 dials the new directory and rejects it even without a message to send.
+        peer_refused rejection{{1}, refusal_reason::other_incarnation, true};
+        rejection.peer_details =
+            one.at(1).heard.evidence->details_for(one.at(1).disk.peers.find({2}), "");
+        one.at(2).heard.refusals.push_back(rejection);
     }
     one.run(seconds(25));
     REQUIRE(one.start(3));
