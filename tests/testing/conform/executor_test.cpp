@@ -63,11 +63,10 @@ struct loop_places {
     void end() { held.reset(); }
 };
 
-template <class Executor>
 struct simulated_places {
     testing::scheduler time{1};
-    std::optional<Executor> held;
-    Executor& fresh() {
+    std::optional<testing::sim_executor> held;
+    testing::sim_executor& fresh() {
         auto shop = std::make_shared<testing::sim_workshop>();
         shop->time = &time;
         shop->posted = [](void*, error) {};
@@ -77,7 +76,7 @@ struct simulated_places {
     void end() { held.reset(); }
 };
 
-struct gated_places : simulated_places<testing::sim_executor> {
+struct gated_places : simulated_places {
     testing::job_gate<testing::sim_executor> gate;
     testing::gated_executor<testing::sim_executor> gated;
     auto& fresh() {
@@ -180,10 +179,7 @@ TEST_CASE("the executor on the loop conforms") {
     conform::check_executor(loop_places{}, executor_kind::turns, each_check);
 }
 TEST_CASE("the simulator's executors conform") {
-    conform::check_executor(simulated_places<testing::sim_executor>{}, executor_kind::turns,
-                            each_check);
-    conform::check_executor(simulated_places<testing::sim_apply_thread>{}, executor_kind::turns,
-                            each_check);
+    conform::check_executor(simulated_places{}, executor_kind::turns, each_check);
     conform::check_executor(gated_places{}, executor_kind::turns, each_check);
 }
 TEST_CASE("the executor with a thread conforms") {

@@ -83,6 +83,7 @@ const std::map<std::string, std::string> exempt = {
      "wraps group_transport for the checkers of every simulated run"},
     {"testing::observed_snapshots",
      "a witness around file_snapshots: every simulated run judges it"},
+    {"testing::sim_apply_thread", "keeps no order, because a node gives it one job at a time"},
     {"testing::sim_machine", "a witness around register_map: every simulated run judges it"},
     {"testing::sim_transport", "leaves its mail to the seat: every simulated run judges it"},
 };
