@@ -218,6 +218,7 @@ private:
         more_work_ = parts_.core && run_effects();
         // A follower acknowledges entries before it applies any, because its leader is waiting.
         if (more_work_ && !parts_.leads()) (void)run_effects();
+        if (std::exchange(parts_.must_publish_status, false)) publish();
         if (apply_.step(parts_.policies.apply_on)) {
             on_apply_progress();
             more_work_ = true;

@@ -32,6 +32,15 @@ struct blocking_writes {
     instant last_at;
 };
 
+/// Returns whether status() must show the effect of such a request as soon as it completes.
+/// Commands and reads are too frequent for that.
+constexpr bool changes_status(operation::kind what) noexcept {
+    using kind = operation::kind;
+    return what == kind::change || what == kind::replace_member || what == kind::transfer ||
+           what == kind::snapshot || what == kind::open_snapshot || what == kind::raise_level ||
+           what == kind::serving;
+}
+
 struct node_state {
     node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
     bool leads() const noexcept { return core && core->leads(); }
@@ -62,6 +71,7 @@ struct node_state {
         RAFTKIT_ASSERT(operations > 0);
         --operations;
         if (status.code == errc::outcome_unknown && request.deadline <= now) ++expired_writes;
+        must_publish_status |= changes_status(request.what);
         queue_completion(*this, request, status, std::move(reply));
     }
     auto completer() noexcept {
@@ -113,7 +123,8 @@ struct node_state {
     bool founded_here = false;
     node_phase phase = node_phase::recovering;
     bool closing = false, storage_open = false, transport_open = false;
-    error failure;  // The fatal error that stopped the node, if any.
+    bool must_publish_status = false;  // A queued completion needs a current status.
+    error failure;                     // The fatal error that stopped the node, if any.
     instant now{};
     u64 operations = 0, log_bytes = 0, appended_entries = 0, appended_bytes = 0;
     instant appended_at{-1'000'000'000};  // The time of the last write that contained entries.
