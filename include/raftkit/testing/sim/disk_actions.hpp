@@ -155,7 +155,9 @@ inline bool damage_sector(sim_disk& disk, disk_fault what, const disk_place& her
         case disk_fault::broken_sector: return disk.break_sector(path, at);
         default: break;
     }
-    return done && (disk.content(path) != before || disk.content(other.path) != there);
+    // Vectors of std::byte are compared one byte at a time, which is much slower.
+    return done && (as_text(disk.content(path)) != as_text(before) ||
+                    as_text(disk.content(other.path)) != as_text(there));
 }
 
 // Where nothing would change another place is tried: a write may have been the first one there, and

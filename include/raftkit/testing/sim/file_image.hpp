@@ -270,6 +270,8 @@ private:
     void write_back(u64 sector) {
         const u64 start = sector * sector_bytes;
         if (start >= cache_.size()) return;
+        if (medium_.empty()) medium_.reserve(cache_.size() + sector_bytes);
+        if (before_.empty()) before_.reserve(cache_.size() + sector_bytes);
         reserve_sector(medium_, sector);
         reserve_sector(before_, sector);
         copy_sector(medium_, before_, sector);
