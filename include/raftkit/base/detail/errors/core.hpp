@@ -46,7 +46,7 @@ inline constexpr struct core_error_group : error_group {
         "Try again later. That node's log output shows its progress or the problem"};
     message learner_silent{"core.change_members: the learner is silent",
         "node # cannot be promoted yet, because it is not responding",
-        "Start that node, and check its address"};
+        "Start that node, check its address, and look for rejections in its log output"};
     message learner_behind{"core.change_members: the learner is too far behind",
         "node # cannot be promoted yet, because its log is too far behind",
         "Try again when it has caught up"};
