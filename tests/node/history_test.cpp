@@ -154,6 +154,39 @@ TEST_CASE("an empty directory stores no entry before its history id is durable")
     CHECK(one.node(one.leader()).members()->find({4})->incarnation == 0);
 }
 
+TEST_CASE("a trusted founder stores no entry before the leader's history id is durable") {
+    site one(100);
+    for (u64 id = 1; id <= 3; ++id) one.at(id).options.first_start = start_rule::trusted;
+    one.cut_off(3);
+    one.found(1);
+    REQUIRE(one.status(3).history != one.status(1).history);
+    one.at(3).disk.late = true;
+    one.cut_off(3, false);
+    one.run(seconds(2));
+    CHECK(one.status(3).history == one.status(1).history);
+    CHECK(!one.status(3).last);
+}
+
+TEST_CASE("a wiped founder that has registered its peers stays empty until it is added again") {
+    site one(100);
+    for (u64 id = 1; id <= 3; ++id) one.at(id).heard.recorder_of_peer = nullptr;
+    one.start_all();
+    REQUIRE(one.run_until([&] { return one.status(1).joined && one.status(2).joined; }));
+    REQUIRE(!one.status(1).last);
+    one.wipe(3);
+    one.poll();
+    one.crash(3);
+    one.at(3).disk.peers.incarnations = {{{1}, one.status(1).incarnation},
+                                         {{2}, one.status(2).incarnation}};
+    REQUIRE(one.start(3));
+    one.elect();
+    REQUIRE(!one.set(1, 1));
+    CHECK(!one.status(3).last);
+    REQUIRE(!one.assign(3, member_role::none));
+    one.add_voter(3);
+    CHECK(one.status(3).history == one.status(1).history);
+}
+
 TEST_CASE("a voter of an unrelated cluster neither stops the founders nor deposes their leader") {
     site staging(100), production(200);
     staging.found(1);

@@ -52,7 +52,7 @@ public:
     bool admits(const envelope& mail) noexcept {
         const bool is_vote = std::holds_alternative<vote_request>(mail.body) ||
                              std::holds_alternative<vote_reply>(mail.body);
-        return (!is_vote && trusts(mail.peer, mail.incarnation)) || examine(mail);
+        return (!is_vote && is_settled() && trusts(mail.peer, mail.incarnation)) || examine(mail);
     }
 
     /// Does the work that is due, and calls `deliver(envelope)` for each message that was held
@@ -131,11 +131,12 @@ private:
         }
         if (denies_claim(mail.body)) {
             contact& older = contact_of(mail);
+            older.history = own_.id();  // An older leader has no id to adopt.
             accept(older, older.is == relation::trusted ? older.is : relation::older);
             if (state_.leads() && !trusts(mail.peer, mail.incarnation)) probe_log(mail.peer);
             return false;
         }
-        if (trusts(mail.peer, mail.incarnation)) return true;
+        if (trusts(mail.peer, mail.incarnation) && !needs_leaders_id(mail)) return true;
         if (joining_) return false;
         const bool introduces = std::holds_alternative<introduce>(mail.body);
         if (introduces && admits_introduction(mail.peer, mail.incarnation)) return true;
@@ -150,8 +151,7 @@ private:
             core::verdict_of(*std::get_if<introduce>(&mail.body), state_.self.incarnation) ==
                 core::verdict::unexpected_directory)
             report_unproven(sender);
-        sender.leads = std::holds_alternative<append_request>(mail.body) ||
-                       std::holds_alternative<snapshot_offer>(mail.body);
+        sender.leads = is_from_leader(mail.body);
         if (introduces || std::holds_alternative<vote_request>(mail.body)) {
             sender.incarnation = mail.incarnation;
             sender.held = make_owned<message>(mail.body);
@@ -163,6 +163,28 @@ private:
             send_claim(mail.peer, false);
         }
         return false;
+    }
+
+    static bool is_from_leader(const message& body) noexcept {
+        return std::holds_alternative<append_request>(body) ||
+               std::holds_alternative<snapshot_offer>(body);
+    }
+
+    // Returns whether this node holds a committed entry of its history.
+    bool is_settled() const noexcept { return state_.core->commit() && state_.core->has_entries(); }
+
+    // Returns whether this node must adopt the sender's history id before it stores the sender's
+    // entries (rule H3). Founders derive equal ids only if each has met all the others.
+    bool needs_leaders_id(const envelope& mail) noexcept {
+        if (is_settled() || !is_from_leader(mail.body) || term_of(mail.body) < state_.core->term())
+            return false;
+        if (joining_) return true;
+        const contact* leader = find(mail.peer, mail.incarnation);
+        if (leader != nullptr && leader->is == relation::older) return false;
+        if (leader != nullptr && leader->history != 0) return leader->history != own_.id();
+        const node_options& options = state_.options;
+        return !state_.core->has_entries() && (own_.id() == 0 || options.first_start_trusted ||
+                                               options.first_start == start_rule::trusted);
     }
 
     bool is_new_learner(node_id peer) const noexcept {
@@ -218,15 +240,19 @@ private:
 
     void on_claim(contact& sender, const history_claim& theirs) noexcept {
         const history_claim own = claim_for(sender.peer);
-        sender.history = theirs.empty ? 0 : theirs.history;
+        const u64 previous = std::exchange(sender.history, theirs.empty ? 0 : theirs.history);
         has_news_ = true;
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
         // A wiped founder may already follow the sender, whose directory it has registered.
         const bool leads = sender.leads || is_leader(sender);
-        if ((own.empty || missed_founding(own, theirs)) && leads &&
+        const bool replaces_id = !is_settled() && !state_.leads() &&
+                                 theirs.history != own.history &&
+                                 trusts(sender.peer, sender.incarnation);
+        if ((own.empty || replaces_id || missed_founding(own, theirs)) && leads &&
             may_adopt_history(theirs, state_.self.incarnation)) {
             own_.adopt(theirs.history);
             sender.is = relation::joined;
+            sender.leads = false;
             joining_ = sender.peer;
             return;
         }
@@ -241,6 +267,10 @@ private:
             if (sender.is != relation::trusted) sender.is = relation::empty;
         } else if (share_history(own, state_.self.incarnation, theirs, sender.incarnation)) {
             if (is_leader(sender) && theirs.history != own.history) own_.adopt(theirs.history);
+            // A founder has dropped this leader's entries until it had adopted the id.
+            if (state_.leads() && theirs.answer && previous != own.history &&
+                own.names(sender.incarnation))
+                state_.core->peer_changed(sender.peer, true);
             accept(sender, relation::trusted);
         } else {
             sender.is = relation::foreign;
@@ -290,17 +320,7 @@ private:
         const node_id leader = state_.leader();
         if (!leader || state_.leads() || state_.now < ask_leader_at_ || joining_) return;
         ask_leader_at_ = state_.now + state_.options.election_timeout_min;
-        const u64 directory = state_.core->peers().find(leader);
-        if (directory == 0) return;
-        // Founders that started with start_rule::trusted derive different ids. One that became the
-        // leader before it had adopted the first leader's id would reject that leader's learners.
-        if (!confirmed_term_ && state_.options.first_start == start_rule::trusted) {
-            ask_leader_at_ = state_.now + state_.options.heartbeat_interval;
-            const contact* known = find(leader, directory);
-            if (known != nullptr && known->history != 0 && known->history != own_.id())
-                own_.adopt(known->history);
-        }
-        send_claim(leader, false);
+        if (state_.core->peers().find(leader) != 0) send_claim(leader, false);
     }
 
     history_claim claim_for(node_id peer) const noexcept {
