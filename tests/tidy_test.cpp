@@ -144,6 +144,14 @@ TEST_CASE("no virtual functions, std::function, exceptions or RTTI outside the a
     check_all(headers(), banned_words);
 }
 
+TEST_CASE("no header uses a name that a common framework defines as a macro") {
+    using tidy::foreign_macros;
+    CHECK(refuses(foreign_macros, "core/log.hpp", "int slots;"));
+    CHECK(refuses(foreign_macros, "core/log.hpp", "template <class Status> int f();"));
+    CHECK_FALSE(refuses(foreign_macros, "core/log.hpp", "int slots_, free_slots;  // slots"));
+    check_all(headers(), foreign_macros);
+}
+
 TEST_CASE("system calls stay in the io layer") {
     using tidy::system_calls;
     CHECK(refuses(system_calls, "storage/wal/wal.hpp", "#include <unistd.h>\n"));

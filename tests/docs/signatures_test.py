@@ -35,9 +35,9 @@ PLAIN_TYPES = (("detail :: ", ""), ("any_duration", "duration"), ("raftkit :: ch
                ("chrono_duration auto", "duration"), ("chrono_duration", "class"), ("int = 0 , ", ""),
                ("auto timeout", "duration timeout"), ("exact_bool", "bool"),
                ("std :: invocable < error , std :: string_view >", "class"), ("inline ", ""),
-               ("= reply_of < Machine >", "= / * see below * /"), ("const Error & why , const None & ...",
+               ("= reply_of < Machine >", "= / * see below * /"), ("const Error & why , const Empty & ...",
                                                                    "const error & why"),
-               ("template < std :: same_as < error > Error , class ... None > ", ""))
+               ("template < std :: same_as < error > Error , class ... Empty > ", ""))
 
 
 def without_parameter_name(parameter: Tokens) -> Tokens:

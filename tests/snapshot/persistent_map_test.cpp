@@ -129,15 +129,16 @@ TEST_CASE("the place of a hash is found from any guess") {
         const u64 within = random.below(4) == 0 ? std::min<u64>(range, 16) : range;
         detail::map_shard shard;
         for (u64 left = random.below(40); left > 0; --left)
-            shard.slots.push_back({begin + random.below(within), nullptr});
-        std::sort(shard.slots.begin(), shard.slots.end(),
+            shard.entries.push_back({begin + random.below(within), nullptr});
+        std::sort(shard.entries.begin(), shard.entries.end(),
                   [](const auto& a, const auto& b) { return a.hash < b.hash; });
         for (int probe = 0; probe < 20; ++probe) {
-            const bool known = !shard.slots.empty() && probe % 2 == 0;
-            const u64 hash = known ? shard.slots[random.below(shard.slots.size())].hash
+            const bool known = !shard.entries.empty() && probe % 2 == 0;
+            const u64 hash = known ? shard.entries[random.below(shard.entries.size())].hash
                                    : begin + random.below(range);
             std::size_t expected = 0;
-            while (expected < shard.slots.size() && shard.slots[expected].hash < hash) ++expected;
+            while (expected < shard.entries.size() && shard.entries[expected].hash < hash)
+                ++expected;
             CHECK(shard.place(hash, level) == expected);
         }
     }
@@ -163,7 +164,7 @@ TEST_CASE("a split keeps every shard at or below its limit") {
     while (hashes.size() < detail::map_shard_slots_max + 1)
         hashes.insert(random.below(detail::map_hash_end));
     for (const u64 hash : hashes) {
-        detail::as_shard(*root).slots.push_back(
+        detail::as_shard(*root).entries.push_back(
             {hash, detail::map_record::make(std::to_string(hash), {})});
     }
     detail::split_shard(root, 0);
@@ -172,8 +173,8 @@ TEST_CASE("a split keeps every shard at or below its limit") {
         const detail::map_range range = detail::shard_of(root, at);
         CHECK(range.end == at + detail::map_hash_end / 16);
         if (range.shard != nullptr) {
-            CHECK(range.shard->slots.size() < 64);
-            for (const auto& slot : range.shard->slots) {
+            CHECK(range.shard->entries.size() < 64);
+            for (const auto& slot : range.shard->entries) {
                 CHECK((slot.hash >= at && slot.hash < range.end));
                 seen.push_back(slot.hash);
             }

@@ -172,6 +172,22 @@ inline findings banned_words(const std::string& path, std::string_view text) {
     return found;
 }
 
+// An application may include raftkit after the headers that define these macros.
+inline findings foreign_macros(const std::string& path, std::string_view text) {
+    static constexpr std::array names = {"slots",   "signals", "emit", "foreach", "forever",  // Qt
+                                         "None",    "Status",  "Bool", "True",    "False",
+                                         "Success", "Always",  // Xlib
+                                         "nil",     "Nil",     // Objective-C
+                                         "I",       "unix"};   // <complex.h> and -std=gnu++20
+    findings found;
+    const std::string code = code_of(text);
+    for (const std::string name : names) {
+        for (const std::size_t at : places_of(code, name))
+            found.push_back({path, line_at(code, at), "rename '" + name + "', a common macro"});
+    }
+    return found;
+}
+
 // System calls live in io/, where the simulator can replace them. `::name(` is how the house writes
 // one.
 inline findings system_calls(const std::string& path, std::string_view text) {

@@ -28,9 +28,9 @@ const char* intern_text(std::string_view text) noexcept;
 ///
 /// Argument-dependent lookup finds this function. The constraint and the empty parameter pack make
 /// overload resolution prefer an application's own to_string(error), even if that is a template.
-template <std::same_as<error> Error, class... None>
-    requires(sizeof...(None) == 0)
-std::string to_string(const Error& why, const None&...) {
+template <std::same_as<error> Error, class... Empty>
+    requires(sizeof...(Empty) == 0)
+std::string to_string(const Error& why, const Empty&...) {
     return detail::text_of_error(why);
 }
 

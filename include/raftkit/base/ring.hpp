@@ -115,8 +115,8 @@ private:
         return static_cast<T*>(::operator new(static_cast<std::size_t>(count) * sizeof(T),
                                               std::align_val_t{alignof(T)}));
     }
-    static void give_back(T* slots) noexcept {
-        ::operator delete(slots, std::align_val_t{alignof(T)});
+    static void give_back(T* memory) noexcept {
+        ::operator delete(memory, std::align_val_t{alignof(T)});
     }
 
     [[gnu::cold, gnu::noinline]] void grow(u64 wanted) {

@@ -73,8 +73,8 @@ template <class M>
 concept machine_restores = requires(M& m, const snapshot_meta& of) {
     typename unwrap_t<decltype(m.restore(of))>;  // it lacks `restore(const snapshot_meta&)`
 };
-template <class I>
-concept image_fills = requires(I& i, std::span<std::byte> chunk) {
+template <class Image>
+concept image_fills = requires(Image& i, std::span<std::byte> chunk) {
     { i.next(chunk) } -> gives<image_step>;
 };
 template <class R>
@@ -89,8 +89,8 @@ concept restore_commit = requires(R& r) {  // apply context, O(1) swap
 
 }  // namespace need
 
-template <class I>
-concept snapshot_image = std::movable<I> && need::image_fills<I>;
+template <class Image>
+concept snapshot_image = std::movable<Image> && need::image_fills<Image>;
 template <class R>
 concept restore_writer = std::movable<R> && need::restore_write<R> && need::restore_commit<R>;
 
@@ -194,8 +194,8 @@ template <class M>
 concept stateless_machine = requires { requires M::keeps_no_state; };
 // Names its sections. Who gives the bytes of a file that never changes may say so
 // (section_origin::referenced): a store that can, refers to it instead of copying it.
-template <class I>
-concept sectioned_image = requires(const I& i) {
+template <class Image>
+concept sectioned_image = requires(const Image& i) {
     { i.section() } -> std::same_as<section_meta>;
 };
 // `since` is what capture() gave at an earlier state. The delta is an image of the same type whose
@@ -205,8 +205,8 @@ concept incremental_machine =
     state_machine<M> && sectioned_image<image_of<M>> && requires(M& m, const image_of<M>& since) {
         requires std::same_as<need::unwrap_t<decltype(m.capture_delta(since))>, image_of<M>>;
     };
-template <class I>
-concept positioned_image = requires(const I& i) {
+template <class Image>
+concept positioned_image = requires(const Image& i) {
     { i.at() } noexcept -> std::same_as<log_id>;
 };
 

@@ -43,13 +43,14 @@ public:
 
         /// Passes the slot to the next claim, or leaves the queue. Idempotent.
         void release() noexcept {
-            peer_slots* const slots = std::exchange(slots_, nullptr);
-            if (slots == nullptr) return;
+            peer_slots* const of_peer = std::exchange(slots_, nullptr);
+            if (of_peer == nullptr) return;
             if (!granted_)
-                return void(slots->waiting.erase_if([this](claim* each) { return each == this; }));
-            if (slots->waiting.empty()) return void(++slots->free);
-            claim& next = *slots->waiting.front();
-            slots->waiting.erase(slots->waiting.begin());
+                return void(
+                    of_peer->waiting.erase_if([this](claim* each) { return each == this; }));
+            if (of_peer->waiting.empty()) return void(++of_peer->free);
+            claim& next = *of_peer->waiting.front();
+            of_peer->waiting.erase(of_peer->waiting.begin());
             next.granted_ = true;
             next.owner_.wake();
         }
@@ -72,9 +73,9 @@ private:
     };
 
     peer_slots& slots_of(node_id peer) {
-        auto& slots = peers_[peer];
-        if (!slots) slots = raftkit::detail::make_owned<peer_slots>(peer_slots{per_peer_, {}});
-        return *slots;
+        auto& of_peer = peers_[peer];
+        if (!of_peer) of_peer = raftkit::detail::make_owned<peer_slots>(peer_slots{per_peer_, {}});
+        return *of_peer;
     }
 
     u32 per_peer_;

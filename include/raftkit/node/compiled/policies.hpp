@@ -85,7 +85,7 @@ struct policy_calls {
     instant (*compaction_wakes)(const void*, const log_shape&) noexcept;
     void (*log_synced)(void*, duration took, instant now) noexcept;
     erased_ptr (*slot)(void*, bulk_use, completion_port);
-    const slot_calls* slots;
+    const slot_calls* quota_slot;
     archive_work* (*archive_work_new)(void*, file_snapshots& from, completion_port);
     void (*archive_work_delete)(archive_work*) noexcept;
     duration (*archive_every)(const void*) noexcept;
@@ -167,7 +167,7 @@ struct quota_proxy : policy_proxy {
     class slot {
     public:
         slot(const quota_proxy& from, bulk_use use, completion_port to)
-            : calls_(from.calls->slots) {
+            : calls_(from.calls->quota_slot) {
             if (calls_ != nullptr) slot_ = from.calls->slot(from.policies, use, to);
         }
         slot(slot&&) = delete;
@@ -324,7 +324,7 @@ constexpr void policy_table<Policies>::add_refinements(policy_calls& calls) noex
     }
     if constexpr (policies_with_quota<Policies>) {
         using slot = typename bare<decltype((std::declval<Policies&>().quota))>::slot;
-        calls.slots = &slot_calls_of<slot>;
+        calls.quota_slot = &slot_calls_of<slot>;
         calls.slot = [](void* self, bulk_use use, completion_port to) {
             return erased_ptr(new slot(of(self).quota, use, to));
         };

@@ -17,12 +17,12 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 // Matches `node_status`, which belongs to a higher layer than this header.
-template <class Status>
-concept status_with_identity =
-    std::is_base_of_v<core::status, Status> && requires(const Status& now, identity labels) {
-        labels.self = now.self;
-        labels.group = now.group;
-    };
+template <class NodeStatus>
+concept status_with_identity = std::is_base_of_v<core::status, NodeStatus> &&
+                               requires(const NodeStatus& now, identity labels) {
+                                   labels.self = now.self;
+                                   labels.group = now.group;
+                               };
 }  // namespace detail
 
 struct prometheus {
@@ -44,14 +44,14 @@ struct prometheus {
 
     /// Writes the metrics for a `node_status`. Unless `self` names a node, the labels `node` and
     /// `group` are taken from that status. Thread-safe.
-    template <detail::status_with_identity Status>
-    std::size_t write(std::span<char> into, const Status& now) const noexcept {
+    template <detail::status_with_identity NodeStatus>
+    std::size_t write(std::span<char> into, const NodeStatus& now) const noexcept {
         return write_labelled(into, now, labels_for(now), condition_of(now));
     }
     /// Replaces the content of `into` with the metrics for a `node_status`. Unless `self` names a
     /// node, the labels `node` and `group` are taken from that status. Thread-safe.
-    template <detail::status_with_identity Status>
-    void write(std::string& into, const Status& now) const {
+    template <detail::status_with_identity NodeStatus>
+    void write(std::string& into, const NodeStatus& now) const {
         write_labelled(into, now, labels_for(now), condition_of(now));
     }
 

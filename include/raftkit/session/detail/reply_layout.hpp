@@ -122,14 +122,14 @@ struct member_probe {
     std::size_t position;
 
     template <class Member>
-    static constexpr bool signals() noexcept {
+    static constexpr bool is_signalled() noexcept {
         if constexpr (Signals) return contains_pointer<std::remove_cv_t<Member>, Outer...>();
         return false;
     }
     // This conversion is deliberately not const. Otherwise a member's constructor template that
     // accepts anything could be the better match, and its body might not compile for a probe.
     template <class Member>
-    operator Member() && noexcept(!signals<Member>()) {
+    operator Member() && noexcept(!is_signalled<Member>()) {
         std::abort();
     }
     // Chosen only for a member that is a reference.

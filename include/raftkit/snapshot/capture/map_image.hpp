@@ -177,14 +177,14 @@ inline bool persistent_map_image::put_current(std::span<std::byte> chunk,
 // Without a record: there is none left.
 inline detail::map_change persistent_map_image::next_entry() noexcept {
     if (is_delta()) return difference_.next();
-    while (shard_ == nullptr || slot_ == shard_->slots.size()) {
+    while (shard_ == nullptr || slot_ == shard_->entries.size()) {
         if (hash_ >= detail::map_hash_end) return {};
         const detail::map_range range = detail::shard_of(root_, hash_);
         shard_ = range.shard;
         slot_ = 0;
         hash_ = range.end;
     }
-    return {shard_->slots[slot_++].record, false};
+    return {shard_->entries[slot_++].record, false};
 }
 
 // To the next entry; false: there is none.

@@ -116,8 +116,8 @@ inline std::optional<byte_span> persistent_map::find(std::string_view key) const
     const detail::map_range in = detail::shard_of(root_, hash);
     if (in.shard == nullptr) return std::nullopt;
     const std::size_t at = in.shard->find(hash, in.level, key);
-    if (at == in.shard->slots.size()) return std::nullopt;
-    return in.shard->slots[at].record->value();
+    if (at == in.shard->entries.size()) return std::nullopt;
+    return in.shard->entries[at].record->value();
 }
 
 inline void persistent_map::prefetch(std::span<const std::string_view> keys) const noexcept {
@@ -146,15 +146,15 @@ inline void persistent_map::prefetch(std::span<const std::string_view> keys) con
             for (const walk& each : some) {
                 if (each.at == nullptr) continue;
                 const auto& in = static_cast<const shard&>(*each.at);
-                if (!in.slots.empty()) what(in, each);
+                if (!in.entries.empty()) what(in, each);
             }
         };
         for_each_shard([](const shard& in, const walk& of) {
-            __builtin_prefetch(&in.slots[in.guess(of.hash, of.level)]);
+            __builtin_prefetch(&in.entries[in.guess(of.hash, of.level)]);
         });
         for_each_shard([](const shard& in, const walk& of) {
             const std::size_t at = in.place(of.hash, of.level);
-            if (at < in.slots.size()) __builtin_prefetch(in.slots[at].record);
+            if (at < in.entries.size()) __builtin_prefetch(in.entries[at].record);
         });
     }
 }
@@ -178,17 +178,17 @@ inline bool persistent_map::insert(std::string_view key, byte_span value) {
     node** link = nullptr;
     shard& into = own_shard(hash, level, link);
     const std::size_t at = into.find(hash, level, made->key());
-    if (at < into.slots.size()) {
-        detail::map_record* old = std::exchange(into.slots[at].record, made);
+    if (at < into.entries.size()) {
+        detail::map_record* old = std::exchange(into.entries[at].record, made);
         bytes_ = bytes_ - old->value_bytes + made->value_bytes;
         old->release();
         return false;
     }
-    into.slots.insert(into.slots.begin() + static_cast<std::ptrdiff_t>(into.place(hash, level)),
-                      {hash, made});
+    into.entries.insert(into.entries.begin() + static_cast<std::ptrdiff_t>(into.place(hash, level)),
+                        {hash, made});
     ++size_;
     bytes_ += u64{made->key_bytes} + made->value_bytes;
-    if (into.slots.size() > detail::map_shard_slots_max && level < detail::map_levels)
+    if (into.entries.size() > detail::map_shard_slots_max && level < detail::map_levels)
         detail::split_shard(*link, level);
     return true;
 }
@@ -208,12 +208,12 @@ inline bool persistent_map::erase(std::string_view key) noexcept {
     }
     shard& from = detail::as_shard(detail::own_node(*link, dead_));
     const std::size_t at = from.find(hash, level, key);
-    detail::map_record* gone = from.slots[at].record;
+    detail::map_record* gone = from.entries[at].record;
     --size_;
     bytes_ -= u64{gone->key_bytes} + gone->value_bytes;
-    from.slots.erase(from.slots.begin() + static_cast<std::ptrdiff_t>(at));
+    from.entries.erase(from.entries.begin() + static_cast<std::ptrdiff_t>(at));
     gone->release();
-    if (!from.slots.empty()) return true;
+    if (!from.entries.empty()) return true;
 
     // Empty shards go, and the forks that only led to them.
     dead_.release(std::exchange(*link, nullptr));
@@ -240,13 +240,13 @@ u64 persistent_map::scan(u64 cursor, u32 count, Each&& each) const {
             cursor = range.end;
             continue;
         }
-        const std::vector<detail::map_slot>& slots = range.shard->slots;
-        for (std::size_t at = range.shard->place(cursor, range.level); at < slots.size(); ++at) {
+        const std::vector<detail::map_slot>& entries = range.shard->entries;
+        for (std::size_t at = range.shard->place(cursor, range.level); at < entries.size(); ++at) {
             // Entries of one hash are never torn apart: the cursor could not tell them.
-            if (visited >= count && slots[at].hash >= cursor) return slots[at].hash;
-            each(slots[at].record->key(), slots[at].record->value());
+            if (visited >= count && entries[at].hash >= cursor) return entries[at].hash;
+            each(entries[at].record->key(), entries[at].record->value());
             ++visited;
-            cursor = slots[at].hash + 1;
+            cursor = entries[at].hash + 1;
         }
         cursor = range.end;
     }
@@ -276,7 +276,7 @@ inline persistent_map::shape persistent_map::measure() const noexcept {
         at = range.end;
         if (range.shard == nullptr) continue;
         ++seen.shards;
-        seen.largest = std::max<u64>(seen.largest, range.shard->slots.size());
+        seen.largest = std::max<u64>(seen.largest, range.shard->entries.size());
     }
     return seen;
 }

@@ -67,8 +67,8 @@ public:
         both(&trace_writer::send, &safety::sending, from, mail);
     }
     /// `Status` is core::status or node_status.
-    template <class Status>
-    void observe(node_id who, const Status& now) {
+    template <class NodeStatus>
+    void observe(node_id who, const NodeStatus& now) {
         if (to_ != nullptr) to_->state(who, now);
         if (listens_) safety::observe(who, now);
     }

@@ -30,22 +30,22 @@ concept capture_delta = requires { &M::capture_delta; };
 template <class M>
 concept reads =
     requires { &M::reads; } || requires { requires std::is_pointer_v<decltype(&M::schema)>; };
-template <class I>
-concept at = requires(I& i) { i.at(); };
-template <class I>
-concept section = requires(I& i) { i.section(); };
+template <class Image>
+concept at = requires(Image& i) { i.at(); };
+template <class Image>
+concept section = requires(Image& i) { i.section(); };
 
 }  // namespace lax
 
-template <class I>
+template <class Image>
 struct diagnose_image {
-    RAFTKIT_SAY(std::movable<I>, "an image (the result of `capture`) is not movable");
-    RAFTKIT_SAY(need::image_fills<I>,
+    RAFTKIT_SAY(std::movable<Image>, "an image (the result of `capture`) is not movable");
+    RAFTKIT_SAY(need::image_fills<Image>,
                 "an image (the result of `capture`) lacks "
                 "`result<image_step> next(std::span<std::byte>)`");
-    RAFTKIT_SAY(!lax::section<I> || sectioned_image<I>,
+    RAFTKIT_SAY(!lax::section<Image> || sectioned_image<Image>,
                 "an image's optional `section` must be declared as `section_meta section() const`");
-    RAFTKIT_SAY(!lax::at<I> || positioned_image<I>,
+    RAFTKIT_SAY(!lax::at<Image> || positioned_image<Image>,
                 "an image's optional `at` must be declared as `log_id at() const noexcept`");
     static constexpr bool checked = true;
 };

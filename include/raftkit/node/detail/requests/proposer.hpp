@@ -164,12 +164,12 @@ public:
         if (state_.leads()) overload_.on_committed(entries.bytes);
         const bool has_proposals = in_flight_.concerns(entries.last(), entries.term);
         const bool digests = state_.options.digest_interval.ns != 0;
-        operation** slots = applier.range(entries, has_proposals, digests);
+        operation** waiters = applier.range(entries, has_proposals, digests);
         if (!has_proposals) return;
         const auto on_committed = [&](index_t at, operation& request) {
             if (request.what == operation::kind::change) return waiting_.wait_left(request, at);
             --state_.operations;
-            slots[at.value - entries.first.value] = &request;
+            waiters[at.value - entries.first.value] = &request;
         };
         const auto on_overwritten = [&](operation& request) {
             state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});

@@ -29,13 +29,13 @@ public:
     map_change next() noexcept;
 
 private:
-    struct slots {
+    struct slot_range {
         const map_slot* first = nullptr;
         const map_slot* at = nullptr;
         const map_slot* end = nullptr;
     };
 
-    static slots slots_in(const map_range& of, u64 from, u64 end) noexcept;
+    static slot_range slots_in(const map_range& of, u64 from, u64 end) noexcept;
     static bool same_value(const map_record& a, const map_record& b) noexcept {
         return a.value_bytes == b.value_bytes &&
                (a.value_bytes == 0 ||
@@ -45,14 +45,14 @@ private:
     bool next_range() noexcept;
 
     map_node *before_ = nullptr, *now_ = nullptr;
-    u64 hash_ = 0;    // what is below it was looked at
-    slots was_, is_;  // of one range of hashes
+    u64 hash_ = 0;         // what is below it was looked at
+    slot_range was_, is_;  // of one range of hashes
 };
 
-inline map_difference::slots map_difference::slots_in(const map_range& of, u64 from,
-                                                      u64 end) noexcept {
+inline map_difference::slot_range map_difference::slots_in(const map_range& of, u64 from,
+                                                           u64 end) noexcept {
     if (of.shard == nullptr) return {};
-    const std::vector<map_slot>& all = of.shard->slots;
+    const std::vector<map_slot>& all = of.shard->entries;
     const map_slot* const first = all.data() + of.shard->place(from, of.level);
     const std::size_t behind = end < of.end ? of.shard->place(end, of.level) : all.size();
     return {first, first, all.data() + behind};

@@ -124,20 +124,20 @@ struct map_fork : map_node {
 };
 
 struct map_shard : map_node {
-    std::vector<map_slot> slots;  // sorted by hash; equal hashes in any order
+    std::vector<map_slot> entries;  // sorted by hash; equal hashes in any order
 
     map_shard() noexcept : map_node(true) {}
     // About where a hash is: those of a shard at `level` are evenly spread over its range.
     std::size_t guess(u64 hash, u32 level) const noexcept {
         const u32 bits = map_hash_bits - map_fork_bits * level;
-        return static_cast<std::size_t>(((hash & ((u64{1} << bits) - 1)) * slots.size()) >> bits);
+        return static_cast<std::size_t>(((hash & ((u64{1} << bits) - 1)) * entries.size()) >> bits);
     }
     // The first slot with at least this hash, from the guess outwards: a cache line or two instead
     // of one for each halving.
     std::size_t place(u64 hash, u32 level) const noexcept {
-        std::size_t low = 0, high = slots.size(), at = guess(hash, level);
+        std::size_t low = 0, high = entries.size(), at = guess(hash, level);
         for (std::size_t step = 2; low < high; step *= 2) {
-            const bool less = slots[at].hash < hash;
+            const bool less = entries[at].hash < hash;
             (less ? low : high) = less ? at + 1 : at;
             const std::size_t next = less ? at + step : at - step;  // may wrap: then it is outside
             at = next >= low && next < high ? next : low + (high - low) / 2;
@@ -147,10 +147,10 @@ struct map_shard : map_node {
     // The slot of the key, or slots.size().
     std::size_t find(u64 hash, u32 level, std::string_view key) const noexcept {
         std::size_t at = place(hash, level);
-        for (; at < slots.size() && slots[at].hash == hash; ++at) {
-            if (slots[at].record->key() == key) return at;
+        for (; at < entries.size() && entries[at].hash == hash; ++at) {
+            if (entries[at].record->key() == key) return at;
         }
-        return slots.size();
+        return entries.size();
     }
 };
 
@@ -189,7 +189,7 @@ public:
             map_node* dead = std::exchange(first_, first_->next_dead);
             if (dead->is_shard) {
                 auto* shard = static_cast<map_shard*>(dead);
-                for (const map_slot& each : shard->slots) each.record->release();
+                for (const map_slot& each : shard->entries) each.record->release();
                 delete shard;
             } else {
                 auto* fork = static_cast<map_fork*>(dead);
@@ -210,9 +210,9 @@ inline map_node& own_node(map_node*& link, map_dead_nodes& dead) {
     map_node* copy = nullptr;
     if (link->is_shard) {
         auto* made = new map_shard;
-        made->slots.reserve(as_shard(*link).slots.size() + 1);
-        made->slots = as_shard(*link).slots;
-        for (const map_slot& each : made->slots) each.record->keep();
+        made->entries.reserve(as_shard(*link).entries.size() + 1);
+        made->entries = as_shard(*link).entries;
+        for (const map_slot& each : made->entries) each.record->keep();
         copy = made;
     } else {
         auto* made = new map_fork;
@@ -232,12 +232,12 @@ inline void split_shard(map_node*& link, u32 level) {
     RAFTKIT_ASSERT(level < map_levels);
     map_shard* full = &as_shard(*link);
     auto* fork = new map_fork;
-    for (const map_slot& each : full->slots) {  // sorted: each shard is filled in its order
+    for (const map_slot& each : full->entries) {  // sorted: each shard is filled in its order
         map_node*& below = fork->below[map_branch(each.hash, level)];
         if (below == nullptr) below = new map_shard;
-        as_shard(*below).slots.push_back(each);
+        as_shard(*below).entries.push_back(each);
     }
-    full->slots.clear();
+    full->entries.clear();
     delete full;
     link = fork;
 }
