@@ -23,7 +23,7 @@ TEST_CASE("a thread runs its body once, and join waits for it") {
     CHECK(runs == 2);
 }
 
-TEST_CASE("a thread takes no signal that is meant for the host") {
+TEST_CASE("a thread takes no signal that is meant for the application, but takes its faults") {
     sigset_t seen;
     sigemptyset(&seen);
     thread quiet;
@@ -35,6 +35,8 @@ TEST_CASE("a thread takes no signal that is meant for the host") {
     quiet.join();
     CHECK(sigismember(&seen, SIGTERM) == 1);
     CHECK(sigismember(&seen, SIGINT) == 1);
+    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT})
+        CHECK(sigismember(&seen, fault) == 0);
     sigset_t own;
     pthread_sigmask(SIG_BLOCK, nullptr, &own);
     CHECK(sigismember(&own, SIGTERM) == 0);

@@ -8,6 +8,7 @@
 
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/io/detail/create_thread.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -64,11 +65,7 @@ inline result<void> thread::start(void (*body)(void* with) noexcept, void* with)
     ::pthread_attr_getstacksize(&attributes, &stack_bytes);
     if (stack_bytes < stack_bytes_min) ::pthread_attr_setstacksize(&attributes, stack_bytes_min);
 #endif
-    sigset_t all, before;
-    sigfillset(&all);                               // Unqualified, because it is a macro on macOS.
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);  // a thread inherits the mask of its maker
-    const int failure = ::pthread_create(&id_, &attributes, &thread::run, this);
-    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    const int failure = detail::create_thread(id_, &attributes, &thread::run, this);
     ::pthread_attr_destroy(&attributes);
     if (failure != 0) return error{errc::io, failure, detail::io_errors.thread_start};
     running_ = true;

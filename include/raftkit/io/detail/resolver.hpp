@@ -5,9 +5,6 @@
 //
 //   ask(key, "db2:7001") ─▶ thread: getaddrinfo ─▶ queue, wake ─▶ fd() is readable ─▶ take()
 
-#include <pthread.h>
-#include <signal.h>
-
 #include <atomic>
 #include <memory>
 #include <new>
@@ -17,6 +14,7 @@
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/io/waker.hpp>
 
@@ -85,17 +83,7 @@ inline result<void> resolver::ask(u64 key, const std::string& address) noexcept 
     auto lookup = make_owned<lookup_task>(
         lookup_task{shared_, hosts_, make_owned<answer>(answer{key, address, {}, {}, nullptr})});
     shared_->references.fetch_add(1, std::memory_order_relaxed);
-    pthread_attr_t attributes;
-    ::pthread_attr_init(&attributes);
-    ::pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    sigset_t all, before;
-    sigfillset(&all);  // Unqualified, because it is a macro on macOS.
-    // Block all signals in the new thread, so that they reach the application's own threads.
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);
-    pthread_t id{};
-    const int failure = ::pthread_create(&id, &attributes, &resolver::run, lookup.get());
-    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    ::pthread_attr_destroy(&attributes);
+    const int failure = run_detached(&resolver::run, lookup.get());
     if (failure != 0) {
         release_state(shared_);
         return error{errc::busy, failure, io_errors.thread_start};
