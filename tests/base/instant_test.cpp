@@ -48,3 +48,20 @@ TEST_CASE("a duration stays an aggregate, and mixes with those of std::chrono") 
     time = {7};
     CHECK(time.ns == 7);
 }
+
+TEST_CASE("arithmetic on very long durations saturates in both directions") {
+    constexpr duration longest{never.ns}, most_negative{-never.ns};
+    static_assert(longest + seconds(1) == longest);
+    CHECK(most_negative + seconds(-1) == most_negative);
+    CHECK(longest - seconds(-1) == longest);
+    CHECK(most_negative - seconds(1) == most_negative);
+    CHECK(longest * 2 == longest);
+    CHECK(longest * -2 == most_negative);
+    for (const auto unit : {microseconds, milliseconds, seconds, minutes}) {
+        CHECK(unit(never.ns) == longest);
+        CHECK(unit(-never.ns) == most_negative);
+    }
+    CHECK(never - instant{-5} == longest);
+    CHECK(instant{-5} - longest == instant{-never.ns});
+    CHECK(instant{-5} + most_negative == instant{-never.ns});
+}

@@ -19,6 +19,25 @@ concept chrono_duration = requires(const T& time) {
     static_cast<long double>(time.count());
 };
 
+// Arithmetic on time saturates at this many nanoseconds, about 292 years, in either direction.
+inline constexpr i64 time_ns_max = std::numeric_limits<i64>::max();
+
+[[gnu::always_inline]] constexpr i64 add_ns(i64 a, i64 b) noexcept {
+    i64 sum = 0;
+    if (!__builtin_add_overflow(a, b, &sum)) return sum;
+    return b < 0 ? -time_ns_max : time_ns_max;
+}
+[[gnu::always_inline]] constexpr i64 subtract_ns(i64 a, i64 b) noexcept {
+    i64 difference = 0;
+    if (!__builtin_sub_overflow(a, b, &difference)) return difference;
+    return b > 0 ? -time_ns_max : time_ns_max;
+}
+[[gnu::always_inline]] constexpr i64 multiply_ns(i64 a, i64 b) noexcept {
+    i64 product = 0;
+    if (!__builtin_mul_overflow(a, b, &product)) return product;
+    return (a < 0) != (b < 0) ? -time_ns_max : time_ns_max;
+}
+
 }  // namespace detail
 
 struct duration {
@@ -43,9 +62,15 @@ struct duration {
 
     friend constexpr bool operator==(duration, duration) noexcept = default;
     friend constexpr auto operator<=>(duration, duration) noexcept = default;
-    friend constexpr duration operator+(duration a, duration b) noexcept { return {a.ns + b.ns}; }
-    friend constexpr duration operator-(duration a, duration b) noexcept { return {a.ns - b.ns}; }
-    friend constexpr duration operator*(duration a, i64 times) noexcept { return {a.ns * times}; }
+    friend constexpr duration operator+(duration a, duration b) noexcept {
+        return {detail::add_ns(a.ns, b.ns)};
+    }
+    friend constexpr duration operator-(duration a, duration b) noexcept {
+        return {detail::subtract_ns(a.ns, b.ns)};
+    }
+    friend constexpr duration operator*(duration a, i64 times) noexcept {
+        return {detail::multiply_ns(a.ns, times)};
+    }
     friend constexpr duration operator/(duration a, i64 parts) noexcept { return {a.ns / parts}; }
 
     friend constexpr bool operator==(duration a, detail::chrono_duration auto b) noexcept {
@@ -65,18 +90,19 @@ struct duration {
 struct instant {
     i64 ns = 0;
     friend constexpr auto operator<=>(instant, instant) noexcept = default;
-    friend constexpr duration operator-(instant a, instant b) noexcept { return {a.ns - b.ns}; }
+    friend constexpr duration operator-(instant a, instant b) noexcept {
+        return {detail::subtract_ns(a.ns, b.ns)};
+    }
 };
 
 inline constexpr instant never{std::numeric_limits<i64>::max()};
 
 // Saturates at `never`, so that "no deadline" survives arithmetic.
 constexpr instant operator+(instant at, duration d) noexcept {
-    if (d.ns > 0 && at.ns > never.ns - d.ns) return never;
-    return {at.ns + d.ns};
+    return {detail::add_ns(at.ns, d.ns)};
 }
 constexpr instant operator-(instant at, duration d) noexcept {
-    return at == never ? never : instant{at.ns - d.ns};
+    return at == never ? never : instant{detail::subtract_ns(at.ns, d.ns)};
 }
 constexpr instant operator+(instant at, detail::chrono_duration auto d) noexcept {
     return at + duration::from(d);
@@ -87,10 +113,16 @@ constexpr instant operator-(instant at, detail::chrono_duration auto d) noexcept
 constexpr instant earliest(instant a, instant b) noexcept { return a < b ? a : b; }
 
 constexpr duration nanoseconds(i64 count) noexcept { return {count}; }
-constexpr duration microseconds(i64 count) noexcept { return {count * 1'000}; }
-constexpr duration milliseconds(i64 count) noexcept { return {count * 1'000'000}; }
-constexpr duration seconds(i64 count) noexcept { return {count * 1'000'000'000}; }
-constexpr duration minutes(i64 count) noexcept { return {count * 60'000'000'000}; }
+constexpr duration microseconds(i64 count) noexcept { return {detail::multiply_ns(count, 1'000)}; }
+constexpr duration milliseconds(i64 count) noexcept {
+    return {detail::multiply_ns(count, 1'000'000)};
+}
+constexpr duration seconds(i64 count) noexcept {
+    return {detail::multiply_ns(count, 1'000'000'000)};
+}
+constexpr duration minutes(i64 count) noexcept {
+    return {detail::multiply_ns(count, 60'000'000'000)};
+}
 
 namespace detail {
 

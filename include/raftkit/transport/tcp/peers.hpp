@@ -24,10 +24,10 @@ class reconnect_delay {
 public:
     duration next(const tcp_options& options, prng& random) noexcept {
         const i64 least = options.reconnect_min.ns, most = options.reconnect_max.ns;
-        const i64 base = std::clamp(last_.ns == 0 ? least : last_.ns * 2, least, most);
+        const i64 base = std::clamp(last_.ns == 0 ? least : (last_ * 2).ns, least, most);
         last_ = {base};
         const auto quarter = static_cast<u64>(base / 4);
-        return {std::min(most, base + static_cast<i64>(random.below(quarter + 1)))};
+        return {base + std::min(most - base, static_cast<i64>(random.below(quarter + 1)))};
     }
     duration last() const noexcept { return last_; }
     void reset() noexcept { last_ = {}; }

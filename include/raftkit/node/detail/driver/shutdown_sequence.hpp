@@ -22,7 +22,10 @@ public:
     /// Returns the time until which a last snapshot and the background tasks may run.
     instant last_snapshot_deadline() const noexcept {
         const bool saves = state_.options.close_timeout.ns > 0 && !state_.failure;
-        return saves ? earliest(close_at_, state_.now + state_.options.close_timeout) : state_.now;
+        if (!saves) return state_.now;
+        // The snapshot and archive components take a deadline of `never` to mean "not closing".
+        constexpr instant latest{never.ns - 1};
+        return earliest(earliest(close_at_, latest), state_.now + state_.options.close_timeout);
     }
 
     void transfer_leadership() noexcept {
