@@ -351,7 +351,7 @@ serving::overview sharded_backend::overview(const serving::channel& asks) {
     page.status.log_bytes = serving::log_file_bytes(server_->values().log_directory());
     std::error_code failed;
     const auto space = std::filesystem::space(options_->data, failed);
-    if (!failed) page.free_bytes = space.available;
+    if (!failed && space.capacity != 0) page.free_bytes = space.available;
     guard.describe(link(), page);
     return page;
 }

@@ -233,6 +233,17 @@ TEST_CASE("free bytes are told for a directory, and an error for none") {
     CHECK(files.free_bytes("/nowhere/at/all").why().code == errc::not_found);
 }
 
+TEST_CASE("a file system without a size is not full, and one with negative free space is") {
+    using raftkit::detail::available_bytes;
+    constexpr u64 unlimited = ~u64{0};
+    CHECK(*posix_files{}.free_bytes("/proc") == unlimited);
+    CHECK(available_bytes(100, 2, 4096) == 8192);
+    CHECK(available_bytes(100, 0, 4096) == 0);
+    CHECK(available_bytes(100, static_cast<u64>(-3), 4096) == 0);
+    CHECK(available_bytes(unlimited, unlimited, 4096) == unlimited);
+    CHECK(available_bytes(u64{1} << 52, u64{1} << 52, 4096) == unlimited);
+}
+
 TEST_CASE("a moved handle leaves nothing behind to close") {
     scratch directory;
     posix_files files;

@@ -108,6 +108,7 @@ public:
     // Exclusive against other processes and other handles, until the handle closes; `busy` if
     // somebody has it.
     result<handle> lock(const std::string& path) noexcept;
+    /// Returns the largest u64 if the file system reports no size.
     result<u64> free_bytes(const std::string& directory) noexcept;
     bool copies_on_write(const std::string& directory) noexcept {
         return detail::copies_on_write(directory.c_str());
@@ -424,14 +425,27 @@ inline result<posix_file> posix_files::lock(const std::string& path) noexcept {
     return detail::path_error(detail::io_errors.lock, errno, path);
 }
 
+namespace detail {
+
+constexpr u64 available_bytes(u64 blocks, u64 available, u64 unit_bytes) noexcept {
+    // ramfs and some FUSE file systems accept writes, but report no size.
+    if (blocks == 0 && available == 0) return ~u64{0};
+    // FreeBSD reports a negative number once the superuser's reserve is in use.
+    if (static_cast<i64>(available) < 0 && available > blocks) return 0;
+    u64 bytes = 0;
+    return __builtin_mul_overflow(available, unit_bytes, &bytes) ? ~u64{0} : bytes;
+}
+
+}  // namespace detail
+
 inline result<u64> posix_files::free_bytes(const std::string& directory) noexcept {
 #if defined(__APPLE__)
     // statvfs counts blocks in 32 bits on macOS, which overflows at 16 TiB.
     if (struct statfs seen{}; ::statfs(directory.c_str(), &seen) == 0)
-        return u64{seen.f_bavail} * seen.f_bsize;
+        return detail::available_bytes(seen.f_blocks, seen.f_bavail, seen.f_bsize);
 #else
     if (struct statvfs seen{}; ::statvfs(directory.c_str(), &seen) == 0)
-        return static_cast<u64>(seen.f_bavail) * static_cast<u64>(seen.f_frsize);
+        return detail::available_bytes(seen.f_blocks, seen.f_bavail, seen.f_frsize);
 #endif
     return detail::path_error(detail::io_errors.free_bytes, errno, directory);
 }
