@@ -25,7 +25,14 @@ inline duration thread_time() noexcept { return {clock_ns(CLOCK_THREAD_CPUTIME_I
 
 // Never goes back; comparable within one boot of one machine. On Linux it stands still while the
 // machine is suspended, as steady_clock does.
-inline instant monotonic_now() noexcept { return {detail::clock_ns(CLOCK_MONOTONIC)}; }
+inline instant monotonic_now() noexcept {
+#if defined(__APPLE__)
+    // CLOCK_MONOTONIC can step back on macOS. The steady_clock of libc++ also uses the raw clock.
+    return {detail::clock_ns(CLOCK_MONOTONIC_RAW)};
+#else
+    return {detail::clock_ns(CLOCK_MONOTONIC)};
+#endif
+}
 
 namespace suspension {
 
