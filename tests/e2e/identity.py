@@ -90,6 +90,7 @@ def test_second_cluster_with_a_raised_level():
             assert node.stop() == 0
         for node in founders:
             node.start()
+        wait_until_ready(*founders)  # Founders without a leader might be leftovers too.
         for node in added:
             node.start("--join", cluster_id)
         for node in founders:

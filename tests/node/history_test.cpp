@@ -235,6 +235,26 @@ TEST_CASE("restarted former peers stop a wiped founder, and resume_superseded re
     }
 }
 
+TEST_CASE("a leftover founder at a member's address is only rejected while it has no leader") {
+    site trial(100), rebuilt(200);
+    trial.found(1);
+    rebuilt.found(2);
+    rebuilt.add_voter(4);
+    rebuilt.take_disk(trial, 1);
+    peer_refused rejection{{4}, refusal_reason::other_incarnation, true};
+    rejection.peer_details =
+        detail::rejection_details{.history = rebuilt.status(4).history, .replaced = true}.pack();
+    rebuilt.run(seconds(1));
+    rebuilt.at(1).heard.refusals.push_back(rejection);
+    rebuilt.run(seconds(10));
+    CHECK(!rebuilt.at(1).heard.was_stopped);
+    CHECK(rebuilt.has_reported(1, rebuilt.status(4).history));
+
+    for (u64 id = 3; id <= 4; ++id) rebuilt.crash(id);
+    rebuilt.take_disk(trial, 2);  // The leftovers are now a quorum, and could serve clients.
+    CHECK(rebuilt.run_until([&] { return rebuilt.at(1).heard.was_stopped; }));
+}
+
 TEST_CASE("a would-be founder that has dialled a running cluster by mistake does not give up") {
     site running(100);
     running.enable_healing();

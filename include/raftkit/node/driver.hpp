@@ -213,7 +213,7 @@ private:
     // ---- one round ----
 
     void run_round(bool first) noexcept {
-        if (parts_.core) messages_.check_histories();
+        if (parts_.core) messages_.advance();
         if (parts_.core) requests_.reads.flush(first);
         more_work_ = parts_.core && run_effects();
         // A follower acknowledges entries before it applies any, because its leader is waiting.
@@ -438,10 +438,8 @@ private:
         parts_.timer = progress.timer;
         const bool installed = progress.committed;
         if (installed) {
-            const index_t at = parts_.queue.applied();
-            const bool log_matched =
-                parts_.core->term_at(at) == snapshots_->installer.restore_position().term;
-            proposals().covered(at, log_matched, parts_.completer());
+            requests_.proposals.on_snapshot_installed(
+                {parts_.queue.applied(), snapshots_->installer.restore_position().term});
             background_.divergence_check.replaced();
         }
         background_.divergence_check.met(progress.digests);

@@ -67,6 +67,11 @@ public:
     template <class End>
     void covered(index_t upto, bool held, End&& end);
 
+    /// Calls `refuse(operation&)` for each proposal of a term before `term`, and forgets it. Requires
+    /// that an entry of `term` is committed before all remaining proposals.
+    template <class Refuse>
+    void reject_before(term_t term, Refuse&& refuse);
+
     // end(operation&, error). Deadlines that have come.
     template <class End>
     void expire(instant now, End&& end);
@@ -151,6 +156,11 @@ void pending::take(index_t first, index_t last, term_t term, Carry&& carry, Refu
         }
     }
     displaced_.erase(displaced_.begin(), displaced_.begin() + static_cast<std::ptrdiff_t>(taken));
+    reject_before(term, refuse);
+}
+
+template <class Refuse>
+void pending::reject_before(term_t term, Refuse&& refuse) {
     if (!ring_.empty() && ring_.back().term < term) displace_ring();
     displaced_.erase_if([&](const displaced_slot& each) {
         if (each.at.term >= term) return false;

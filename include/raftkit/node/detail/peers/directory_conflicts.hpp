@@ -48,8 +48,18 @@ public:
         if (state_.core->forget_first_list()) {
             rejoining_ = rejoins;
         } else if (is_second_cluster && details.replaced && state_.core->peers().joined) {
-            state_.core->mark_superseded(peer);
+            replaced_for_ = peer;
+            advance();
         }
+    }
+
+    /// Stops a founder that has replaced a member's directory, once its own cluster has had a leader.
+    /// Until then it serves nothing, and its entries may be the leftover of an unrelated cluster.
+    void advance() noexcept {
+        had_leader_ = had_leader_ || state_.leader();
+        if (!replaced_for_ || (!had_leader_ && state_.core->has_entries())) return;
+        const node_id peer = std::exchange(replaced_for_, {});
+        if (reveals_second_cluster(peer)) state_.core->mark_superseded(peer);
     }
 
     /// Remembers whether `batch` records the decision to stop or to rejoin, so that on_durable()
@@ -116,6 +126,8 @@ private:
     // True if the node has discarded its bootstrap configuration in order to rejoin, but that is
     // not durable yet.
     bool rejoining_ = false;
+    bool had_leader_ = false;  // This node has known a leader since it started.
+    node_id replaced_for_;  // A voter that reached another directory at this node's address, or 0.
     // The writes that record the decision to rejoin and the decision to stop, or 0.
     ticket rejoin_after_, stop_after_;
 };

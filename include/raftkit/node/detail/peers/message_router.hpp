@@ -8,10 +8,12 @@
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/components/transport_adapter.hpp>
 #include <raftkit/node/detail/peers/bootstrap_mismatch.hpp>
 #include <raftkit/node/detail/peers/changed_directories.hpp>
 #include <raftkit/node/detail/peers/directory_conflicts.hpp>
+#include <raftkit/node/detail/peers/dropped_entries.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
 #include <raftkit/node/detail/peers/history_guard.hpp>
 #include <raftkit/node/status.hpp>
@@ -77,9 +79,12 @@ public:
     directory_conflicts<transport_type, typename Types::storage, typename Types::notify> conflicts;
     history_guard<transport_type, typename Types::notify> histories;
 
-    /// Completes the checks of peers' histories. Requires that the core has started.
-    void check_histories() noexcept {
+    /// Does the work that earlier messages have left. Requires that the core has started.
+    void advance() noexcept {
         histories.advance([this](const envelope& held) { pass_to_core(held); });
+        conflicts.advance();
+        if constexpr (need::storage_ready_despite_budget<typename Types::storage>)
+            dropped_.request_if_space_available(*state_.core, admission_);
     }
 
     /// Handles a Raft message, such as AppendEntries or RequestVote.
@@ -91,7 +96,9 @@ public:
         if (const std::optional<append_request> trimmed = admission_.trim_if_full(*append)) {
             envelope heartbeat = message;
             heartbeat.body = *trimmed;
+            const u64 rejected_before = state_.core->rejected();
             state_.core->receive(heartbeat);
+            if (state_.core->rejected() == rejected_before) dropped_.record(*append, *trimmed);
         } else {
             pass_to_core(message);
         }
@@ -258,6 +265,7 @@ private:
     typename Types::duties& duties_;
     typename Types::requests& requests_;
     typename Types::notify notify_;
+    dropped_entries dropped_;
     bootstrap_mismatch mismatch_;
     changed_directories changed_directories_;
 };

@@ -73,8 +73,9 @@ public:
 
     /// Completes `request` with the error that validate() returned.
     void reject(operation& request, error why, u64 bytes) noexcept {
+        // A membership change counts as 0 bytes, which would mean that there is no shortage.
         if (why.code == errc::busy && why.detail == u64(errc::no_space))
-            admission_.record_shortage(bytes);
+            admission_.record_shortage(std::max<u64>(bytes, 1));
         state_.complete(request, why);
     }
 
@@ -171,10 +172,16 @@ public:
             --state_.operations;
             waiters[at.value - entries.first.value] = &request;
         };
-        const auto on_overwritten = [&](operation& request) {
-            state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});
-        };
-        in_flight_.take(entries.first, entries.last(), entries.term, on_committed, on_overwritten);
+        in_flight_.take(entries.first, entries.last(), entries.term, on_committed,
+                        [this](operation& request) { on_overwritten(request); });
+    }
+
+    /// Completes the proposals that an installed snapshot ending at `last` covers or rules out. Call
+    /// it before the core discards its log.
+    void on_snapshot_installed(log_id last) noexcept {
+        const bool log_matched = state_.core->term_at(last.index) == last.term;
+        in_flight_.covered(last.index, log_matched, state_.completer());
+        in_flight_.reject_before(last.term, [this](operation& each) { on_overwritten(each); });
     }
 
     /// Returns true if each command must start with a header (frame) that can hold a request id.
@@ -185,6 +192,9 @@ public:
     }
 
 private:
+    void on_overwritten(operation& request) noexcept {
+        state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});
+    }
     bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
 
     // Holds `request` until the log is replayed. Returns false if it cannot be held.

@@ -52,12 +52,14 @@ inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
     run_for(check_interval);
 }
 
-// Runs in the unrelated cluster. To a voter that was added later, a founder of another cluster at
-// a member's address looks like a wiped member that has founded a second cluster. Rule M8 may
-// therefore stop the visitor's replicas.
+// Runs in the unrelated cluster. The only founder of a group elects itself, and then serves another
+// history at a member's address exactly as a wiped founder does. Rule M8 may stop only that replica.
 inline void host_cluster::start_leftover(node_id visitor) {
     host(visitor).start();
-    for (const auto& each : groups_) each->seat(visitor).allow_superseding();
+    for (std::size_t index = 0; index < groups_.size(); ++index) {
+        if (world_.plan.groups[index].founders == std::vector{visitor.value})
+            groups_[index]->seat(visitor).allow_superseding();
+    }
 }
 
 // Advances the unrelated cluster in step with this one, for as long as it exists.

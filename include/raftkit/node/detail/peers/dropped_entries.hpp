@@ -1,0 +1,46 @@
+#pragma once
+// Makes a leader resend the entries that a hosted follower had no space for, as soon as they would
+// fit. The leader's next heartbeat has the same effect, but a group often frees its share of the
+// log's budget much sooner, and would otherwise store only one share per heartbeat interval.
+//
+// Invariant: the core receives only a heartbeat that the leader could have sent behind the dropped
+// entries, and at most one for each AppendEntries. Event loop only.
+
+#include <raftkit/core/message.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+class dropped_entries {
+public:
+    /// Records that the core receives `trimmed` instead of `request`.
+    void record(const append_request& request, const append_request& trimmed) noexcept {
+        if (trimmed.previous != request.previous) return;  // Earlier entries were dropped too.
+        term_ = request.term;
+        last_ = {request.entries.last(), request.entries.term};
+        commit_ = request.commit;
+        bytes_ = request.entries.bytes - trimmed.entries.bytes;
+    }
+
+    /// Passes a heartbeat to `core` if the entries would now fit. The heartbeat fails the log
+    /// consistency check, and the core's rejection makes the leader resend them.
+    void request_if_space_available(auto& core, const auto& admission) noexcept {
+        if (bytes_ == 0) return;
+        if (admission.rejects_leaders_entries() && core.term() == term_ && core.leader() &&
+            core.status().last < last_.index) {
+            if (!admission.storage_can_hold(bytes_)) return;
+            core.receive(envelope{core.leader(), 0,
+                                  append_request{term_, last_, commit_, last_.index, 0, {}}});
+        }
+        bytes_ = 0;
+    }
+
+private:
+    term_t term_;
+    log_id last_;
+    index_t commit_;
+    u64 bytes_ = 0;  // 0 if no entries are missing.
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
