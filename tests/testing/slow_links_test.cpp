@@ -183,23 +183,70 @@ TEST_CASE("a leader whose followers' replies are late is replaced within five el
     CHECK(nodes.status(nodes.leader()).term == term);
 }
 
-TEST_CASE("a leader whose late replies still acknowledge entries is replaced too") {
-    network_cluster nodes;
+TEST_CASE("a leader whose late replies still acknowledge entries is replaced just as soon") {
+    u32 bytes = 10'000;
+    duration interval = milliseconds(100), timeout = seconds(60);
+    void (*adjust)(node_options&) = nullptr;
+    bool forwards = false;
+    SUBCASE("the writes have a long timeout") {}
+    SUBCASE("a forwarded request holds up all replies of one follower") { forwards = true; }
+    SUBCASE("the writes time out, and outnumber the heartbeats") {
+        interval = milliseconds(10);
+        timeout = seconds(2);
+    }
+    SUBCASE("the writes are large") {
+        bytes = 70'000;
+        interval = milliseconds(250);
+    }
+    SUBCASE("the delay grows slowly, because one message is in flight at a time") {
+        bytes = 1000;
+        adjust = [](node_options& options) { options.inflight_messages_max = 1; };
+    }
+    network_cluster nodes(adjust);
+    nodes.enable_forwarding();
     const node_id leader = nodes.leader();
     for (const u64 which : {0U, 1U})
         nodes.net().limit(nodes.other_than(leader, which), leader, {600});
-    duration timeout = seconds(60);
-    int writes_max = 150;
-    SUBCASE("the writes have a long timeout") {}
-    SUBCASE("the writes time out") {
-        timeout = seconds(2);
-        writes_max = 100;
-    }
-    for (int count = 0; count < writes_max && nodes.leader() == leader; ++count) {
-        nodes.write(leader, 10'000, timeout);
-        nodes.run(milliseconds(100));
-    }
+    if (forwards) nodes.write_once(nodes.other_than(leader, 0), 20'000, timeout);
+    for (const instant end = nodes.now() + seconds(5);
+         nodes.now() < end && nodes.leader() == leader; nodes.run(interval))
+        nodes.write(leader, bytes, timeout);
     CHECK(nodes.leader() != leader);
+}
+
+TEST_CASE("a node that receives votes in time but replies too late does not win every election") {
+    network_cluster nodes([](node_options& options) {
+        options.election_timeout_max = seconds(4);
+        options.priority = 0;
+    });
+    const node_id first = nodes.leader();
+    const node_id slow = nodes.other_than(first, 0);
+    node_options preferred = nodes.seat(slow).node().options();
+    preferred.priority = 100;
+    REQUIRE(nodes.seat(slow).node().reconfigure(preferred));
+    for (const u64 which : {0U, 1U})
+        nodes.net().slow(nodes.other_than(slow, which), slow, milliseconds(1050));
+    REQUIRE(nodes.run_until([&] { return nodes.seat(slow).leads(); }, seconds(30)));
+    REQUIRE(nodes.run_until([&] { return !nodes.seat(slow).leads(); }));
+    const u64 campaigns = nodes.status(slow).elections;
+    nodes.run(seconds(4));
+    CHECK(nodes.status(slow).elections == campaigns);
+    REQUIRE(nodes.run_until([&] { return bool(nodes.leader()); }));
+    CHECK(nodes.succeeds(nodes.write(nodes.leader(), 100)));
+}
+
+TEST_CASE("a leader stays while its outbound links are overloaded for minutes") {
+    network_cluster nodes;
+    nodes.net().limit(nodes.all, {20'000, milliseconds(10)});
+    const node_id leader = nodes.leader();
+    const u64 campaigns = nodes.campaigns();
+    for (int count = 0; count < 600; ++count) {
+        nodes.write(leader, 4000, seconds(60));
+        nodes.run(milliseconds(200));
+    }
+    CHECK(nodes.succeeds(nodes.requests().back()));
+    CHECK(nodes.requests().back().ended - nodes.requests().back().began > seconds(5));
+    CHECK(nodes.campaigns() == campaigns);
 }
 
 TEST_CASE("a leader stays healthy while large writes move over a thin link") {

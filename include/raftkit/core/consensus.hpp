@@ -126,10 +126,14 @@ public:
     result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
 
     // The progress watchdog's interface. The measurements require that this node leads.
-    /// Lets the next heartbeat begin a ReadIndex round, and returns the number of that round.
+    /// Lets every heartbeat of this term begin a ReadIndex round. Returns the next round's number.
     u64 request_round() noexcept;
     /// Returns true if `round` has begun, and a quorum is active but has not confirmed it yet.
     bool awaits_round(u64 round) const noexcept;
+    /// Returns the age of the oldest round for which awaits_round() holds, or 0.
+    duration oldest_round_age() const noexcept;
+    /// Returns true if the oldest unconfirmed round may still be queued behind entries.
+    bool entries_precede_oldest_round() const noexcept;
     /// Estimates how many bytes of entries have delayed the requested round so far.
     /// With `single_message`, at most the largest message of this group counts.
     u64 bytes_ahead_of_heartbeat(bool single_message) const noexcept;
@@ -255,7 +259,8 @@ private:
         instant send_at = never;     // When entries that pacing has held back are due.
         u64 other_groups_bytes = 0;  // In flight when the requested round began.
         bool heartbeat_due = false;
-        bool round_requested = false;  // The next heartbeat begins a ReadIndex round.
+        bool times_rounds = false;     // Every heartbeat begins a ReadIndex round.
+        bool round_requested = false;  // The bytes ahead of the next round are to be recorded.
         bool lease_revoked = false;
         bool resigning = false;
         bool leaving = false;  // some peer is

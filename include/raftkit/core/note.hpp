@@ -37,7 +37,7 @@ struct about {
     /// The node has a request that needs a feature in `traits`, such as request ids, and asks the
     /// cluster to enable that feature.
     bool wants_traits = false;
-    /// The node cannot store or apply its pending entries, so it would not be a better leader.
+    /// The node is closing, or cannot store or apply its entries, so it would be no better leader.
     bool stalled = false;
     friend bool operator==(const about&, const about&) = default;
 };

@@ -31,6 +31,8 @@ public:
     }
     bool empty() const noexcept { return sent_.empty(); }
     u64 bytes() const noexcept { return bytes_; }
+    /// Returns when the oldest message in flight was sent, or `never`.
+    instant oldest_sent_at() const noexcept { return sent_.empty() ? never : sent_.front().at; }
     /// Returns the time until which new entries are collected into one AppendEntries, so that the
     /// window does not fill up within a round trip. Requires fits().
     instant next_send_at(u32 messages_max) const noexcept {

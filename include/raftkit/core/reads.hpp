@@ -5,6 +5,8 @@
 // so that a late answer can't confirm a newer read (known bug 94). One round confirms every read
 // before it.
 
+#include <algorithm>
+
 #include <raftkit/base/ring.hpp>
 #include <raftkit/core/types.hpp>
 
@@ -42,6 +44,11 @@ public:
         if (round <= confirmed_ || round > round_) return;
         confirmed_ = round;
         if (round_ - round < rounds_kept) lease_from_ = sent_at_[round % rounds_kept];
+    }
+    /// Returns when the oldest unconfirmed round among the last 64 began, or `never`.
+    instant unconfirmed_since() const noexcept {
+        const u64 unconfirmed = std::min(round_ - confirmed_, rounds_kept);
+        return unconfirmed == 0 ? never : sent_at_[(round_ + 1 - unconfirmed) % rounds_kept];
     }
     instant lease_from() const noexcept { return lease_from_; }
     // Rounds that were sent until now still confirm reads, whenever they are answered, but a lease

@@ -52,6 +52,13 @@ struct watched_cluster : gated_cluster {
         at(id).heard.announces_version_1 = true;
         node(id).transport().announce_program({});
     }
+    // Closes node `id` during a snapshot that does not finish.
+    void close_slowly(u64 id) {
+        at(id).work.closed = true;
+        node(id).snapshot_now(snapshots_.emplace_back());
+        run(milliseconds(20));
+        node(id).close(now + minutes(1));
+    }
     void write(u32 padding = 0) {
         if (leader() != 0) node(leader()).propose(writes_.emplace_back(2U, 2U, padding));
     }
@@ -100,6 +107,7 @@ private:
 
     std::array<slow_worker, 3> disks_{}, appliers_{};
     std::deque<set_command> writes_;
+    std::deque<asked<snapshot_ticket>> snapshots_;
 };
 
 instant& shown_time() {
@@ -179,6 +187,37 @@ TEST_CASE("a stuck leader steps down if its transfer fails") {
     c.write_for(seconds(5));
     CHECK(c.leader() != c.first);
     CHECK(c.elect() != c.first);
+}
+
+TEST_CASE("a node does not keep leading while a snapshot delays its close") {
+    watched_cluster c;
+    asked<leadership_transfer> transfer;
+    u64 closing = c.first;
+    SUBCASE("the node is elected after close()") {
+        closing = c.second;
+        c.close_slowly(closing);
+        transfer.to = {closing};
+        c.node(c.first).transfer(transfer);
+        REQUIRE(c.run_until([&] { return transfer.ok(); }));
+    }
+    SUBCASE("the first transfer fails") {
+        c.at(closing).heard.drops_timeout_now = true;
+        c.close_slowly(closing);
+        c.run(milliseconds(900));
+        c.at(closing).heard.drops_timeout_now = false;
+    }
+    c.run(milliseconds(500));
+    REQUIRE_FALSE(c.node(closing).closed());
+    REQUIRE(c.elect() != closing);
+    CHECK(c.set(3, 3).code == errc::ok);
+}
+
+TEST_CASE("leadership does not circulate among closing nodes") {
+    watched_cluster c;
+    for (const u64 id : {c.second, c.third, c.first}) c.close_slowly(id);
+    c.run(seconds(5));
+    REQUIRE(c.leader() != 0);
+    CHECK(c.elections() == 1);
 }
 
 TEST_CASE("equally slow members keep their leader") {

@@ -269,6 +269,9 @@ inline void basic_consensus<Unused>::check_quorum() noexcept {
     const instant since = now_ - options_.election_timeout_min;
     const u64 alive = office->voters.agreed(
         1, [&](u8 at) -> u64 { return office->peers[at].alive_at() > since ? 1 : 0; });
+    // A candidate waits longer for votes than a leader waits for replies. A node with a slow
+    // inbound link could therefore win every election, and never commit anything.
+    if (alive == 0 && commit_ < office->barrier) timer_.hesitate(now_);
     if (alive == 0) become_follower(hard_.term, {});
 }
 

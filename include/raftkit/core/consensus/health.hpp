@@ -12,7 +12,7 @@ template <class Unused>
 inline u64 basic_consensus<Unused>::request_round() noexcept {
     leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
-    office->round_requested = true;
+    office->times_rounds = office->round_requested = true;
     return office->reads.round() + 1;
 }
 
@@ -35,6 +35,28 @@ inline bool basic_consensus<Unused>::awaits_round(u64 round) const noexcept {
     const instant since = now_ - options_.election_timeout_min;
     return office->voters.agreed(
                1, [&](u8 at) -> u64 { return office->peers[at].alive_at() > since; }) != 0;
+}
+
+template <class Unused>
+inline duration basic_consensus<Unused>::oldest_round_age() const noexcept {
+    const leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    if (!awaits_round(office->reads.round())) return {};
+    return now_ - office->reads.unconfirmed_since();
+}
+
+// Only the window of a replicating peer lists all the entries that its link may be carrying.
+template <class Unused>
+inline bool basic_consensus<Unused>::entries_precede_oldest_round() const noexcept {
+    const leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    if (office->other_groups_bytes >= detail::link_activity::bytes_per_sign) return true;
+    const instant began = office->reads.unconfirmed_since();
+    const auto stored_earlier_entries = [&](u8 at) -> u64 {
+        const progress& each = office->peers[at];
+        return each.is_replicating() && each.window().oldest_sent_at() > began;
+    };
+    return office->voters.agreed(1, stored_earlier_entries) == 0;
 }
 
 template <class Unused>

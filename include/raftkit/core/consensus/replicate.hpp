@@ -176,7 +176,7 @@ template <class Unused>
     builder_.end_batch();
     const bool round_begins =
         office->reads.wants_round() ||
-        (office->heartbeat_due && (options_.lease_reads || office->round_requested));
+        (office->heartbeat_due && (options_.lease_reads || office->times_rounds));
     if (round_begins) office->reads.begin_round(now_);
     const bool notice_due = now_ >= office->notice_at;
     office->send_at = never;

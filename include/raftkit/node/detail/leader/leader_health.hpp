@@ -1,18 +1,19 @@
 #pragma once
 // The progress watchdog. It moves leadership away from a leader whose log, state machine or links
-// hold up its work, or whose log is full, and it reports the health of every node.
+// hold up its work, whose log is full, or that is closing. It also reports every node's health.
 //
 //   a problem ─▶ outlasts the back-off ─▶ a healthier voter exists ─▶ transfer ─▶ (fails) step down
 //
 // Afterwards the node delays its campaigns for a minute, so it leads again only if no other node
 // can. "Unhealthy leaders" in node/README.md has the details.
 //
-// Invariant: every transfer that this duty starts has a reason, which the observer receives with
-// the role change.
+// Invariant: every transfer that this duty starts for a problem has a reason, which the observer
+// receives with the role change.
 
 #include <array>
 
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/core/quorum.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/detail/leader/progress_monitor.hpp>
 #include <raftkit/node/detail/requests/log_admission.hpp>
@@ -73,8 +74,8 @@ public:
     bool stays_unhealthy() const noexcept {
         return unhealthy_since_ != never && state_.now - unhealthy_since_ > node_readiness::lag_max;
     }
-    /// Returns true if this node cannot store or apply its pending entries.
-    bool is_stalled() const noexcept { return state_.now < stalled_until_; }
+    /// Returns true if this node cannot store or apply its pending entries, or is closing.
+    bool is_stalled() const noexcept { return state_.closing || state_.now < stalled_until_; }
 
     /// Returns true if the node is fit to serve as a leader. A witness never is, because it leads
     /// only to pass its entries to the other voters.
@@ -86,7 +87,7 @@ public:
                 full_pause_ = {};
             }
         }
-        return state_.phase == node_phase::serving && !state_.closing && !state_.is_witness &&
+        return state_.phase == node_phase::serving && !state_.is_witness &&
                state_.now >= unfit_until_ && !is_stalled() && lacked_bytes_ == 0 &&
                !monitor_.blocks_on_disk();
     }
@@ -102,10 +103,11 @@ private:
         const core::status& now = state_.core->status();
         if (now.transfer_target) return;
         reason_ = {};  // This node still leads, so any earlier transfer has failed.
+        if (state_.closing && transfer_while_closing(now)) return;
         const problem found = find_problem();
         if (found == problem::ok) {
             problem_since_ = never;
-            last_target_ = {};
+            if (!state_.closing) last_target_ = {};
             return;
         }
         if (problem_since_ == never) on_new_problem();
@@ -113,7 +115,7 @@ private:
         const node_id successor = choose_successor(now, found);
         if (!successor) return;
         // Another leader helps against a slow disk or link only if it can commit without this node.
-        const bool dispensable = state_.core->followers_keep_up({});
+        const bool dispensable = followers_form_quorum(now, found);
         if (!dispensable && (found == problem::slow_log || found == problem::slow_network)) return;
 
         const bool transfer_failed = last_target_ && dispensable && found != problem::no_space;
@@ -127,6 +129,18 @@ private:
         if (transfer_failed || found == problem::slow_network)
             return state_.core->step_aside_for(choose_candidate(now, found, successor));
         (void)state_.core->hand_over(successor);
+    }
+
+    // A closing node rejects writes, and its last snapshot can take long. It still leads if the
+    // transfer in close() has failed, or if it has been elected since. The pause keeps leadership
+    // from circulating among closing nodes that announce nothing. Returns true if a transfer began.
+    bool transfer_while_closing(const core::status& now) noexcept {
+        if (state_.now < next_closing_transfer_) return false;
+        const node_id successor = choose_successor(now, problem::ok);
+        if (!successor) return false;
+        next_closing_transfer_ = state_.now + state_.options.election_timeout_min * 2;
+        last_target_ = successor;
+        return bool(state_.core->hand_over(successor));
     }
 
     problem find_problem() noexcept {
@@ -213,8 +227,25 @@ private:
         return presumed ? peer.next.previous() : peer.match;
     }
 
-    bool may_campaign(const core::peer_status& peer) const noexcept {
-        if (peer.role != member_role::voter || !peer.reachable || !peer.active) return false;
+    // On a slow inbound link, one forwarded request can hold up a follower's replies for seconds.
+    static bool seems_alive(const core::peer_status& peer, problem found) noexcept {
+        return peer.reachable && (peer.active || found == problem::slow_network);
+    }
+
+    bool followers_form_quorum(const core::status& now, problem found) const noexcept {
+        if (found != problem::slow_network) return state_.core->followers_keep_up({});
+        const auto ballot_of = [&](node_id voter) {
+            for (u32 i = 0; i < now.peer_count; ++i) {
+                if (now.peers[i].id == voter && seems_alive(now.peers[i], found))
+                    return core::ballot::granted;
+            }
+            return core::ballot::refused;
+        };
+        return core::tally(state_.core->members(), ballot_of) == core::vote_outcome::won;
+    }
+
+    bool may_campaign(const core::peer_status& peer, problem found) const noexcept {
+        if (peer.role != member_role::voter || !seems_alive(peer, found)) return false;
         const core::about* announced = peers_.running_at(peer.id);
         return announced == nullptr ||
                (!announced->stalled && core::can_follow(*announced, state_.core->members()));
@@ -223,19 +254,24 @@ private:
     // Returns the voter that is most likely to do better than this node, or 0 if there is none.
     node_id choose_successor(const core::status& now, problem found) const noexcept {
         node_id best;
-        std::array<u64, 5> best_rank{};
+        std::array<u64, 6> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
             const index_t stored = estimate_stored(peer, found);
             const bool current = stored >= now.commit;
             // A leader with a hung disk or a slow link cannot wait for a follower to catch up.
             const bool may_lag = found == problem::slow_log || found == problem::slow_network;
-            if (!may_campaign(peer) || is_witness(peer.id) || (!current && !may_lag)) continue;
+            if (!may_campaign(peer, found) || is_witness(peer.id) || (!current && !may_lag))
+                continue;
             if (may_be_full_too(found, peer.id) && peer.match != now.last) continue;
             term_t led;
             for (const auto& [id, term] : past_leaders_) led = id == peer.id ? term : led;
-            const std::array<u64, 5> rank{current, peer.id != last_target_, claims_fitness(peer.id),
-                                          stored.value, ~led.value};
+            const std::array<u64, 6> rank{current,
+                                          peer.id != last_target_,
+                                          claims_fitness(peer.id),
+                                          stored.value,
+                                          peer.active,
+                                          ~led.value};
             if (rank <= best_rank) continue;
             best = peer.id;
             best_rank = rank;
@@ -255,7 +291,7 @@ private:
             const index_t stored = estimate_stored(peer, found);
             const bool better =
                 peer.id == successor ? stored >= longest : stored > longest && is_witness(peer.id);
-            if (!better || !may_campaign(peer)) continue;
+            if (!better || !may_campaign(peer, found)) continue;
             best = peer.id;
             longest = stored;
         }
@@ -272,6 +308,7 @@ private:
 
     error reason_;         // The reason for the current or last leadership transfer.
     node_id last_target_;  // The target of the last transfer for the current problem.
+    instant next_closing_transfer_ = core::long_ago;
 
     // A problem must last for `delay_` before the leader acts on it.
     duration delay_;

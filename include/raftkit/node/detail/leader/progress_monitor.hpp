@@ -27,6 +27,7 @@ public:
         commit_.update(now.commit, now.last, step);
         compare_log_with_followers(now, step);
         time_round_trip(step);
+        time_reply_backlog(step);
     }
     /// Discards the measurements that only a leader takes.
     void on_role_change() noexcept {
@@ -34,6 +35,7 @@ public:
         write_ = {};
         slow_writes_ = {};
         round_trip_ = {};
+        backlog_ = {};
         replies_are_late_ = false;
     }
 
@@ -56,13 +58,13 @@ public:
     node_health::state leader_problem() const noexcept {
         if (log_lags_followers()) return node_health::state::slow_log;
         if (apply_.waited >= stall_limit()) return node_health::state::slow_apply;
-        return replies_are_late_ ? node_health::state::slow_network : node_health::state::ok;
+        return network_is_slow() ? node_health::state::slow_network : node_health::state::ok;
     }
     /// Returns what holds up this node's work, whether or not another leader would help.
     node_health::state health() const noexcept {
         if (log_.waited >= stall_limit()) return node_health::state::slow_log;
         if (apply_.waited >= stall_limit()) return node_health::state::slow_apply;
-        if (replies_are_late_) return node_health::state::slow_network;
+        if (network_is_slow()) return node_health::state::slow_network;
         if (commit_.waited >= stall_limit()) return node_health::state::no_quorum;
         return node_health::state::ok;
     }
@@ -99,9 +101,20 @@ private:
         duration limit;          // 0 until the round has begun.
         u64 expired_writes = 0;  // As of the start of the round.
     };
+    // The wait for late replies that no entries explain.
+    struct reply_backlog {
+        duration waited;
+        bool counts = false;  // The time until the next update is such a wait.
+    };
 
     duration timeout() const noexcept { return state_.options.election_timeout_min; }
     duration stall_limit() const noexcept { return timeout() * 3; }
+    duration tolerated_lag() const noexcept {
+        return std::clamp(seconds(1), timeout(), timeout() * 2);
+    }
+    bool network_is_slow() const noexcept {
+        return replies_are_late_ || backlog_.waited >= timeout();
+    }
 
     // With equal disks, a write can take twice as long on the leader, if it has just missed a group
     // commit there. Only a lag beyond that counts. The limits in absolute time keep the scheduling
@@ -124,8 +137,7 @@ private:
     }
     bool log_lags_followers() const noexcept {
         if (slow_writes_.count >= 4 && slow_writes_.lag >= timeout() * 2) return true;
-        const duration shortest = std::clamp(seconds(1), timeout(), timeout() * 2);
-        return write_.lag >= std::clamp(write_.followers_took * 2, shortest, stall_limit());
+        return write_.lag >= std::clamp(write_.followers_took * 2, tolerated_lag(), stall_limit());
     }
 
     // A heartbeat waits behind the entries that were sent before it, and its reply waits behind
@@ -145,7 +157,10 @@ private:
                     state_.expired_writes};
             return;
         }
-        const u64 timeouts = bytes_that_justify_wait() / link_activity::bytes_per_sign;
+        // A backlog whose writes time out is no progress, so only its largest message counts.
+        const bool writes_expire = state_.expired_writes != trip.expired_writes;
+        const u64 timeouts =
+            raft.bytes_ahead_of_heartbeat(writes_expire) / link_activity::bytes_per_sign;
         trip.limit = timeout() * static_cast<i64>(2 + std::min<u64>(timeouts, 10'000));
         const bool receiving = raft.receives_large_message();
         trip.waited = receiving || !has_begun ? duration{} : trip.waited + step;
@@ -154,13 +169,19 @@ private:
         if (receiving || trip.waited >= timeout()) commit_.waited = {};
     }
 
-    // A backlog looks the same whether the entries or the replies are slow. Only its largest
-    // message therefore counts once writes time out, or once small messages have taken too long.
-    u64 bytes_that_justify_wait() const noexcept {
-        const u64 largest = state_.core->bytes_ahead_of_heartbeat(true);
-        const bool writes_expire = state_.expired_writes != round_trip_.expired_writes;
-        const bool too_long = largest < (64U << 10) && round_trip_.waited >= timeout() * 9 / 2;
-        return writes_expire || too_long ? largest : state_.core->bytes_ahead_of_heartbeat(false);
+    // Replies that queue on a slow inbound link still acknowledge entries, so the round trip looks
+    // like that of a thin outbound link. But an outbound link delivers a heartbeat right after the
+    // entries before it. Only the wait after their acknowledgement therefore counts. The total
+    // decays, so that jitter does not add up while an outbound link stays overloaded.
+    void time_reply_backlog(duration step) noexcept {
+        const core::consensus& raft = *state_.core;
+        if (raft.oldest_round_age() < tolerated_lag() || raft.receives_large_message()) {
+            backlog_ = {};
+        } else if (backlog_.waited < timeout()) {
+            backlog_.waited = backlog_.counts ? backlog_.waited + step
+                                              : std::max(backlog_.waited - step / 16, duration{});
+            backlog_.counts = !raft.entries_precede_oldest_round();
+        }
     }
 
     node_state& state_;
@@ -169,6 +190,7 @@ private:
     timed_write write_;
     slow_series slow_writes_;
     timed_round round_trip_;
+    reply_backlog backlog_;
     bool replies_are_late_ = false;  // Remains set until a round completes in time.
 };
 
