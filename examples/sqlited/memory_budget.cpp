@@ -1,5 +1,6 @@
 #include "memory_budget.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <utility>
@@ -7,6 +8,8 @@
 namespace sqlited {
 
 namespace {
+
+constexpr u64 small_block_bytes = 128u << 10;
 
 thread_local memory_budget* active_budget = nullptr;
 std::atomic<u64> last_budget_id{0};
@@ -23,19 +26,26 @@ struct counting_allocator {
     static header* header_of(void* block) {
         return block != nullptr ? static_cast<header*>(block) - 1 : nullptr;
     }
-    static u64 counted_bytes(const header* block) {
-        return block != nullptr && block->budget == active_budget->id_ ? block->bytes : 0;
+    static bool is_exempt(const header* block) {
+        return block != nullptr && block->budget != active_budget->id_ &&
+               !active_budget->limits_.counts_earlier_state;
+    }
+    // The budget that counted the block may be suspended.
+    static void refund(const header& block) {
+        for (memory_budget* each = active_budget; each != nullptr; each = each->suspended_) {
+            if (each->id_ == block.budget) each->bytes_ -= block.bytes;
+        }
     }
 
     static void* resize(void* block, int size) {
+        const header previous = block != nullptr ? *header_of(block) : header{};
         header wanted{static_cast<u64>(size), 0};
         memory_budget* const budget = active_budget;
-        u64 total = 0;
-        if (budget != nullptr) {
-            if (wanted.bytes >= budget->limits_.block_bytes_min) wanted.budget = budget->id_;
-            budget->used_ |= wanted.budget != 0;
-            total = budget->bytes_ - counted_bytes(header_of(block)) + counted_bytes(&wanted);
-            if (total > budget->limits_.bytes_max) {
+        const bool counts = budget != nullptr &&
+                            (wanted.bytes >= small_block_bytes || !is_exempt(header_of(block)));
+        if (counts) {
+            const u64 replaced = previous.budget == budget->id_ ? previous.bytes : 0;
+            if (budget->bytes_ - replaced + wanted.bytes > budget->limits_.bytes_max) {
                 budget->exceeded_ = true;
                 return nullptr;
             }
@@ -43,19 +53,25 @@ struct counting_allocator {
         auto* const moved =
             static_cast<header*>(std::realloc(header_of(block), sizeof(header) + wanted.bytes));
         if (moved == nullptr) return nullptr;
-        if (budget != nullptr) budget->bytes_ = total;
+        refund(previous);
+        if (counts) {
+            wanted.budget = budget->id_;
+            budget->bytes_ += wanted.bytes;
+            budget->peak_bytes_ = std::max(budget->peak_bytes_, budget->bytes_);
+        }
         *moved = wanted;
         return moved + 1;
     }
 
     static void release(void* block) {
-        if (active_budget != nullptr) active_budget->bytes_ -= counted_bytes(header_of(block));
+        if (block != nullptr) refund(*header_of(block));
         std::free(header_of(block));
     }
 
     static sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned page, int create) {
         memory_budget* const budget = active_budget;
-        if (budget != nullptr && !budget->limits_.counts_page_cache) active_budget = nullptr;
+        // SQLite's built-in cache is itself a block from this allocator.
+        if (budget != nullptr && is_exempt(header_of(cache))) active_budget = nullptr;
         sqlite3_pcache_page* const fetched = builtin_page_cache.xFetch(cache, page, create);
         active_budget = budget;
         return fetched;

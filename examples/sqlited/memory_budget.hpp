@@ -18,17 +18,19 @@ class memory_budget {
 public:
     struct options {
         u64 bytes_max = ~u64{0};
-        u64 block_bytes_min = 0;  ///< Smaller allocations are not counted.
-        /// Whether to count the growth of page caches, which depends on the earlier requests.
-        bool counts_page_cache = true;
+        /// Whether to count the growth of the page caches and small blocks that existed before the
+        /// budget. That growth depends on the earlier requests and on the length of the WAL.
+        bool counts_earlier_state = true;
     };
 
     explicit memory_budget(options limits) noexcept;
     ~memory_budget();
     memory_budget(memory_budget&&) = delete;
 
-    /// Returns whether an allocation has been counted.
-    bool was_used() const noexcept { return used_; }
+    /// Returns the size of the counted blocks that are still allocated.
+    u64 bytes() const noexcept { return bytes_; }
+    /// Returns the highest value that bytes() has had.
+    u64 peak_bytes() const noexcept { return peak_bytes_; }
     /// Returns whether the limit has made an allocation fail.
     bool was_exceeded() const noexcept { return exceeded_; }
 
@@ -37,8 +39,8 @@ private:
 
     options limits_;
     memory_budget* suspended_;
-    u64 id_, bytes_ = 0;
-    bool used_ = false, exceeded_ = false;
+    u64 id_, bytes_ = 0, peak_bytes_ = 0;
+    bool exceeded_ = false;
 };
 
 }  // namespace sqlited

@@ -20,9 +20,6 @@ using raftkit::prng;
 
 namespace {
 
-// Cached schema objects and the buffers for the WAL differ between nodes, but use smaller blocks.
-constexpr u64 counted_block_bytes_min = 128u << 10;
-
 struct running_entry {
     surroundings of;
     prng random;
@@ -33,9 +30,7 @@ struct running_entry {
     control_statement control{};
     bool must_abort = false, allowed_by_0_3 = false;
     std::set<std::string> tables_with_rank_read{};
-    memory_budget memory{{.bytes_max = of.rules_of_0_4 ? request_memory_max : ~u64{0},
-                          .block_bytes_min = counted_block_bytes_min,
-                          .counts_page_cache = false}};
+    memory_budget memory;
 };
 struct end_of_node {
     const std::atomic<raftkit::instant>& until;
@@ -278,8 +273,13 @@ breakable::~breakable() {
 }
 bool breakable::broken_off() { return node_end->came; }
 
-replay::replay(const connection& writer, const surroundings& of, sql_rules rules) {
-    running = new running_entry{.of = of, .random = prng(of.seed), .rules = rules};
+replay::replay(const connection& writer, const surroundings& of, sql_rules rules, u64 memory_max) {
+    running = new running_entry{
+        .of = of,
+        .random = prng(of.seed),
+        .rules = rules,
+        .memory = memory_budget(
+            {.bytes_max = of.rules_of_0_4 ? memory_max : ~u64{0}, .counts_earlier_state = false})};
     set_entry_time(of.unix_ms);
     forget_full_disk();
     sqlite3_set_last_insert_rowid(writer.get(), 0);
@@ -302,7 +302,8 @@ const control_statement& replay::control() { return running->control; }
 bool replay::must_abort() { return running->must_abort || running->memory.was_exceeded(); }
 bool replay::is_allowed_by_0_3() { return running->allowed_by_0_3; }
 bool replay::predates_0_4() { return running != nullptr && !running->of.rules_of_0_4; }
-bool replay::used_memory_budget() { return running->memory.was_used(); }
+bool replay::has_rules_of_0_4() { return running != nullptr && running->of.rules_of_0_4; }
+const memory_budget& replay::memory() { return running->memory; }
 const std::set<std::string>& replay::tables_with_rank_read() {
     return running->tables_with_rank_read;
 }

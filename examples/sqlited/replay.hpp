@@ -57,7 +57,8 @@ public:
 // While it lives, statements of this thread run in the entry's surroundings.
 class replay {
 public:
-    replay(const connection& writer, const surroundings& of, sql_rules rules = sql_rules::of_0_2);
+    replay(const connection& writer, const surroundings& of, sql_rules rules = sql_rules::of_0_2,
+           u64 memory_max = request_memory_max);
     ~replay();
     replay(replay&&) = delete;
 
@@ -84,8 +85,10 @@ public:
     static bool is_allowed_by_0_3();
     /// Returns whether this thread is executing an entry to which the limits of 0.4 do not apply.
     static bool predates_0_4();
-    /// Returns whether the entry has made an allocation that counts against the memory limit.
-    static bool used_memory_budget();
+    /// Returns whether this thread is executing an entry to which the limits of 0.4 apply.
+    static bool has_rules_of_0_4();
+    /// Returns the budget that counts the entry's allocations.
+    static const memory_budget& memory();
     /// Returns the tables whose column `rank` the compiled statements read, even through a view.
     static const std::set<std::string>& tables_with_rank_read();
 

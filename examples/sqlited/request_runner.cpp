@@ -22,6 +22,11 @@ using control = control_statement::type;
 
 // The cost, in bytes for `replay::charge`, of executing a statement again after a rollback.
 constexpr u64 repetition_cost = 8'000;
+// A request needs less memory on a connection that earlier requests have left caches in, so only a
+// new connection can decide, alike on all nodes, whether it exceeds `request_memory_max`. A request
+// first runs with a lower limit, and is repeated on a new connection if it reaches that limit. The
+// caches stay small, so a request that succeeds at once would succeed on a new connection too.
+constexpr u64 first_attempt_memory_max = request_memory_max / 4, cached_bytes_max = 16u << 20;
 constexpr const char* foreign_key_error = "FOREIGN KEY constraint failed";
 constexpr const char* open_transaction_error =
     "the request ends inside a transaction, and was rolled back. A transaction cannot span "
@@ -56,7 +61,7 @@ bool is_resolved_conflict(int code) {
 class request_runner {
 public:
     request_runner(const state_file& file, log_id at, const entry& request,
-                   const replicated_settings& settings)
+                   const replicated_settings& settings, u64 memory_max)
         : file_(file),
           db_(file.writer()),
           at_(at),
@@ -65,7 +70,7 @@ public:
           items_(json::parse(raftkit::as_text(request.body), nullptr, false)),
           outcomes_(items_.size()),
           initial_settings_(settings),
-          scope_(db_, request.around, sql_rules::of_0_3) {}
+          scope_(db_, request.around, sql_rules::of_0_3, memory_max) {}
 
     result<std::string> run() {
         // ON CONFLICT ROLLBACK ends SQLite's transaction, and takes the earlier independent
@@ -83,9 +88,10 @@ public:
         return reply + "]}";
     }
 
-    // Returns whether the connection may now behave differently from a new one. A large block
-    // may have filled a cache, which would lower the memory that the next entry is charged.
-    bool changed_connection() const { return changed_connection_ || replay::used_memory_budget(); }
+    // Returns whether the connection may now behave differently from a new one.
+    bool changed_connection() const { return changed_connection_; }
+    // Returns whether the request was rolled back because it reached its memory limit.
+    bool lacked_memory() const { return !rejection_.empty() && replay::memory().was_exceeded(); }
 
 private:
     enum class progress { done, rolled_back };
@@ -330,14 +336,21 @@ result<std::string> run_request(state_file& file, log_id at, const entry& reques
     }
     const result<replicated_settings> settings = file.settings();
     if (!settings) return settings.why();
-    if (auto done = file.let_grow(request.around.steps_max / steps_per_page); !done)
-        return done.why();
     result<std::string> reply = std::string();
     bool changed_connection = false;
-    {
-        request_runner runner(file, at, request, *settings);
+    for (const u64 memory_max : {first_attempt_memory_max, request_memory_max}) {
+        const bool repeats = memory_max == request_memory_max;
+        if (repeats) {
+            if (auto done = file.reconnect(sql_rules::of_0_3); !done) return done.why();
+        }
+        if (auto done = file.let_grow(request.around.steps_max / steps_per_page); !done)
+            return done.why();
+        request_runner runner(file, at, request, *settings, memory_max);
         reply = runner.run();
-        changed_connection = runner.changed_connection();
+        changed_connection = repeats || runner.changed_connection() ||
+                             replay::memory().peak_bytes() > first_attempt_memory_max ||
+                             file.add_cached_bytes(replay::memory().bytes()) > cached_bytes_max;
+        if (!reply || !runner.lacked_memory()) break;
     }
     // The next entry must find the connection as it would on a node that has just started. FTS5
     // and R-tree keep caches and cursor numbers in it, which affect step counts and results.

@@ -146,6 +146,7 @@ result<void> state_file::reconnect(sql_rules rules) {
     if (!opened) return opened.why();
     if (auto done = limit_searches(*opened); !done) return done;
     set_position_.reset();
+    cached_bytes_ = 0;
     const connection previous = std::exchange(writer_, std::move(*opened));
     sqlite3_busy_timeout(writer_.get(), 5000);  // of a reader that recovers SQLite's log
     sqlite3_db_config(writer_.get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);

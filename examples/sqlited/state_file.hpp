@@ -52,6 +52,8 @@ public:
     /// Replaces the writing connection with a new one. The connection supports the schemas of 0.3
     /// if `rules` are those of 0.3, or if the file has a settings table.
     raftkit::result<void> reconnect(sql_rules rules = sql_rules::of_0_2);
+    /// Records memory that a request has left in the writing connection, and returns the total.
+    u64 add_cached_bytes(u64 bytes) noexcept { return cached_bytes_ += bytes; }
     /// Returns whether the file had a settings table when the writing connection was opened.
     bool has_settings() const noexcept { return settings_.has_value(); }
     /// Returns whether the file had a virtual table when the writing connection was opened.
@@ -74,7 +76,7 @@ private:
     raftkit::result<void> become_the_state() const noexcept;
 
     std::string directory_, path_;
-    u64 number_;
+    u64 number_, cached_bytes_ = 0;
     std::shared_ptr<long_readers> long_readers_ = std::make_shared<long_readers>();
     connection writer_;
     statement set_position_;

@@ -62,7 +62,12 @@ TEST_CASE("functions that differ between nodes fail also where SQLite does not a
         CAPTURE(call);
         folder place("defaults");
         member here(place.path);
-        here.execute("CREATE TABLE t(a, b DEFAULT (" + call + "))");
+        const std::string created = here.execute("CREATE TABLE t(a, b DEFAULT (" + call + "))");
+        // Recent SQLite versions already check the function when the table is created.
+        if (sqlite3_libversion_number() >= 3'041'000 && created.starts_with("{\"error\"")) {
+            CHECK(created.find("can differ between nodes") != std::string::npos);
+            continue;
+        }
         CHECK(here.execute("INSERT INTO t(a) VALUES(1)") ==
               R"({"error":"this function is not allowed in a write, because its result can )"
               R"(differ between nodes","statement":0})");

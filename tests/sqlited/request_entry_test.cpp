@@ -386,7 +386,8 @@ TEST_CASE("a write is not charged for the page cache, which is empty on a restar
     REQUIRE(db->run("PRAGMA page_size = 512; CREATE TABLE t(a)"));
     const replay scope(*db, then_in_0_4, sql_rules::of_0_3);
     for (int row = 0; row < 100; ++row) REQUIRE(db->run("INSERT INTO t VALUES(zeroblob(50000))"));
-    CHECK_FALSE(replay::used_memory_budget());
-    REQUIRE(db->run("SELECT hex(zeroblob(200000))"));
-    CHECK(replay::used_memory_budget());
+    CHECK(replay::memory().peak_bytes() < 100'000);
+    // The cache of a temporary result belongs to the write.
+    REQUIRE(db->run("SELECT count(DISTINCT a || rowid) FROM t"));
+    CHECK(replay::memory().peak_bytes() > 1'000'000);
 }
