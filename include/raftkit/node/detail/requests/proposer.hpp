@@ -191,11 +191,13 @@ public:
         return MayFrame && (state_.core->members().traits & core::trait_keyed) != 0;
     }
 
+    /// Returns true while this node leads, but appends no command because it replays its log.
+    bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
+
 private:
     void on_overwritten(operation& request) noexcept {
         state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});
     }
-    bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
 
     // Holds `request` until the log is replayed. Returns false if it cannot be held.
     [[gnu::cold]] bool hold_copy(byte_span command, operation& request) noexcept {
@@ -230,15 +232,16 @@ private:
     // Validates a typed command, and brings the replicated clock up to date if the state machine
     // has timers. Returns false if it has rejected `request`.
     bool prepare(operation& request, byte_span command) noexcept {
-        if (state_.check_command == nullptr && !state_.machine_has_timers) return true;
+        const bool is_replaying = state_.awaits_replay || holds_for_replay_;
+        if (state_.check_command == nullptr && !state_.machine_has_timers && !is_replaying)
+            return true;
         if (!state_.leads()) return true;  // The core rejects the command with `not_leader`.
         error why;
         if (state_.check_command != nullptr)
             why = state_.check_command(command, state_.agreed_commands);
         if (why && state_.awaits_agreement)
             why = {errc::not_started, 0, service_errors.agreement_pending};
-        if (state_.awaits_replay || holds_for_replay_)
-            why = {errc::not_started, 0, node_errors.recovering};
+        if (is_replaying) why = {errc::not_started, 0, node_errors.recovering};
         if (!why && timers_enabled(state_))
             why = append_clock_entry(state_, admission_, clock_resolution);
         if (why) state_.reject(request, why);
