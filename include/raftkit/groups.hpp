@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <raftkit/impl/hosted_group.hpp>
+#include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/open.hpp>
 
@@ -32,7 +33,8 @@ public:
     explicit group_host(std::shared_ptr<drive::shared_loop> loop) noexcept;
     group_host(group_host&& other) noexcept;
     group_host& operator=(group_host&& other) noexcept;
-    /// Calls stop(). Must not be called on the event loop.
+    /// Calls stop(). In a callback, the shutdown continues in the background. In a forked child,
+    /// the destructor does nothing.
     ~group_host();
 
     /// Creates or reopens this host's replica of a group, and returns the same handle as
@@ -49,6 +51,7 @@ public:
     /// join() names another cluster than the stored one, and with `corrupt`, `io` or `stopped`.
     template <class Machine>
     result<replicated<Machine>> open(const group_options& options, Machine machine = {}) {
+        if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
         return detail::handle_of<Machine>(detail::open_group(loop_, options, machine));
     }
     /// Opens a group with the options, policies and snapshot store that group_options::with()
@@ -56,6 +59,7 @@ public:
     template <class Machine, class... Chosen>
     result<replicated<Machine>> open(detail::group_options_with<Chosen...> with,
                                      Machine machine = {}) {
+        if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
         const auto open_with = [&](Chosen&... chosen) {
             return detail::open_group(loop_, with.options, machine, chosen...);
         };
@@ -94,6 +98,7 @@ public:
 
 private:
     std::shared_ptr<drive::shared_loop> loop_;
+    detail::owning_process process_;
 };
 
 /// Starts a host, which keeps the logs and snapshots of its groups in `options.directory`, talks to

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/open.hpp>
@@ -54,6 +55,7 @@ public:
     }
 
     const void* const machine;  // Points to an adapted_machine<Machine>.
+    const owning_process process{};
 
 private:
     // Held while the callback runs. It is recursive, because a callback may cancel itself.
@@ -130,7 +132,8 @@ public:
     /// including from the callback itself.
     void cancel() noexcept {
         raftkit::detail::shared_listener* const listener = std::exchange(listener_, nullptr);
-        if (listener == nullptr) return;
+        // In a forked child, the mutex may be held by a thread that does not exist there.
+        if (listener == nullptr || !listener->process.is_current()) return;
         listener->cancel();
         listener->release();
     }

@@ -114,10 +114,17 @@ RAFTKIT_INLINE group_host::group_host(std::shared_ptr<drive::shared_loop> loop) 
 RAFTKIT_INLINE group_host::group_host(group_host&& other) noexcept = default;
 RAFTKIT_INLINE group_host& group_host::operator=(group_host&& other) noexcept {
     loop_.swap(other.loop_);
+    std::swap(process_, other.process_);
     return *this;
 }
 RAFTKIT_INLINE group_host::~group_host() {
-    if (loop_ != nullptr) stop();
+    if (loop_ == nullptr) return;
+    // A forked child overwrites its reference without releasing it, so the loop is never destroyed.
+    if (!process_.is_current()) {
+        std::construct_at(&loop_);
+    } else {
+        stop();
+    }
 }
 
 RAFTKIT_INLINE std::vector<hosting::group_info> group_host::groups() const {
@@ -125,6 +132,7 @@ RAFTKIT_INLINE std::vector<hosting::group_info> group_host::groups() const {
 }
 
 RAFTKIT_INLINE result<void> group_host::remove(u64 group, detail::any_duration timeout) {
+    if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
     if (loop_->here()) return error{errc::invalid_option, 0, detail::node_errors.blocking_on_loop};
     const auto removal = std::make_shared<detail::awaited_removal>();
     removal->keep_alive = removal;
@@ -150,6 +158,7 @@ RAFTKIT_INLINE const node_options& group_host::node_defaults() const noexcept {
 RAFTKIT_INLINE error group_host::failure() const noexcept { return loop_->failure(); }
 
 RAFTKIT_INLINE void group_host::stop() noexcept {
+    if (!process_.is_current()) return;
     loop_->stop(detail::group_stop_timeout(node_defaults()));
     loop_->join();
 }

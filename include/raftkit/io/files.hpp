@@ -51,15 +51,21 @@ public:
     posix_file() noexcept = default;
     explicit posix_file(int fd) noexcept : fd_(fd) {}
     posix_file(posix_file&& other) noexcept
-        : fd_(std::exchange(other.fd_, -1)), lost_(other.lost_), behind_(other.behind_) {}
+        : fd_(std::exchange(other.fd_, -1)),
+          lost_(other.lost_),
+          behind_(other.behind_),
+          locked_by_(other.locked_by_) {}
     posix_file& operator=(posix_file&& other) noexcept {
         std::swap(fd_, other.fd_);
         std::swap(lost_, other.lost_);
         std::swap(behind_, other.behind_);
+        std::swap(locked_by_, other.locked_by_);
         return *this;
     }
     ~posix_file() {
         if (fd_ < 0) return;
+        // close() would not release the lock while a forked child has a copy of the descriptor.
+        if (locked_by_ != 0 && locked_by_ == ::getpid()) ::flock(fd_, LOCK_UN);
         ::close(fd_);
         detail::descriptors_for_files.refill();
     }
@@ -75,6 +81,7 @@ private:
     // the pages as clean: the next sync would say that all is well.
     int lost_ = 0;
     bool behind_ = false;  // write_behind() is there: it has worked
+    pid_t locked_by_ = 0;  // The process that locked the file, if any.
 };
 
 // Blocking; every failure is an error that names its place, and `detail` the offset where there is
@@ -419,7 +426,10 @@ inline result<void> posix_files::sync_directory(const std::string& path) noexcep
 inline result<posix_file> posix_files::lock(const std::string& path) noexcept {
     posix_file file(detail::open_file(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640));
     if (!file.is_open()) return detail::path_error(detail::io_errors.lock, errno, path);
-    if (::flock(file.fd(), LOCK_EX | LOCK_NB) == 0) return file;
+    if (::flock(file.fd(), LOCK_EX | LOCK_NB) == 0) {
+        file.locked_by_ = ::getpid();
+        return file;
+    }
     if (errno == EWOULDBLOCK)
         return detail::about({errc::busy, errno, detail::io_errors.lock}, path);
     return detail::path_error(detail::io_errors.lock, errno, path);

@@ -37,6 +37,10 @@ public:
     void close() noexcept {
         if (fd_ >= 0) ::close(std::exchange(fd_, -1));
     }
+    /// Frees the port of a listening socket on Linux, even if a forked child has a copy of it.
+    void stop_listening() noexcept {
+        if (fd_ >= 0) ::shutdown(fd_, SHUT_RD);
+    }
 
 private:
     int fd_ = -1;

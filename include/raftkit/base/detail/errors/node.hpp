@@ -225,6 +225,9 @@ inline constexpr struct node_error_group : error_group {
         "If the state machine compacts the log at its durable_index(), recover with "
         "state_in_machine and copy the state machine's files. Otherwise the snapshots are lost, so "
         "recover another member"};
+    message forked{"open: a call in a forked child",
+        "the node runs in the process that opened it, and not in this forked child",
+        "Call fork() or daemon() before you open a node or a host"};
     message blocking_on_loop{"open: a call that waits, on the loop's own thread",
         "a blocking call was made on the node's event loop, where it would deadlock",
         "Make the call from another thread, or use the overload that takes a callback"};

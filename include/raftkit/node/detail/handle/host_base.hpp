@@ -1,6 +1,7 @@
 #pragma once
 // The interface through which the handle that open() returns reaches its node.
 
+#include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/port/completion_port.hpp>
@@ -37,6 +38,7 @@ struct host_base {
     const void* machine = nullptr;  // Points to an adapted_machine<Machine>.
     bool deduplicates = false;      // The state machine is wrapped in exactly_once.
     bool begin_with_ignored = false;
+    owning_process process{};
 };
 
 }  // namespace detail

@@ -31,9 +31,10 @@ public:
         lean_swap(host_, other.host_);
         return *this;
     }
-    /// Calls stop() and destroys the node. Must not be called on the event loop.
+    /// Calls stop() and destroys the node. In a callback, the shutdown continues in the
+    /// background. In a forked child, the destructor does nothing.
     ~node_handle() {
-        if (host_ != nullptr) host_->calls->destroy(*host_);
+        if (host_ != nullptr && host_->process.is_current()) host_->calls->destroy(*host_);
     }
 
     /// Replicates `command` as execute() does, but returns the reply as raw bytes.
@@ -138,7 +139,9 @@ public:
     /// and other pending requests with `stopped`.
     ///
     /// Thread-safe and idempotent. Waits until the node has stopped, except on the event loop.
-    void stop() noexcept { host_->calls->stop(*host_); }
+    void stop() noexcept {
+        if (host_->process.is_current()) host_->calls->stop(*host_);
+    }
 
     /// Replicates `command` as execute() does, but returns the reply as raw bytes.
     result<std::string> call(std::string_view command, chrono_duration auto timeout) {

@@ -67,6 +67,7 @@ void tcp_state<Stream>::close() noexcept {
     if (timer_watcher_.fd >= 0) loop_->remove(timer_watcher_);
     if (resolver_watcher_.fd >= 0) loop_->remove(resolver_watcher_);
     listener_.fd = timer_watcher_.fd = resolver_watcher_.fd = -1;
+    if (process_.is_current()) listener_socket_.stop_listening();
     listener_socket_.close();
     for (auto& [id, peer] : peers_) {
         peer.control = {};

@@ -19,6 +19,7 @@
 #include <raftkit/base/detail/time_share.hpp>
 #include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/io/timer.hpp>
 #include <raftkit/port/events.hpp>
@@ -240,6 +241,7 @@ private:
     identity self_;
     bool open_ = false, host_flushes_ = false, configured_ = false, draining_ = false;
     tcp_socket listener_socket_;
+    raftkit::detail::owning_process process_;
     std::string listening_at_;
     owned_watcher listener_, timer_watcher_, resolver_watcher_;
     timer timer_;

@@ -1,0 +1,23 @@
+#pragma once
+// A forked child inherits copies of the parent's objects, but none of their threads. It shares
+// their descriptors with the parent, so it must not shut them down.
+
+#include <unistd.h>
+
+#include <raftkit/config.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Remembers the process that created it.
+class owning_process {
+public:
+    /// Returns false in a child that was forked after this object was created.
+    bool is_current() const noexcept { return ::getpid() == id_; }
+
+private:
+    pid_t id_ = ::getpid();
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
