@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/io/detail/shared_flag.hpp>
 
 #if RAFTKIT_DETAIL_LINUX
@@ -74,8 +76,10 @@ public:
     }
 
     // Blocks until there is something. 0: the child said all and ended well; `io` if it did not.
+    // Inside a snapshot job, fails with `cancelled` once that job has been cancelled.
     result<u64> read(mutable_byte_span into) noexcept {
         for (;;) {
+            if (!wait_until_readable()) return error{errc::cancelled, 0, "save_job"};
             const auto got = ::read(fd_, into.data(), into.size());
             if (got > 0) return static_cast<u64>(got);
             if (got < 0 && errno == EINTR) continue;
@@ -90,6 +94,16 @@ public:
 private:
     static constexpr int unknown = -1;
 
+    // Returns false if the caller's job is cancelled first. read() reports any other failure.
+    bool wait_until_readable() const noexcept {
+        constexpr int check_interval_ms = 20;
+        while (!detail::job_scope::is_cancelled()) {
+            pollfd source{fd_, POLLIN, 0};
+            const int ready = ::poll(&source, 1, check_interval_ms);
+            if (ready > 0 || fd_ < 0 || (ready < 0 && errno != EINTR)) return true;
+        }
+        return false;
+    }
     void reap() noexcept {
         while (child_ > 0 && ::waitpid(child_, &status_, 0) < 0 && errno == EINTR) continue;
         child_ = 0;

@@ -43,6 +43,10 @@ public:
     void write(byte_span bytes);
     void write(std::string_view text) { write(as_bytes(text)); }
     std::vector<std::byte>& bytes() noexcept { return bytes_; }
+    /// Returns true if the node has abandoned this snapshot, for example because it is stopping. A
+    /// slow `write` should then return, and the node discards its output and its result. Call it on
+    /// the thread that runs `write`.
+    bool cancelled() const noexcept;
 
 private:
     std::vector<std::byte> bytes_;

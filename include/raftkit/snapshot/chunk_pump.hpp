@@ -14,6 +14,7 @@
 #include <string>
 
 #include <raftkit/concepts/refinements.hpp>
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -74,6 +75,7 @@ result<chunk> chunk_pump<Image>::pull(Image& image, u32 bytes_max) {
     u32 size = 0;
     image_step step;
     while (size < most && !step.end_of_section && !step.end) {
+        if (detail::job_scope::is_cancelled()) return error{errc::cancelled, 0, "save_job"};
         const u32 room = most - size;
         result<image_step> got = image.next({filled.data() + size, room});
         if (!got) return got.why();

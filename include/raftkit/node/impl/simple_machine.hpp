@@ -5,12 +5,16 @@
 #include <algorithm>
 #include <cstring>
 
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/simple_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 RAFTKIT_INLINE void byte_sink::write(byte_span bytes) {
     bytes_.insert(bytes_.end(), bytes.begin(), bytes.end());
+}
+RAFTKIT_INLINE bool byte_sink::cancelled() const noexcept {
+    return detail::job_scope::is_cancelled();
 }
 
 namespace detail {
@@ -22,7 +26,9 @@ RAFTKIT_INLINE simple_image::~simple_image() = default;
 
 RAFTKIT_INLINE result<image_step> simple_image::next(std::span<std::byte> chunk) {
     if (!is_written_) {
-        if (result<void> done = copy_->write(copy_.made, written_); !done) {
+        result<void> done = copy_->write(copy_.made, written_);
+        if (written_.cancelled()) done = error{errc::cancelled, 0, "save_job"};
+        if (!done) {
             written_ = {};
             return done.why();
         }

@@ -9,11 +9,12 @@
 //
 // Between run and its event the job belongs to the executor: the raft context touches
 // `cancel_asked` alone, and keeps the job alive. A job looks at `cancel_asked` between two calls to
-// a store, an image or a machine, never inside one. What a job holds (images, writers, readers)
-// dies on the executor, because letting go of it may block.
+// a store, an image or a machine, and such a call can check detail::job_scope. What a job holds
+// (images, writers, readers) dies on the executor, because letting go of it may block.
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/policies.hpp>
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/port/operation.hpp>
 
@@ -42,6 +43,7 @@ template <class Job>
 inline void run_job_step(operation& self, error refused, byte_span) noexcept {
     Job& job = static_cast<Job&>(self);
     const completion_port port = job.port;
+    const detail::job_scope scope(self.cancel_asked);
     if constexpr (requires { job.refuse(refused); }) {
         refused ? job.refuse(refused) : job.step();
     } else {

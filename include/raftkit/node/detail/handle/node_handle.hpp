@@ -136,7 +136,8 @@ public:
     /// Stops the node. A leader first tries to transfer leadership, and the node saves a final
     /// snapshot if its snapshot trigger policy asks for one. Both steps together take at most
     /// `close_timeout` + `election_timeout_min`. Pending commands then fail with `outcome_unknown`,
-    /// and other pending requests with `stopped`.
+    /// and other pending requests with `stopped`. A call into the state machine that is running at
+    /// the deadline must return first; see docs/guides/embedding.md.
     ///
     /// Thread-safe and idempotent. Waits until the node has stopped, except on the event loop.
     void stop() noexcept {
