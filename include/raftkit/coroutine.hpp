@@ -4,8 +4,8 @@
 // copies its arguments, and `co_await` submits the request.
 //
 // The coroutine resumes on the node's event loop, or continues on its current thread if the result
-// arrived before it suspended. It therefore must not block, call a blocking function or destroy the
-// node's handle. To resume the coroutine elsewhere, pass `&scheduler` as the last argument. The
+// arrived before it suspended. It therefore must neither block nor call a blocking
+// function. To resume the coroutine elsewhere, pass `&scheduler` as the last argument. The
 // event loop then calls `scheduler(std::coroutine_handle<>)`. A suspended coroutine must not be
 // destroyed. stop() completes all requests, and so resumes all coroutines.
 //

@@ -9,6 +9,8 @@
 
 #include <raftkit/base/detail/errors/hosts.hpp>
 #include <raftkit/groups.hpp>
+#include <raftkit/io/detail/create_thread.hpp>
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -49,9 +51,13 @@ RAFTKIT_INLINE void hosted_group::stop() noexcept {
 }
 
 RAFTKIT_INLINE void hosted_group::destroy() noexcept {
+    if (job_scope::is_active()) {
+        loop_->stop(hosted_, stop_timeout_.load());
+        return destroy_in_background([this] { destroy(); });
+    }
     stop();
     if (hosted_.closed()) return delete this;
-    // A callback of another group has destroyed the handle, and the event loop cannot wait.
+    // A callback has destroyed the handle, and the event loop cannot wait.
     hosted_.on_closed([](void* self) noexcept { delete static_cast<hosted_group*>(self); }, this);
 }
 
@@ -122,6 +128,10 @@ RAFTKIT_INLINE group_host::~group_host() {
     // A forked child overwrites its reference without releasing it, so the loop is never destroyed.
     if (!process_.is_current()) {
         std::construct_at(&loop_);
+    } else if (loop_->here() || detail::job_scope::is_active()) {
+        loop_->stop(detail::group_stop_timeout(node_defaults()));
+        auto* const moved = new group_host(std::move(loop_));
+        detail::destroy_in_background([moved] { delete moved; });
     } else {
         stop();
     }

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/io/detail/create_thread.hpp>
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/open.hpp>
@@ -142,6 +144,11 @@ private:
         of(base).loop_.join();
     }
     static void destroy(host_base& base) noexcept {
+        // This happens if a callback or a snapshot function calls exit() and the handle is static.
+        if (on_loop(base) || job_scope::is_active()) {
+            of(base).loop_.stop(of(base).stop_timeout_.load());
+            return detail::destroy_in_background([&base] { destroy(base); });
+        }
         stop(base);
         delete &of(base);
     }
