@@ -10,21 +10,10 @@
 #include <raftkit/node/hosting/events.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/status.hpp>
+#include <raftkit/port/detail/reject_submitted.hpp>
 #include <raftkit/port/mailbox.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
-
-namespace detail {
-
-// Fails the requests in a mailbox that no event loop reads any more.
-inline void reject_submitted(mailbox& inbox, const char* where) noexcept {
-    for (operation* next = inbox.take_submitted(); next != nullptr;) {
-        operation& late = *std::exchange(next, next->next);
-        late.finish(late, {errc::stopped, 0, where}, {});
-    }
-}
-
-}  // namespace detail
 
 namespace hosting {
 

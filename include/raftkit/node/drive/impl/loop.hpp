@@ -10,6 +10,7 @@
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/node/node.hpp>
+#include <raftkit/port/detail/reject_submitted.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -128,11 +129,7 @@ void loop<Node>::run_here() noexcept {
 
 template <class Node>
 void loop<Node>::refuse_late() noexcept {
-    operation* next = node_.inbox().take_submitted();
-    while (next != nullptr) {
-        operation& late = *std::exchange(next, next->next);
-        late.finish(late, {errc::stopped, 0, "drive/loop: the node is closed"}, {});
-    }
+    raftkit::detail::reject_submitted(node_.inbox(), "drive/loop: the node is closed");
 }
 
 template <class Node>
