@@ -21,6 +21,20 @@ RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) 
     calls->reject_if_stopped(*this);
 }
 
+// Polls the status instead of submitting a request, so the limit holds even if the event loop is
+// waiting for a lock that the caller holds.
+RAFTKIT_INLINE void host_base::wait_until_current() noexcept {
+    using node_readiness::state;
+    if (calls->on_loop(*this)) return;
+    const instant deadline = monotonic_now() + seconds(5);
+    for (;; sleep_until(monotonic_now() + milliseconds(1))) {
+        const state now = status().readiness;
+        if (now == state::ready || now == state::not_voting) return gave_up_waiting.store(false);
+        if (now == state::stopped || gave_up_waiting.load()) return;
+        if (monotonic_now() >= deadline) return gave_up_waiting.store(true);
+    }
+}
+
 // Returns whether `why` says only that the request's deadline has passed.
 RAFTKIT_INLINE bool is_expiry(error why) noexcept {
     return why.code == errc::timed_out ||

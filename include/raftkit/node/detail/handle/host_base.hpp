@@ -1,6 +1,8 @@
 #pragma once
 // The interface through which the handle that open() returns reaches its node.
 
+#include <atomic>
+
 #include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/status.hpp>
@@ -26,10 +28,12 @@ struct host_calls {
 };
 
 // The type-independent base of `host` (impl/host.hpp), the object that owns a node and its event
-// loop. replicated<Machine> points to it. Its members do not change after open().
+// loop. replicated<Machine> points to it. Only its atomic member changes after open().
 struct host_base {
     // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
     void submit(operation& request, operation::kind kind) noexcept;
+    // Waits for a limited time until the node has caught up with a leader. Thread-safe.
+    void wait_until_current() noexcept;
     node_status status() noexcept { return calls->status(*this); }
     const configuration* members() noexcept { return calls->members(*this); }
 
@@ -38,6 +42,8 @@ struct host_base {
     const void* machine = nullptr;  // Points to an adapted_machine<Machine>.
     bool deduplicates = false;      // The state machine is wrapped in exactly_once.
     bool begin_with_ignored = false;
+    // True if wait_until_current() has timed out, and has not seen the node current since.
+    std::atomic<bool> gave_up_waiting{false};
     owning_process process{};
 };
 
