@@ -48,7 +48,6 @@ class serialized_snapshots : public typed_schema_of<Machine> {
 
 public:
     static constexpr u32 commands = commands_of<Machine>;
-    static constexpr bool needs_time = timed_machine<Machine>;
     /// True if equal states give equal bytes, so that a simulation can compare snapshots exactly.
     static constexpr bool has_canonical_snapshots = std::is_same_v<serializer, typed::binary>;
 
@@ -184,6 +183,11 @@ constexpr bool check_version_of(const typed::commands<Ids...>*) noexcept {
     return true;
 }
 
+template <class Machine, class... Ids>
+constexpr bool any_applies_with_entry(const typed::commands<Ids...>*) noexcept {
+    return (applies_with_entry<Machine, typename Ids::type> || ...);
+}
+
 // Makes a full state machine from a typed one. Use it only on the apply thread.
 template <class Machine>
 class typed_adapter : public typed_snapshots<Machine> {
@@ -195,6 +199,9 @@ class typed_adapter : public typed_snapshots<Machine> {
 
 public:
     static constexpr command_check check_command = &check_typed_command<Machine>;
+    static constexpr bool needs_time =
+        timed_machine<Machine> || detail::any_applies_with_entry<Machine>(
+                                      static_cast<typename Machine::command_set*>(nullptr));
 
     typed_adapter() = default;
     explicit typed_adapter(Machine machine) : typed_snapshots<Machine>(std::move(machine)) {}
