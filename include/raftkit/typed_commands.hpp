@@ -17,6 +17,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/typed/command_set.hpp>
 #include <raftkit/typed/detail/schemas.hpp>
@@ -158,6 +159,10 @@ using typed_snapshots =
     std::conditional_t<need::machine_captures<Machine>, streamed_snapshots<Machine>,
                        serialized_snapshots<Machine>>;
 
+inline bool is_caused_by(const error& why, const char* where) noexcept {
+    return why.where != nullptr && std::string_view(why.where) == where;
+}
+
 // The leader's validation of a command before it enters the log. It keeps out every command that
 // some member could not decode, because such a command would stop that member.
 template <class Machine>
@@ -166,8 +171,13 @@ error check_typed_command(byte_span bytes, u32 agreed_version) noexcept {
     const auto measure = [&](const auto& typed, u32 since) {
         needed = std::max(since, version_of_fields<Machine>(typed));
     };
-    if (!decode_command<Machine>(bytes, measure))
+    if (const error why = decode_command<Machine>(bytes, measure).why()) {
+        // These two causes lie in the value itself. The others indicate a different version.
+        if (is_caused_by(why, serialization_errors.too_deep) ||
+            is_caused_by(why, serialization_errors.lossy_container))
+            return why;
         return {errc::incompatible, 0, service_errors.unknown_command};
+    }
     if (needed <= agreed_version) return {};
     if (needed > commands_of<Machine>)
         return {errc::incompatible, 0, service_errors.undeclared_version, needed};
@@ -246,7 +256,10 @@ public:
         } else {
             if (failure) return failure;
             reply value{};
-            if (serializer::decode(bytes, value)) return value;
+            const error why = serializer::decode(bytes, value).why();
+            if (!why) return value;
+            if (is_caused_by(why, serialization_errors.too_deep))
+                return error{errc::reply_lost, 0, service_errors.reply_too_deep};
             return error{errc::reply_lost, 0, service_errors.undecodable_reply};
         }
     }

@@ -7,6 +7,7 @@
 #include <array>
 #include <type_traits>
 
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/machines/adapted.hpp>
 #include <raftkit/typed/binary.hpp>
 
@@ -92,14 +93,14 @@ using typed_reply = decltype(detail::apply_typed(std::declval<Machine&>(), std::
                                                  std::declval<command>()));
 
 /// Decodes `bytes`, and calls `use(const Command&, u32 since)` with the command that they hold.
-/// Returns false if they hold none of the commands of `Machine`.
+/// Returns the cause if they hold none of the commands of `Machine`.
 template <class Machine, class Use>
-bool decode_command(byte_span bytes, const Use& use) {
-    if (bytes.size() < command_id_bytes) return false;
-    bool decoded = false;
+result<void> decode_command(byte_span bytes, const Use& use) {
+    result<void> decoded = error{errc::incompatible, 0, service_errors.unknown_command};
+    if (bytes.size() < command_id_bytes) return decoded;
     Machine::command_set::find(load_le<u16>(bytes.data()), [&]<class Id>(Id) {
         scratch<typename Id::type, command_stack_bytes_max> typed;
-        decoded = bool(serializer_of<Machine>::decode(bytes.subspan(command_id_bytes), *typed));
+        decoded = serializer_of<Machine>::decode(bytes.subspan(command_id_bytes), *typed);
         if (decoded) use(*typed, Id::since);
     });
     return decoded;

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/base/error_text.hpp>
+
 using namespace wal_test;
 
 TEST_CASE("a new directory gets a log and an identity, and opens again as its own") {
@@ -263,6 +265,7 @@ TEST_CASE("a bad sector under a load is an error, never a wrong entry") {
             const loaded got = node.load(index, index);
             if (got.status) {
                 CHECK(got.status.code == errc::corrupt);
+                CHECK(to_string(got.status).find(wal_path(1)) != std::string::npos);
                 ++damaged;
                 continue;
             }

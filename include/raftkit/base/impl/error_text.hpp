@@ -196,6 +196,7 @@ RAFTKIT_INLINE std::string corruption_text(const char* where) {
     if (found.cause != nullptr && *found.cause != '\0')
         return std::string(found.cause).append(found.details);
     std::string_view text(where);
+    if (text.empty()) return "the component that read the data gave no reason";
     const bool sentence = text.find(": ") == text.npos && text.find(' ') != text.npos;
     if (!sentence && begins_with_component(text)) text = without_component(text);
     return std::string(text.empty() ? "the contents do not match their checksum" : text);

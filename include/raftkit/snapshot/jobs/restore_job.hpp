@@ -125,7 +125,11 @@ error restore_job<Writer, Store>::fill() noexcept {
                                  });
         if (!written) {
             place_.section = moved->section;  // to blame
-            return written.why();
+            error why = written.why();
+            if (why.code == errc::corrupt && (why.where == nullptr || *why.where == '\0'))
+                why = error{errc::corrupt, why.os, detail::snapshot_errors.restore_rejected,
+                            why.detail};
+            return why;
         }
         if (!moved->end) continue;
         reader_.reset();

@@ -3,6 +3,7 @@
 // frame header and every record is verified again; an entry that can't be proven right is an error,
 // never a wrong entry. Answers are runs in one fresh block.
 
+#include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/wal/catalog.hpp>
@@ -98,6 +99,10 @@ public:
             answer.status = point == nullptr ? damaged(0) : walk(places, *point, basket);
             if (!answer.status && basket.next() == before && !basket.full())
                 answer.status = damaged(point->offset);
+            if (answer.status.code == errc::corrupt && point != nullptr) {
+                answer.status = detail::about_numbered(
+                    answer.status, path_of(*directory_, {file_kind::segment, point->segment}));
+            }
             if (answer.status) break;
         }
         // What was read before the bad place is good, and the asker comes back for the rest.

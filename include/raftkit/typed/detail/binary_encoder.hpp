@@ -107,7 +107,13 @@ public:
             check_container<T>();
             if constexpr (!always_rebuilt<T>) needs_trial_ = true;
             if constexpr (bounded<T>) capacities_ += prng(value.capacity()).next();
-            if (++depth_ > depth_max) too_deep_ = true;
+            // The decoder rejects a container at this depth. Omitting its elements limits the
+            // recursion, which could otherwise overflow the stack.
+            if (depth_ == depth_max) {
+                too_deep_ = true;
+                return put_varint(0U);
+            }
+            ++depth_;
             put_elements(value);
             --depth_;
         } else if constexpr (tuple<T> || plain_struct<T>) {

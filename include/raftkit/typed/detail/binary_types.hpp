@@ -253,7 +253,8 @@ void reject_type() noexcept {
     } else if constexpr (std::is_class_v<T> && std::is_aggregate_v<T>) {
         static_assert(plain_struct<T>,
                       "raftkit: typed::binary needs a struct with at most 32 fields, and without "
-                      "base classes, bit-fields, references or fields that lack a default value");
+                      "base classes, bit-fields, references or fields that lack a default value; "
+                      "with g++, the struct must not be packed");
     } else {
         static_assert(std::is_void_v<T*>,
                       "raftkit: typed::binary cannot serialize this type; use numbers, enums, "

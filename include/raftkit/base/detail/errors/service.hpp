@@ -25,6 +25,9 @@ inline constexpr struct service_error_group : error_group {
     message undecodable_entry{"typed: a committed command cannot be decoded",
         "log entry # holds a command that this version of the application cannot decode",
         "Start this node with the application version that wrote the entry, or a later one"};
+    message reply_too_deep{"typed: the reply is too deep",
+        "the command was executed, but its reply has more than 128 nested containers",
+        "Do not send the command again. Return deep trees in a flat container"};
     message undecodable_reply{"typed: the reply cannot be decoded",
         "the command was executed, but this version of the application cannot decode its reply",
         "Do not send the command again. Check that all members use the same reply type"};

@@ -180,6 +180,10 @@ inline constexpr struct snapshot_error_group : error_group {
     message base_missing{"snapshot: the base of a delta is missing",
         "the snapshot is incremental and needs [@|an earlier snapshot] in the same directory",
         "Copy that snapshot too, or name another one"};
+    cause restore_rejected{"restore_job: rejected by the state machine",
+        "the state machine rejected the contents of the snapshot"};
+    message restore_rejected_advice{restore_rejected.where, restore_rejected.text,
+        "Keep the files, and check that this version of the application can read its snapshots"};
     cause no_sections{"snapshot: no sections", copy_no_sections.text};
     cause too_many_sections{"snapshot: sections above 4096", pump_too_many_sections.text};
     message unsupported_schema{"snapshot: the machine can't read this schema",
