@@ -20,7 +20,8 @@ class work_pool;
 
 /// Runs jobs in FIFO order on one thread, so that snapshots are written, read and parsed outside
 /// the event loop. The thread starts with the first job, so a node that never takes a snapshot has
-/// none. Moving the executor transfers ownership of the thread.
+/// none. Moving the executor transfers ownership of the thread. A copy shares nothing with the
+/// original, so one set of policies can configure several nodes.
 ///
 /// The `finish` callback of every job is called exactly once. If the thread cannot be started,
 /// run() calls it with `busy`. The node then waits as it does after any failed snapshot, and the
@@ -28,6 +29,8 @@ class work_pool;
 class thread_executor {
 public:
     thread_executor() noexcept = default;
+    thread_executor(const thread_executor&) noexcept {}
+    thread_executor& operator=(const thread_executor&) noexcept { return *this; }
     thread_executor(thread_executor&& other) noexcept
         : worker_(detail::lean_exchange(other.worker_, nullptr)) {}
     thread_executor& operator=(thread_executor&& other) noexcept {
