@@ -171,7 +171,7 @@ public:
         const auto attach = [](host_base& host, const void* stored) {
             start_watch(host, *static_cast<const Callback*>(stored))->release();
         };
-        return {attach, std::make_shared<Callback>(std::move(callback)), &type_tag<Machine>};
+        return {attach, std::make_shared<Callback>(std::move(callback)), &type_name<Machine>};
     }
 
 private:

@@ -1,6 +1,7 @@
 # A user's project with a compiled part. WAY says how it finds raftkit.
 cmake_minimum_required(VERSION 3.25)
 project(compiled LANGUAGES CXX)
+set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 
 if(WAY STREQUAL "find_package")
     find_package(raftkit REQUIRED)
@@ -12,6 +13,15 @@ if(NOT TARGET raftkit::compiled_groups)
     message(FATAL_ERROR "the target raftkit::compiled_groups is missing")
 endif()
 
-add_executable(app main.cpp other.cpp)
-target_link_libraries(app PRIVATE raftkit::compiled)
-target_compile_options(app PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+add_library(service SHARED other.cpp)
+target_link_libraries(service PUBLIC raftkit::compiled)
+
+# Generating the build fails if a library cannot be exported, so this one is never built.
+add_library(archive STATIC EXCLUDE_FROM_ALL other.cpp)
+target_link_libraries(archive PRIVATE raftkit::compiled_groups)
+install(TARGETS service archive EXPORT service)
+install(EXPORT service DESTINATION lib/cmake/service)
+
+add_executable(app main.cpp)
+target_link_libraries(app PRIVATE service)
+target_compile_options(service PUBLIC -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)

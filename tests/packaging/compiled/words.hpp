@@ -1,5 +1,6 @@
 #pragma once
 
+#include <raftkit/node/hosting/events.hpp>
 #include <raftkit/open.hpp>
 
 struct words {
@@ -11,4 +12,9 @@ struct words {
 
 // Defined in another translation unit. The program links only if both translation units see the
 // same types.
-std::size_t count_of(raftkit::replicated<words>& node);
+[[gnu::visibility("default")]] std::size_t count_of(raftkit::replicated<words>& node);
+
+// With CMake, these functions are in a shared library that has its own hidden copy of raftkit.
+[[gnu::visibility("default")]] void add_watch(raftkit::open_options& options);
+[[gnu::visibility("default")]] std::string describe(raftkit::error why);
+[[gnu::visibility("default")]] void report_stop(raftkit::hosting::host_observer observer);

@@ -103,10 +103,12 @@ private:
     interned_text interned_[subjects_kept];
 };
 
-RAFTKIT_INLINE error_subjects& subjects() noexcept {
-    static constinit error_subjects interned_text;
-    return interned_text;
-}
+// The table is exported, so that an error keeps its subject when it leaves a shared library with
+// hidden visibility. Different versions of raftkit in one process have separate tables.
+template <int Version>
+[[gnu::visibility("default")]] inline constinit error_subjects subjects_of_version;
+
+RAFTKIT_INLINE error_subjects& subjects() noexcept { return subjects_of_version<RAFTKIT_VERSION>; }
 
 RAFTKIT_INLINE error about(error why, std::string_view subject) noexcept {
     return subjects().remember(why, subject, false);

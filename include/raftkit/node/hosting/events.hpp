@@ -57,22 +57,28 @@ public:
     template <class Event>
         requires(std::is_same_v<Event, Events> || ...)
     void on(const Event& event) const noexcept {
-        if (notify_ != nullptr) notify_(observer_, &tag<Event>, &event);
+        if (notify_ != nullptr) notify_(observer_, position_of<Event>(), &event);
     }
 
 private:
+    // Identifies an event type. Unlike an address, it is the same in every shared library.
     template <class Event>
-    static constexpr char tag = 0;
+    static constexpr int position_of() noexcept {
+        int position = 0;
+        (void)((++position, std::is_same_v<Event, Events>) || ...);
+        return position;
+    }
 
     template <class Observer>
-    static void notify(void* observer, const char* type, const void* event) noexcept {
+    static void notify(void* observer, int type, const void* event) noexcept {
         Observer& typed = *static_cast<Observer*>(observer);
-        ((type == &tag<Events> ? raftkit::tell(typed, *static_cast<const Events*>(event)) : void()),
+        ((type == position_of<Events>() ? raftkit::tell(typed, *static_cast<const Events*>(event))
+                                        : void()),
          ...);
     }
 
     void* observer_ = nullptr;
-    void (*notify_)(void*, const char* type, const void* event) noexcept = nullptr;
+    void (*notify_)(void*, int type, const void* event) noexcept = nullptr;
 };
 
 using host_observer = basic_host_observer<group_role, group_wanted, peer_changed, rejected,

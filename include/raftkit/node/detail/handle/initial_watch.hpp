@@ -3,6 +3,7 @@
 // include.
 
 #include <memory>
+#include <string_view>
 
 #include <raftkit/base/detail/errors/service.hpp>
 
@@ -11,22 +12,26 @@ namespace detail {
 
 struct host_base;
 
-// The address of this variable identifies the type `T`.
+// Returns a text that names the type `T`.
 template <class T>
-inline constexpr char type_tag = 0;
+constexpr std::string_view type_name() noexcept {
+    return __PRETTY_FUNCTION__;
+}
 
 /// A watch that open() registers before it starts the event loop.
 struct initial_watch {
     /// Returns an error if the watch was created for a state machine other than `Machine`.
     template <class Machine>
     error check_type() const noexcept {
-        if (attach == nullptr || machine_type == &type_tag<Machine>) return {};
+        if (attach == nullptr || machine_type == &type_name<Machine>) return {};
+        // With hidden visibility, each shared library has its own copy of the function.
+        if (machine_type() == type_name<Machine>()) return {};
         return {errc::invalid_option, 0, service_errors.watcher_type};
     }
 
     void (*attach)(host_base&, const void* callback) = nullptr;  // Null if there is no watch.
     std::shared_ptr<const void> callback;
-    const char* machine_type = nullptr;
+    std::string_view (*machine_type)() noexcept = nullptr;
 };
 
 // watch.hpp defines the specialization that is used. This primary template only reports that the
