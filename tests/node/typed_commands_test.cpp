@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/snapshot/capture/map_image.hpp>
 #include <raftkit/snapshot/log_feed.hpp>
@@ -94,6 +95,10 @@ struct deep_state {
         return root;
     }
     static void restore(tree&&) {}
+};
+struct tree_echo : deep_state {
+    using command_set = typed::commands<typed::id<1, tree>>;
+    static tree apply(const tree& value, const command&) { return value; }
 };
 
 // A typed state machine with timers and incremental snapshots.
@@ -337,4 +342,22 @@ TEST_CASE("a deduplication table's header is accepted even if it exceeds table_b
     const std::size_t empty = once::table().encode().size();
     CHECK_FALSE(section::check_size(empty));
     CHECK(section::check_size(empty + 1).code == errc::incompatible);
+}
+
+TEST_CASE("a typed state machine needs timestamps if an overload of apply takes the entry") {
+    CHECK(detail::timed_machine<typed::adapter<tree_echo>>);
+    CHECK(detail::timed_machine<exactly_once<tree_echo>>);
+    CHECK(detail::timed_machine<typed::adapter<stamps>>);
+    CHECK_FALSE(detail::timed_machine<typed::adapter<old_leases>>);
+}
+
+TEST_CASE("a command or a reply that is nested too deeply is rejected for that reason") {
+    const std::string bytes = typed::encode<tree_echo>(deep_state::snapshot());
+    const error of_command = typed::adapter<tree_echo>::check_command(as_bytes(bytes), 0);
+    CHECK(of_command.code == errc::incompatible);
+    CHECK(to_string(of_command).find("nested") != std::string::npos);
+    const byte_span reply = as_bytes(bytes).subspan(detail::command_id_bytes);
+    const error of_reply = typed::decode_reply<tree_echo, tree>({}, reply).why();
+    CHECK(of_reply.code == errc::reply_lost);
+    CHECK(to_string(of_reply).find("nested") != std::string::npos);
 }

@@ -343,6 +343,8 @@ TEST_CASE("a value may have 128 nested containers, and check() finds a deeper on
     CHECK(binary::check(chain_of(128)).has_value());
     CHECK(rejection<sample::tree>("01 01 " + deepest) == "too deep");
     CHECK(binary::check(chain_of(129)).error().code == errc::too_large);
+    // The encoder does not descend beyond the limit.
+    CHECK(binary::size(chain_of(300)) == binary::size(chain_of(129)));
 
     const sample::tree broad{std::vector<sample::tree>(200)};
     CHECK(rejection<sample::tree>(round_trip(broad)) == "ok");
