@@ -1,16 +1,25 @@
 #pragma once
 // The consensus core: a function (state, input) -> effects. It does no I/O, reads no clock, starts
-// no thread and draws randomness only from its seed, so that every run can be replayed. Whatever
-// must wait for the disk waits in here, so that a host can't get the order wrong: it may carry out
-// the kinds of effects in any order.
+// no thread and draws randomness only from its seed, so that every run can be replayed. The core
+// withholds every effect that must wait for the disk, so the node may carry out the different kinds
+// of effects in any order.
 //
-// Threads: one, the raft context. Every call is noexcept; a steady state allocates nothing. The
-// bodies are in core/consensus/*.hpp, a file for each thing that can happen.
+// The steps of Raft are defined in core/consensus/. Seven objects in core/detail/ each own the
+// state of one safety rule. README.md lists them, and maps Figure 2 of the paper to the code.
+//
+// Only the node's event loop may call the core. In a steady state, no call allocates memory.
 
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/core/configuration_change.hpp>
 #include <raftkit/core/configuration_history.hpp>
+#include <raftkit/core/detail/apply_window.hpp>
+#include <raftkit/core/detail/bootstrap_handshake.hpp>
+#include <raftkit/core/detail/directory_registry.hpp>
+#include <raftkit/core/detail/durability_gate.hpp>
+#include <raftkit/core/detail/follower_reply.hpp>
 #include <raftkit/core/detail/history.hpp>
+#include <raftkit/core/detail/leader_contact.hpp>
+#include <raftkit/core/detail/snapshot_state.hpp>
 #include <raftkit/core/effects.hpp>
 #include <raftkit/core/election.hpp>
 #include <raftkit/core/fence.hpp>
@@ -32,13 +41,13 @@ namespace core {
 
 struct invariants;
 
-// A template without a use for its parameter: a program that only includes this compiles nothing of
-// its bodies, and one that has a node only what that calls.
+/// One Raft server. The unused template parameter defers the compilation of each function until an
+/// application calls it.
 template <class = void>
 class basic_consensus {
 public:
-    // Requires: `found` passed reconcile() without damage, `numbers` passed validate().
-    // A hosted group passes its host's memory as `shared`, and uses it until stop() or destruction.
+    /// Requires that reconcile() finds no corruption in `found`, and that `numbers` are valid.
+    /// A hosted group uses its host's memory, `shared`, until stop() or destruction.
     basic_consensus(const identity& who, const options& numbers, recovered&& found, u64 seed,
                     shared_blocks* shared = nullptr) noexcept;
     basic_consensus(basic_consensus&&) = delete;
@@ -47,69 +56,79 @@ public:
         count_in_host(0);
     }
 
-    // Inputs: each changes the state and adds to the pending effects.
-    void advance(instant now) noexcept;  // the only notion of time
-    // The same without the timers: dates what is received before advance() judges the silence.
+    // Inputs. Each one changes the state and may add to the pending effects.
+    /// Sets the time and runs the timers that are due.
+    void advance(instant now) noexcept;
+    /// Sets the time without running timers, so that queued messages can be received first.
     void date(instant now) noexcept { now_ = std::max(now_, now); }
-    void slept() noexcept;  // the machine did, perhaps unseen by its clock: leases are void
-    void receive(const envelope& mail) noexcept;  // hostile input is counted and dropped
+    /// Reports that the host was suspended, perhaps with its clock stopped. Ends the lease.
+    void slept() noexcept;
+    /// Handles a message from a peer. An invalid message is counted and dropped.
+    void receive(const envelope& mail) noexcept;
     /// Reports that `bytes` have arrived from a peer outside a complete Raft message, which may be
     /// waiting behind them. Returns true if they count as a sign of life from this node's leader.
     bool receive_progress(node_id from, u64 bytes) noexcept;
-    // Copied and checksummed into the open block; unix_ns 0: not stamped. Errors: not_leader, busy,
-    // too_large.
+    /// Appends a copy of `command` to the leader's log, with a timestamp unless `unix_ns` is 0.
+    /// Fails with `not_leader`, `busy` or `too_large`.
     result<log_id> propose(entry_kind kind, byte_span command, i64 unix_ns = 0) noexcept;
-    // Large: becomes a run of its own without a copy if it has 40 bytes of headroom and 8 of room
-    // behind.
+    /// Appends `command` without a copy if its buffer has 40 free bytes before it and 8 after it.
     result<log_id> propose(entry_kind kind, buffer command, i64 unix_ns = 0) noexcept;
-    // Behind a frame, which does not count for command_bytes_max.
+    /// Appends `frame` and `command` as one entry. Only `command` counts for `command_bytes_max`.
     result<log_id> propose_framed(byte_span frame, byte_span command, i64 unix_ns) noexcept;
-    // Forced: also if the voters that answer could not commit it.
+    /// Begins a membership change, if `forced` even one that the responsive voters cannot commit.
     result<log_id> change_members(configuration next, bool forced = false) noexcept;
-    // The same members at the level of `wanted`, whose members are not looked at. The host vouches
-    // that all of them can follow.
+    /// Proposes the feature level of `wanted`, whose members are ignored. The caller guarantees
+    /// that all current members support that level.
     result<log_id> raise_level(const configuration& wanted) noexcept;
-    // Lent for as long as this lives; again whenever it has changed. Above level 1 only those get
-    // entries and snapshots who are known to read them. Without it all do.
+    /// Borrows the peers' software versions for the life of the core. Call it after each change.
+    /// Above feature level 1, only compatible peers then receive entries and snapshots.
     void programs_are(const peer_programs& known) noexcept {
         programs_ = &known;
         touch();
     }
     /// Starts a ReadIndex read, or a lease read if that is allowed. A `read_ready` completes it.
     result<void> read(request_id id, bool lease_allowed) noexcept;
-    result<void> transfer_to(node_id target) noexcept;  // 0: the best follower
-    // For a leader whose last entries most others can't store: one that has no more than what is
-    // committed is to lead on without them.
+    /// Begins to transfer leadership to `target`, or to the most up-to-date follower if it is 0.
+    result<void> transfer_to(node_id target) noexcept;
+    /// Sends TimeoutNow to a follower that has only committed entries. This replaces a leader whose
+    /// last entries a quorum cannot store.
     void give_way() noexcept;
     void peer_changed(node_id peer, bool reachable) noexcept;
-    // Its process has ended, as far as anybody can tell, and had promised to take no lease. If it
-    // led, nobody waits for its time-out. To be wrong costs an election.
+    /// Reports that the process of a peer that uses no lease has exited. If the peer was the
+    /// leader, an election starts without the timeout. A false report costs one election.
     void peer_crashed(node_id peer) noexcept;
-    void tell_commit(node_id peer) noexcept;  // now: a read waits for it there
+    /// Sends the commit index to `peer` without delay, because a read is waiting for it there.
+    void tell_commit(node_id peer) noexcept;
+    /// Reports that all batches up to `upto` are durable.
     void persisted(ticket upto) noexcept;
+    /// Completes a `load_request`.
     void loaded(request_id id, error status, std::span<const run> entries) noexcept;
+    /// Reports that the state machine has applied all entries up to `upto`.
     void applied(index_t upto) noexcept;
-    void snapshot_published(const snapshot_meta& meta) noexcept;  // ours, durable and listed
-    bool snapshot_received(
-        const snapshot_meta& meta) noexcept;  // leader's, durable: restore it, or only keep it
-    void snapshot_filled(snapshot_id id) noexcept;  // the restore writer is full
+    /// Reports that a snapshot that this node captured is durable and listed in the store.
+    void snapshot_published(const snapshot_meta& meta) noexcept;
+    /// Reports that the leader's snapshot is durable. Returns true if it should be restored.
+    bool snapshot_received(const snapshot_meta& meta) noexcept;
+    /// Reports that the state machine's restore writer has received the entire snapshot.
+    void snapshot_filled(snapshot_id id) noexcept;
     void accept_failed(snapshot_id id, install_status status) noexcept;
-    void install_stepped() noexcept { ++flow_.steps; }  // a step of its work is done
-    // Which snapshot may be committed to the machine now, in an install or at start; none
-    // otherwise.
+    /// Reports progress of the running install.
+    void install_stepped() noexcept { snapshots_.count_step(); }
+    /// Returns the snapshot that may replace the state machine's state now, if there is one.
     std::optional<accepted_install> accepted() const noexcept;
     void snapshot_restored(accepted_install what) noexcept;
-    // At start: the snapshot that was to be restored is damaged, another one takes its place; null:
-    // the log alone. False, and nothing changed: the log does not go on from there.
+    /// Replaces a corrupt snapshot at startup with `older`, or with a replay of the log if that is
+    /// null. Returns false, and does nothing, if the log does not continue from there.
     bool restore_instead(const snapshot_meta* older) noexcept;
-    // At start: none is left that can be restored. The node votes and stores entries, and asks its
-    // leader for a snapshot. False, and nothing changed: it restores none, or a reset waits for it.
+    /// Reports that no snapshot can be restored at startup. The node then votes, stores entries and
+    /// requests a snapshot. Returns false if no restore is pending, or a log reset depends on it.
     bool wait_for_install() noexcept;
     void ship_ended(node_id to, snapshot_id id, errc why) noexcept;
     void compact_to(index_t keep_from) noexcept;
-    // Needs no snapshot: the host vouches that the machine has synced all below `keep_from`.
+    /// Compacts without a snapshot. The state machine must have synced all below `keep_from`.
     void compact_behind_machine(index_t keep_from) noexcept;
-    void fence(const fence_mark& mark) noexcept;  // lifted by the core itself
+    /// Restricts the votes of a node that has lost entries, until it has caught up (rule R1).
+    void fence(const fence_mark& mark) noexcept;
     /// Gives up founding a cluster; from now on the node waits to be added. Returns false, and does
     /// nothing, if the node may vote or is being repaired.
     bool forget_first_list() noexcept;
@@ -120,10 +139,11 @@ public:
     /// kept for good. Any other value is a directory, which is kept under one key while it is a
     /// member.
     void annotate(node_id key, u64 value) noexcept;
-    // Requires: it is durable, and of the same directory.
+    /// Requires that `stored` is durable and belongs to the same data directory.
     void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
     void stop(error why) noexcept;
-    result<void> reconfigure(const options& numbers) noexcept;  // effective at the next decision
+    /// Replaces the options, which apply from the next decision on. Fails if they are invalid.
+    result<void> reconfigure(const options& numbers) noexcept;
 
     // The progress watchdog's interface. The measurements require that this node leads.
     /// Lets every heartbeat of this term begin a ReadIndex round. Returns the next round's number.
@@ -162,16 +182,19 @@ public:
     /// taken last have been carried out.
     void release_memory() noexcept;
 
-    // Questions.
-    bool admits(node_id from, term_t term,
-                snapshot_id id) const noexcept;  // may this bulk message be looked at?
-    // May it fetch here what its leader ships? For those who do not lead.
+    // Queries.
+    /// Returns whether to process a snapshot chunk, or a request for one, from this sender.
+    bool admits(node_id from, term_t term, snapshot_id id) const noexcept;
+    /// Returns whether the sender may fetch the chunks of the leader's snapshot from this follower.
     bool lets_fetch(node_id from, term_t term) const noexcept;
     result<snapshot_basis> basis_at(index_t at) const noexcept;
-    index_t install_floor() const noexcept;  // an install must bring more than this
+    /// Returns the index that a snapshot must exceed to be worth installing.
+    index_t install_floor() const noexcept;
     bool has_effects() const noexcept { return (u32{work_} | pending().has) != 0; }
-    effects& take_effects() noexcept;   // the full one of the two; valid until the next call
-    instant deadline() const noexcept;  // call advance() no later than this
+    /// Returns the pending effects, which stay valid until the next call.
+    effects& take_effects() noexcept;
+    /// Returns the latest time for the next call of advance().
+    instant deadline() const noexcept;
     const core::status& status() const noexcept;
     const configuration& members() const noexcept { return members_.latest(); }
     const configuration& members_at(index_t at) const noexcept { return members_.at(at); }
@@ -181,19 +204,20 @@ public:
     }
     const identity& who() const noexcept { return who_; }
     term_t term_at(index_t at) const noexcept { return log_.term_at(at); }
-    term_t term() const noexcept { return hard_.term; }
-    node_id leader() const noexcept;  // 0: none is known
-    index_t applied() const noexcept { return applied_; }
+    term_t term() const noexcept { return gate_.term(); }
+    /// Returns the leader of the current term, or 0 if it is unknown.
+    node_id leader() const noexcept;
+    index_t applied() const noexcept { return apply_.applied(); }
     index_t commit() const noexcept { return commit_; }
-    // The commit index last heard from a leader; a lagging log may end far below it.
+    /// Returns the last commit index from a leader. A lagging log may end far below it.
     index_t leaders_commit() const noexcept {
-        return leads() ? std::min(leaders_commit_, commit_) : leaders_commit_;
+        return leads() ? std::min(reply_.leaders_commit(), commit_) : reply_.leaders_commit();
     }
     /// Returns the size of a leader's entries that have not been passed to the state machine yet.
     u64 uncommitted_bytes() const noexcept { return uncommitted_bytes_; }
     u64 rejected() const noexcept { return rejected_; }
     bool leads() const noexcept { return role_.template is<leader_state>(); }
-    const peer_book& peers() const noexcept { return book_; }
+    const peer_book& peers() const noexcept { return directories_.book(); }
     const core::options& numbers() const noexcept { return options_; }
     /// Returns the founders that have not registered this node's directory yet.
     std::vector<node_id> waits_for() const;
@@ -202,40 +226,16 @@ public:
     /// Returns whether this node holds anything that a leader wrote. An imported backup does not
     /// count.
     bool has_entries() const noexcept;
-    bool peer_book_is_durable() const noexcept { return book_version_ <= durable_.book; }
-    bool is_superseded() const noexcept { return superseded_; }
+    bool peer_book_is_durable() const noexcept { return gate_.book_is_durable(); }
+    bool is_superseded() const noexcept { return directories_.is_superseded(); }
 
 private:
     friend struct invariants;
-
-    static constexpr std::size_t book_entries_max = 2 * peers_max;
-    // A campaign's request, a vote, an introduction and its answer for each peer.
-    static constexpr std::size_t held_messages_max = 4 * peers_max;
 
     // A probe is repeated with every heartbeat until it is answered, so copies of a large one would
     // fill a slow link.
     static constexpr u32 probe_bytes_max = 16U << 10;
 
-    // What a message that is held back waits for: versions of what must be durable.
-    struct stamp {
-        u64 hard = 0, book = 0, reset = 0;
-        bool reached(const stamp& by) const noexcept {
-            return hard <= by.hard && book <= by.book && reset <= by.reset;
-        }
-    };
-    struct held_message {
-        stamp needs;
-        term_t term;
-        envelope mail;
-    };
-    struct issued_batch {
-        ticket id;
-        stamp carries;
-    };
-    struct lent_range {
-        index_t last;
-        u64 bytes = 0;
-    };
     struct follower_state {
         node_id leader;
     };
@@ -243,7 +243,7 @@ private:
         bool pre = false;
         u64 round = 0;
         ballots votes;
-        u64 own_vote = 0;  // hard version that makes our own vote durable; 0: counted
+        bool awaits_own_vote = false;  // The candidate's vote for itself is not durable yet.
     };
     struct transfer_state {
         node_id target;
@@ -252,8 +252,8 @@ private:
     };
     struct leader_state {
         detail::lean_vector<progress> peers;
-        voter_table voters;  // positions in peers
-        index_t barrier;     // first entry of this term
+        voter_table voters;  // The voters' positions in `peers`.
+        index_t barrier;     // The first entry of this term.
         read_queue reads;
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;
         instant send_at = never;     // When entries that pacing has held back are due.
@@ -263,37 +263,30 @@ private:
         bool round_requested = false;  // The bytes ahead of the next round are to be recorded.
         bool lease_revoked = false;
         bool resigning = false;
-        bool leaving = false;  // some peer is
+        bool leaving = false;  // A removed peer has yet to learn of its removal.
         bool idle = false;     // The host sends the heartbeats to the reachable peers.
         std::optional<transfer_state> transfer;
     };
-    // What the follower owes its leader: one reply a poll, a watermark.
-    struct owed_reply {
-        bool due = false, refuses = false;
-        index_t rejected;
-        log_id conflict;
-        u64 read_round = 0, answered_round = 0;
-        index_t acked;
-    };
-    // Effects, and what they lend until the next ones are taken.
+    // The effects of one event-loop iteration, and the data that they point to.
     struct turn {
         effects out;
         hard_state hard;
         std::vector<run_view> append;
-        std::vector<run> loads;  // for a laggard
+        std::vector<run> loads;  // Entries that were read from the disk for a lagging peer.
         fence_mark fence;
         peer_book book;
         log_base base;
     };
 
-    // consensus.hpp: shared helpers
+    // Shared helpers, defined here or in consensus/state.hpp.
     effects& out() noexcept { return filling_->out; }
     const effects& pending() const noexcept { return filling_->out; }
-    // There is something to do when the effects are taken; touch(): perhaps for peers, too.
+    // Requests a call of take_effects().
     void stir() noexcept {
         work_ = true;
         status_stale_ = true;
     }
+    // Requests a call of take_effects() in which a leader also checks what to send to each peer.
     void touch() noexcept {
         stir();
         peers_due_ = true;
@@ -303,23 +296,18 @@ private:
     candidate_state* campaigning() noexcept { return role_.template get_if<candidate_state>(); }
     role_kind role() const noexcept;
     bool running() const noexcept { return !stopped_; }
-    stamp now_stamp() const noexcept { return {hard_version_, book_version_, reset_version_}; }
-    stamp carried() const noexcept { return issued_.empty() ? durable_ : issued_.back().carries; }
-    bool hard_is_durable() const noexcept { return hard_version_ <= durable_.hard; }
-    void hard_changed() noexcept;
+    // The state machine gets only entries that are both committed and durable on this node.
+    index_t durable_commit() const noexcept { return std::min(commit_, stable_.stable()); }
     void book_changed() noexcept;
     void reject() noexcept;
     void announce_role() noexcept;
     void announce_members(const configuration& now) noexcept;
     template <class Body, class... Fields>
     void send_now(node_id to, const Fields&... fields) noexcept;
-    template <class Body>
-    void send_held(node_id to, const stamp& needs, const Body& body) noexcept;
-    void make_room_to_hold(node_id to) noexcept;
+    void send_when_durable(node_id to, const message& body) noexcept;
     void release_held() noexcept;
 
     // consensus/identity.hpp
-    bool named_in(const configuration& members) const noexcept;
     bool may_vote() const noexcept;
     bool waits_to_bootstrap() const noexcept;
     bool may_acknowledge() const noexcept;
@@ -331,13 +319,11 @@ private:
     bool accepts_other_directory(const envelope& mail) noexcept;
     bool may_be_replacement(const envelope& mail) const noexcept;
     bool accepts_leader(node_id from, const append_request& request) noexcept;
-    void register_directory(node_id id, u64 incarnation) noexcept;
     void introduce_self() noexcept;
     void handle_introduction(node_id from, const introduce& who) noexcept;
     void answer_introduction_of(node_id from, const introduce& question) noexcept;
-    bool evict_oldest_non_member() noexcept;
+    bool make_space_in_book() noexcept;
     void forget_removed() noexcept;
-    void forget_unnamed_learners() noexcept;
 
     // consensus/receive.hpp
     void receive_rare(node_id from, const message& body) noexcept;
@@ -350,34 +336,31 @@ private:
     void handle_install_snapshot(node_id from, const snapshot_offer& offer) noexcept;
     void handle_install_snapshot_reply(node_id from, const snapshot_done& done) noexcept;
     bool follow(node_id from, term_t term) noexcept;
-    bool follow_anew(node_id from, term_t term) noexcept;
-    void take_entries(const append_request& request) noexcept;
-    void take_above_base(const append_request& request, const run_view& entries,
+    bool follow_new_leader(node_id from, term_t term) noexcept;
+    void check_and_append(const append_request& request) noexcept;
+    void append_above_base(const append_request& request, const run_view& entries,
+                           bool has_members) noexcept;
+    void append_matching(const run_view& entries, index_t previous, index_t commit,
                          bool has_members) noexcept;
-    void take_sound(const run_view& entries, index_t previous, index_t commit,
-                    bool has_members) noexcept;
     bool store_entries(const run_view& entries, bool has_members) noexcept;
     bool store_overlapping(const run_view& entries, bool has_members) noexcept;
-    void refuse_append(index_t previous, term_t term) noexcept;
+    void reject_append(index_t previous, term_t term) noexcept;
     void raise_commit(index_t to) noexcept;
     void flush_reply() noexcept;
 
     // consensus/elect.hpp
     void become_follower(term_t term, node_id leader) noexcept;
     void become_leader() noexcept;
-    void leave_office() noexcept;
+    void end_leadership() noexcept;
     void campaign(bool forced) noexcept;
-    duration turn_to_campaign(node_id without) noexcept;
+    duration campaign_delay(node_id without) noexcept;
     void count_votes() noexcept;
-    void own_vote_durable() noexcept;
+    void count_own_vote_if_durable() noexcept;
     bool is_needed() const noexcept;
     const configuration* outgoing_members() const noexcept;
     bool may_campaign() const noexcept;
-    bool sticky() const noexcept;
-    duration promised() const noexcept {
-        return options_.lease_reads ? promise_timeout_ : options_.election_timeout_min;
-    }
-    bool at_least_as_new_as_ours(log_id candidate) const noexcept;
+    bool denies_votes() const noexcept;
+    bool is_up_to_date(log_id candidate) const noexcept;
     void check_quorum() noexcept;
     void lift_fence() noexcept;
 
@@ -397,11 +380,11 @@ private:
     void try_commit() noexcept;
     void flush_persist() noexcept;
     void flush_book(persist_batch& batch) noexcept;
-    void flush_rare(persist_batch& batch) noexcept;
+    void flush_fence_and_reset(persist_batch& batch) noexcept;
     void flush_apply() noexcept;
-    void load_for_machine(index_t limit) noexcept;
-    void handed_out(const run_view& range) noexcept;
-    void release_replayed() noexcept;
+    void load_for_apply(index_t limit) noexcept;
+    void apply_loaded(error status, std::span<const run> entries) noexcept;
+    void emit_apply(const run_view& range) noexcept;
     u64 resident_max() const noexcept;
     void evict() noexcept;
     progress* peer(node_id id) noexcept;
@@ -436,7 +419,6 @@ private:
     error stops_cluster(const configuration& joint) noexcept;
     void name_learners() noexcept;
     u64 directory_of(const member& of) const noexcept;
-    void forget_namesakes(const configuration& before, const configuration& next) noexcept;
     void name_members(const configuration& now, configuration& next) noexcept;
     void append_membership(configuration next) noexcept;
     void members_in_force() noexcept;
@@ -451,100 +433,71 @@ private:
     void end_transfer(error how) noexcept;
 
     // consensus/snapshot.hpp
-    void weigh_offer(accept_snapshot offer) noexcept;
-    void take_early_offer() noexcept;
+    void consider_offer(accept_snapshot offer) noexcept;
+    void resume_deferred_offer() noexcept;
     void answer_offer(install_status status, snapshot_id id, index_t match, node_id to) noexcept;
-    void maybe_restore() noexcept;
-    void close_flow_as_kept() noexcept;
+    void restore_if_still_needed() noexcept;
+    void keep_without_restoring() noexcept;
     void move_base(index_t to) noexcept;
-    bool has_state_to_ship() const noexcept { return newest_ || machine_base_; }
     void reset_log_to(const snapshot_meta& meta) noexcept;
     void snapshot_effects(snapshot_effect what) noexcept;
 
     identity who_;
     core::options options_;
-    // The shortest and the longest election_timeout_min since the start: a lease counts on the one,
-    // promises keep the other, because the numbers of one node alone must not stretch a lease.
-    duration lease_timeout_, promise_timeout_;
+    const peer_programs* programs_ = nullptr;
     prng random_;
     instant now_{};
-    bool started_ = false;  // advance() was called
-    detail::one_of<follower_state, candidate_state, leader_state> role_{follower_state{}};
-    hard_state hard_;
-    peer_book book_;
-    detail::lean_vector<node_id> book_order_;  // the book's ids in the order of their arrival
-    fence_state fence_;
+
+    // The memory of entries, which must outlive every member that holds a block.
     shared_blocks* shared_;  // Null unless this is a hosted group.
-    block_pool pool_;        // before everything that holds its blocks
+    block_pool pool_;
     run_builder builder_;
-    log log_;
+
+    // Persistent state on all servers (Raft, Figure 2).
+    detail::durability_gate gate_;  // currentTerm and votedFor
+    log log_;                       // log[]
     configuration_history members_;
-    const peer_programs* programs_ = nullptr;
+    detail::snapshot_state snapshots_;
+    detail::directory_registry directories_;
+    fence_state fence_;
+
+    // Volatile state on all servers.
+    index_t commit_;              // commitIndex
+    detail::apply_window apply_;  // lastApplied
     stable_watermark stable_;
+    log_cursor persist_cursor_;  // The first entry that is in no batch yet.
+    request_id requests_;        // The id of the last read from the disk.
 
-    index_t commit_, applied_, handed_, leaders_commit_;
-    log_cursor apply_cursor_, persist_cursor_;
-    ring<lent_range> lent_;
-    u64 lent_bytes_ = 0;
-    ring<run> replayed_;  // loaded for the machine, lent until applied
-    request_id requests_, apply_load_;
-    u64 uncommitted_bytes_ = 0;  // appended and not yet handed to the machine
-
-    // Durability of what is not an entry.
-    u64 hard_version_ = 0, book_version_ = 0, reset_version_ = 0;
-    enum : u32 { hard_dirty = 1, fence_dirty = 2, reset_dirty = 4, book_dirty = 8 };
-    u32 dirty_ = 0;  // not yet in a batch
-    stamp durable_;
-    ring<issued_batch> issued_;
-    detail::lean_vector<held_message> held_;
-
-    // Follower's view of its leader.
-    index_t verified_;  // equal to the leader's log up to here, in this term
-    instant heard_at_{};
-    bool heard_ = false;
-    detail::link_activity leader_activity_;
-    instant keepalive_at_{};  // When this node last replied without having received a request.
-    owed_reply reply_;
-
+    // Volatile state of each role. A leader's `progress` has nextIndex[] and matchIndex[].
+    detail::one_of<follower_state, candidate_state, leader_state> role_{follower_state{}};
+    detail::leader_contact contact_;
+    detail::follower_reply reply_;
+    detail::bootstrap_handshake bootstrap_;
     election_timer timer_;
-    u64 rounds_ = 0;
-    instant refuse_votes_until_{};
-    bool awaits_log_ = false;        // it stepped aside, and nothing became durable since
-    bool unnamed_learners_ = false;  // some learner's incarnation is not in the configuration
-    detail::lean_vector<std::pair<node_id, term_t>> introduced_;
-    instant introduce_at_{};
-    duration founding_pause_{};   // The time between the introductions of a hosted founder.
-    bool founding_seen_ = false;  // Another founder has campaigned.
-    bool superseded_ = false;
-    u64 unlisted_leader_ = 0;  // the leader's incarnation, if the configuration names another
-    // For a member's id, another directory that has declared itself a replacement.
-    detail::lean_vector<std::pair<node_id, u64>> replacements_;
+    u64 rounds_ = 0;  // Numbers the campaigns, so that a late vote is not counted.
+    u64 uncommitted_bytes_ = 0;
+    bool started_ = false;           // advance() has been called.
+    bool awaits_log_ = false;        // No write has completed since step_aside().
+    bool unnamed_learners_ = false;  // The configuration lacks the incarnation of some learner.
 
-    snapshot_flow flow_;
-    std::optional<accept_snapshot> early_offer_;  // before the term of its leader was durable
-    std::optional<snapshot_meta> newest_;         // newest durable snapshot
-    index_t machine_base_;          // the last base for which the machine stood in; else 0
-    bool opening_restore_ = false;  // the start plan's restore is not finished
-
+    // The state of a hosted group.
+    bool ends_with_barrier_ = false;  // The last entry that this node created is a barrier.
+    // A command, a read or a rejected batch keeps a leader from being idle for a while. Only
+    // update_idle() records the time, because `now_` is stale between the polls of an idle node.
+    bool had_request_ = false;
+    instant last_request_at_ = long_ago;
     detail::lean_vector<node_id> congested_;
     u64 counted_in_host_ = 0;  // This group's part of shared_blocks::uncommitted_bytes().
-    // A command, a read or a rejected batch keeps a leader from being idle for a while.
-    // update_idle() notes the time, because `now_` is out of date between the polls of an idle
-    // node.
-    bool had_request_ = false;
-    bool ends_with_barrier_ = false;  // The last entry that this node created is a barrier.
-    instant last_request_at_ = long_ago;
 
+    // Output. The core fills one set of effects while the node carries out the other.
     error stopped_;
     u64 rejected_ = 0, elections_ = 0, leaderships_ = 0;
     role_change announced_{};
-
     turn turns_[2];
     turn* filling_ = turns_;
     bool work_ = true, peers_due_ = true;
-
-    mutable core::status status_;
     mutable bool status_stale_ = true;
+    mutable core::status status_;
 };
 using consensus = basic_consensus<>;
 
@@ -552,7 +505,7 @@ using consensus = basic_consensus<>;
 
 RAFTKIT_NAMESPACE_END
 
-// In this order: later files use helpers of earlier ones.
+// The order matters, because later files use helpers of earlier ones.
 // clang-format off
 #include <raftkit/core/consensus/state.hpp>
 #include <raftkit/core/consensus/identity.hpp>

@@ -14,21 +14,22 @@ struct invariants {
         const index_t stable = of.stable_.stable();
         if (stable > last) return "stable <= last";
         if (of.commit_ > last && !of.stable_.reset_open()) return "commit <= last";
-        if (of.log_.last().term > of.hard_.term) return "last term <= term";
-        if (of.hard_.commit_hint > stable && !of.stable_.reset_open())
+        if (of.log_.last().term > of.gate_.term()) return "last term <= term";
+        if (of.gate_.hard().commit_hint > stable && !of.stable_.reset_open())
             return "commit_hint <= stable";
-        if (!of.stable_.reset_open() && !of.opening_restore_) {
-            if (base > of.applied_) return "base <= applied";
+        if (!of.stable_.reset_open() && !of.snapshots_.restores_at_start()) {
+            if (base > of.apply_.applied()) return "base <= applied";
             // An installed snapshot stands for its entries until those that were kept are durable.
-            const index_t carried = of.newest_ ? of.newest_->id.at.index : index_t{};
-            if (of.applied_ > std::min(of.commit_, std::max(stable, carried)))
+            const index_t carried = of.snapshots_.newest_at().index;
+            if (of.apply_.applied() > std::min(of.commit_, std::max(stable, carried)))
                 return "applied <= min(commit, stable)";
         }
-        if (of.applied_ > of.handed_) return "applied <= handed out";
-        if (base != of.machine_base_) {
-            if (of.newest_ && base > of.newest_->id.at.index)
+        if (of.apply_.applied() > of.apply_.released()) return "applied <= handed out";
+        if (base != of.snapshots_.machine_base()) {
+            if (of.snapshots_.newest() && base > of.snapshots_.newest_at().index)
                 return "base <= newest durable snapshot";
-            if (!of.newest_ && base && !of.flow_.machine_lost) return "a base needs a snapshot";
+            if (!of.snapshots_.newest() && base && !of.snapshots_.needs_install())
+                return "a base needs a snapshot";
         }
         if (of.members_.latest().index > last) return "configuration in force is in the log";
         if (of.members_.latest().index <= base && of.members_.size() != 1)
@@ -50,17 +51,18 @@ struct invariants {
         index_t commit, applied, base;
     };
     static memory remember(const consensus& of) noexcept {
-        return {of.hard_.term, of.hard_.voted_for, of.commit_, of.applied_, of.log_.base().index};
+        return {of.gate_.term(), of.gate_.voted_for(), of.commit_, of.apply_.applied(),
+                of.log_.base().index};
     }
     // In one life of a node.
     static const char* check_delta(const memory& before, const consensus& after) noexcept {
-        if (after.hard_.term < before.term) return "term never falls";
-        if (after.hard_.term == before.term && before.voted_for &&
-            after.hard_.voted_for != before.voted_for) {
+        if (after.gate_.term() < before.term) return "term never falls";
+        if (after.gate_.term() == before.term && before.voted_for &&
+            after.gate_.voted_for() != before.voted_for) {
             return "one vote a term";
         }
         if (after.commit_ < before.commit) return "commit never falls";
-        if (after.applied_ < before.applied) return "applied never falls";
+        if (after.apply_.applied() < before.applied) return "applied never falls";
         if (after.log_.base().index < before.base) return "base never falls";
         return nullptr;
     }

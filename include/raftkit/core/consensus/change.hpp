@@ -79,7 +79,7 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     if (!joint) return joint.why();
     if (const error why = forced ? error{} : stops_cluster(*joint)) return why;
     name_members(now, *joint);
-    const log_id at{log_.last_index().next(), hard_.term};
+    const log_id at{log_.last_index().next(), gate_.term()};
     append_membership(std::move(*joint));
     if (log_.last_index() < at.index)
         return error{errc::busy, 0, "core.change_members: out of memory"};
@@ -122,7 +122,7 @@ inline error basic_consensus<Unused>::stops_cluster(const configuration& joint) 
 template <class Unused>
 inline u64 basic_consensus<Unused>::directory_of(const member& of) const noexcept {
     if (of.incarnation != 0) return of.incarnation;
-    return of.id == who_.self ? who_.incarnation : book_.find(of.id);
+    return of.id == who_.self ? who_.incarnation : directories_.find(of.id);
 }
 
 // From the first change on the configuration names the directories of its members, also of those
@@ -134,19 +134,7 @@ inline void basic_consensus<Unused>::name_members(const configuration& now,
         if (each.incarnation != 0 || now.find(each.id) == nullptr) continue;
         each.incarnation = directory_of(each);
     }
-    forget_namesakes(now, next);
-}
-
-// Whoever is added without a name is bound by what he says first, and not by what an old namesake
-// said: on every node, whichever leads next.
-template <class Unused>
-inline void basic_consensus<Unused>::forget_namesakes(const configuration& before,
-                                                      const configuration& next) noexcept {
-    const std::size_t gone = detail::drop_few(book_.incarnations, [&](const auto& known) {
-        const member* added = next.find(known.first);
-        return added != nullptr && added->incarnation == 0 && before.find(known.first) == nullptr;
-    });
-    if (gone != 0) book_changed();
+    if (directories_.forget_namesakes(now, next)) book_changed();
 }
 
 // A learner may be added before anybody knows its incarnation; when it is known, the leader names
@@ -160,7 +148,7 @@ template <class Unused>
     bool named = false;
     for (member& each : next.members) {
         if (each.role != member_role::learner || each.incarnation != 0) continue;
-        each.incarnation = book_.find(each.id);
+        each.incarnation = directories_.find(each.id);
         named |= each.incarnation != 0;
     }
     if (named) (void)change_members(std::move(next));
@@ -171,7 +159,7 @@ inline void basic_consensus<Unused>::append_membership(configuration next) noexc
     next.index = log_.last_index().next();
     std::vector<std::byte> body;
     encode(next, body);
-    run_view made = builder_.append({next.index, hard_.term}, entry_kind::membership, body, 0);
+    run_view made = builder_.append({next.index, gate_.term()}, entry_kind::membership, body, 0);
     if (made.empty()) return;
     append_own(entry_kind::membership, made);
     members_.append(std::move(next));
@@ -204,7 +192,7 @@ template <class Unused>
         if (!left || each.leaving) continue;
         // It came back, perhaps with another directory: what it acknowledged is forgotten with it.
         each.leave_by = never;
-        if (book_.find(each.id) == 0) reset_progress(each);
+        if (directories_.find(each.id) == 0) reset_progress(each);
     }
     count_voters(*office);
     // A removed peer stays connected until it can know that it is (known bug 92).
@@ -296,7 +284,7 @@ inline void basic_consensus<Unused>::advance_transfer() noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::let_campaign(leader_state& office, node_id next) noexcept {
     office.lease_revoked = true;
-    send_now<timeout_now>(next, hard_.term);
+    send_now<timeout_now>(next, gate_.term());
     touch();
 }
 

@@ -15,7 +15,7 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     if (!started_) {
         started_ = true;
         timer_.restart(now_, options_, random_);
-        if (options_.lease_reads) refuse_votes_until_ = now_ + promised();
+        contact_.on_start(now_, options_);
         campaign_now_if_only_voter();
     }
     introduce_self();
@@ -37,9 +37,9 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     const u32 hurries = timer_.hurries();
     timer_.passed();
     timer_.restart(now_, options_, random_);
-    // Not inside a promise of ours either: the numbers of the timer may have become smaller since.
-    if (!overslept && !sticky() && may_campaign()) campaign(false);
-    // The others may not have noticed the crash yet, and to ask them again raises no term.
+    // The timer can expire during a promise, because the timeout may have been lowered since.
+    if (!overslept && !denies_votes() && may_campaign()) campaign(false);
+    // The other voters may not have noticed the crash yet, and another PreVote raises no term.
     if (hurries != 0 && role() == role_kind::pre_candidate)
         timer_.hurry(now_, options_.heartbeat_interval, hurries - 1);
     touch();
@@ -55,15 +55,15 @@ inline void basic_consensus<Unused>::campaign_now_if_only_voter() noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::peer_crashed(node_id peer) noexcept {
     if (!running() || !started_ || leads() || !peer || leader() != peer) return;
-    heard_ = false;
-    become_follower(hard_.term, {});
-    timer_.hurry(now_, turn_to_campaign(peer) + timer_.deference(options_), 2);
+    contact_.end_promise();
+    become_follower(gate_.term(), {});
+    timer_.hurry(now_, campaign_delay(peer) + timer_.deference(options_), 2);
 }
 
-// All hear of a crash at the same moment: each voter has its own part of a heartbeat, so that their
-// votes are not split.
+// All followers learn of their leader's crash at the same moment. Each voter therefore campaigns in
+// its own part of the heartbeat interval, which avoids a split vote.
 template <class Unused>
-inline duration basic_consensus<Unused>::turn_to_campaign(node_id without) noexcept {
+inline duration basic_consensus<Unused>::campaign_delay(node_id without) noexcept {
     i64 voters = 1, before = 0;
     for (const member& each : members_.latest().members) {
         if (each.id == without || each.id == who_.self || !members_.latest().votes(each.id))
@@ -75,7 +75,7 @@ inline duration basic_consensus<Unused>::turn_to_campaign(node_id without) noexc
     return {part * before + static_cast<i64>(random_.below(static_cast<u64>(part / 2) + 1))};
 }
 
-// The configuration before one that may not be committed yet; null if there is none.
+// Returns the previous configuration while the latest is not known to be committed, or else null.
 template <class Unused>
 inline const configuration* basic_consensus<Unused>::outgoing_members() const noexcept {
     const configuration& now = members_.latest();
@@ -83,8 +83,8 @@ inline const configuration* basic_consensus<Unused>::outgoing_members() const no
     return open ? &members_.at(now.index.previous()) : nullptr;
 }
 
-// Thesis §4.2.2: who leaves the voters by an entry that may not be committed yet is still needed,
-// because it may be the only one who has that entry. Its own vote does not count then.
+// Thesis §4.2.2: a voter whose removal may be uncommitted must still campaign, because it may be
+// the only node that has the entry. Its own vote does not count then.
 template <class Unused>
 inline bool basic_consensus<Unused>::is_needed() const noexcept {
     const configuration* before = outgoing_members();
@@ -93,49 +93,41 @@ inline bool basic_consensus<Unused>::is_needed() const noexcept {
 
 template <class Unused>
 inline bool basic_consensus<Unused>::may_campaign() const noexcept {
-    return is_needed() && may_vote() && !fence_.up() && !opening_restore_ && !awaits_log_ &&
-           !flow_.pauses_apply();
+    return is_needed() && may_vote() && !fence_.up() && !awaits_log_ && !snapshots_.blocks_apply();
 }
 
-// A live leader keeps its followers: a vote is refused while one was heard within the shortest
-// timeout. A leader that checks its quorum counts as heard.
+// Thesis §4.2.3: a node denies votes while it believes that a leader is alive. A leader can believe
+// that of itself only with CheckQuorum.
 template <class Unused>
-inline bool basic_consensus<Unused>::sticky() const noexcept {
+inline bool basic_consensus<Unused>::denies_votes() const noexcept {
     if (leads()) return options_.check_quorum;
-    if (now_ < refuse_votes_until_) return true;
-    return heard_ && leader() && now_ < leader_activity_.alive_at(heard_at_) + promised();
+    return contact_.denies_votes(now_, leader(), options_);
 }
 
-// Raft §5.4.1.
+// The election restriction (Raft §5.4.1): the candidate's log must be at least as up to date as
+// this node's. Every quorum includes a node with all committed entries, so the winner has them too.
 template <class Unused>
-inline bool basic_consensus<Unused>::at_least_as_new_as_ours(log_id candidate) const noexcept {
+inline bool basic_consensus<Unused>::is_up_to_date(log_id candidate) const noexcept {
     return at_least_as_new(candidate, log_.last()) && fence_.allows(candidate, log_.last());
 }
 
 template <class Unused>
 [[gnu::noinline]] inline void basic_consensus<Unused>::become_follower(term_t term,
                                                                        node_id leader) noexcept {
-    RAFTKIT_ASSERT(term >= hard_.term);
+    RAFTKIT_ASSERT(term >= gate_.term());
     const node_id new_leader = leader;
     if (const leader_state* office = leading()) {
         // A voter's reply can report the term of the target's campaign before the target's own
         // RequestVote arrives. The transfer has then succeeded just the same.
         const bool sent_timeout_now = office->transfer && office->transfer->sent;
-        if (sent_timeout_now && !leader && term == hard_.term.next()) end_transfer({});
-        leave_office();
+        if (sent_timeout_now && !leader && term == gate_.term().next()) end_transfer({});
+        end_leadership();
     }
-    if (term > hard_.term) {
-        // The leader that was just heard may count on its lease, whatever term somebody tells us.
-        if (options_.lease_reads && heard_) {
-            refuse_votes_until_ = std::max(refuse_votes_until_, heard_at_ + promised());
-        }
-        hard_.term = term;
-        hard_.voted_for = {};  // a response may raise the term, never set the vote (known bug 6)
-        verified_ = {};
-        reply_ = {};
-        heard_ = false;
+    if (term > gate_.term()) {
+        gate_.adopt_term(term);
+        contact_.on_new_term(options_);
+        reply_.reset();
         fence_.leader_gone();
-        hard_changed();
     }
     if (timer_.deadline() == never && started_) timer_.restart(now_, options_, random_);
     role_.template emplace<follower_state>().leader = new_leader;
@@ -143,20 +135,21 @@ template <class Unused>
     touch();
 }
 
-// Leaves what only a leader has. Proposals keep waiting: their fate is decided by the log.
+// Cancels the work that only a leader does. Proposals keep waiting, because the next leader may
+// still commit them.
 template <class Unused>
-inline void basic_consensus<Unused>::leave_office() noexcept {
+inline void basic_consensus<Unused>::end_leadership() noexcept {
     leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
     fail_reads(*office);
     if (office->transfer) end_transfer({errc::leader_changed, 0, detail::core_errors.transfer});
     for (progress& each : office->peers) cancel_shipment(each);
     timer_.restart(now_, options_, random_);
-    verified_ = {};
-    reply_ = {};
-    heard_ = false;
+    reply_.reset();
+    contact_.end_promise();
 }
 
+// Starts a PreVote (thesis §9.6) or an election (Raft §5.2). A `forced` election skips the PreVote.
 template <class Unused>
 inline void basic_consensus<Unused>::campaign(bool forced) noexcept {
     RAFTKIT_ASSERT(is_needed());
@@ -164,30 +157,25 @@ inline void basic_consensus<Unused>::campaign(bool forced) noexcept {
     ++elections_;
     const bool pre = options_.prevote && !forced;
     if (!pre) {
-        hard_.term = hard_.term.next();
-        hard_.voted_for = who_.self;
-        verified_ = {};
-        reply_ = {};
-        hard_changed();
+        gate_.begin_election(who_.self);
+        reply_.reset();
     }
-    heard_ = false;
+    contact_.end_promise();
     candidate_state& running_for = role_.template emplace<candidate_state>();
     running_for.pre = pre;
     running_for.round = ++rounds_;
-    running_for.own_vote = pre ? 0 : hard_version_;
+    running_for.awaits_own_vote = !pre;
     timer_.restart(now_, options_, random_);
     if (pre) running_for.votes.cast(who_.self, true);
     vote_request asked;
-    asked.term = pre ? hard_.term.next() : hard_.term;
+    asked.term = pre ? gate_.term().next() : gate_.term();
     asked.last = log_.last();
     asked.round = running_for.round;
     asked.pre = pre;
     asked.forced = forced;
     for (const member& each : members_.latest().members) {
         if (each.id == who_.self || !members_.latest().votes(each.id)) continue;
-        // Requests of a new term wait until our own vote for it is durable: else this node could
-        // lead the term in two lives.
-        send_held(each.id, now_stamp(), asked);
+        send_when_durable(each.id, asked);
     }
     announce_role();
     touch();
@@ -200,7 +188,7 @@ template <class Unused>
     if (running_for == nullptr) return;
     switch (running_for->votes.outcome(members_.latest())) {
         case vote_outcome::pending: return;
-        case vote_outcome::lost: become_follower(hard_.term, {}); return;
+        case vote_outcome::lost: become_follower(gate_.term(), {}); return;
         case vote_outcome::won: break;
     }
     if (running_for->pre) {
@@ -209,28 +197,29 @@ template <class Unused>
             campaign(false);
             options_.prevote = prevote;
         } else {
-            become_follower(hard_.term, {});
+            become_follower(gate_.term(), {});
         }
         return;
     }
     if (may_campaign()) return become_leader();
-    become_follower(hard_.term, {});  // its state machine is being replaced since
+    become_follower(gate_.term(), {});  // An install has begun during the campaign.
 }
 
-// The own vote counts when it is durable: else one node could lead a term in two lives.
+// A candidate neither counts its own vote nor sends RequestVote before that vote is durable. It
+// could otherwise lead the same term both before and after a crash.
 template <class Unused>
-[[gnu::noinline]] inline void basic_consensus<Unused>::own_vote_durable() noexcept {
+[[gnu::noinline]] inline void basic_consensus<Unused>::count_own_vote_if_durable() noexcept {
     candidate_state* running_for = campaigning();
-    if (running_for == nullptr || running_for->own_vote == 0) return;
-    if (running_for->own_vote > durable_.hard) return;
-    running_for->own_vote = 0;
+    if (running_for == nullptr || !running_for->awaits_own_vote) return;
+    if (!gate_.term_and_vote_are_durable()) return;
+    running_for->awaits_own_vote = false;
     running_for->votes.cast(who_.self, true);
     count_votes();
 }
 
 template <class Unused>
 inline void basic_consensus<Unused>::become_leader() noexcept {
-    RAFTKIT_ASSERT(hard_.voted_for == who_.self);
+    RAFTKIT_ASSERT(gate_.voted_for() == who_.self);
     RAFTKIT_ASSERT(!fence_.up());
     ++leaderships_;
     timer_.leader_found(now_, options_, random_);
@@ -238,22 +227,20 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     office.elected_at = now_;
     office.heartbeat_at = now_ + options_.heartbeat_interval;
     office.quorum_at = now_ + options_.election_timeout_min;
-    reply_ = {};
-    verified_ = {};
-    if (flow_.step != install_step::idle) {
-        snapshot_effects(cancel_accept{flow_.meta.id});
-        flow_.close();
+    reply_.reset();
+    if (snapshots_.install().step != install_step::idle) {
+        snapshot_effects(cancel_accept{snapshots_.install().meta.id});
+        snapshots_.cancel_install();
     }
     members_in_force();
-    log_cursor unapplied = apply_cursor_;
-    uncommitted_bytes_ = log_.tail().bytes_from(unapplied);
-    // A leader's first act is an entry of its own term: only with it can it commit (§5.4.2) and
-    // serve reads (§8).
+    uncommitted_bytes_ = apply_.unreleased_bytes(log_.tail());
+    // A leader first appends an entry of its own term. It needs that entry to commit older ones
+    // (Raft §5.4.2) and to serve reads (Raft §8).
     office.barrier = log_.last_index().next();
-    const log_id at{office.barrier, hard_.term};
+    const log_id at{office.barrier, gate_.term()};
     run_view made = builder_.append(at, entry_kind::barrier, {}, 0);
-    if (made.empty()) {  // out of memory: a leader without a barrier is of no use
-        become_follower(hard_.term, {});
+    if (made.empty()) {  // Out of memory.
+        become_follower(gate_.term(), {});
         return;
     }
     append_own(entry_kind::barrier, made);
@@ -261,7 +248,7 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     touch();
 }
 
-// Without contact to a majority for an election timeout a leader can't know whether it still leads.
+// CheckQuorum (thesis §6.2): a leader steps down after an election timeout without a quorum.
 template <class Unused>
 inline void basic_consensus<Unused>::check_quorum() noexcept {
     leader_state* office = leading();
@@ -272,14 +259,14 @@ inline void basic_consensus<Unused>::check_quorum() noexcept {
     // A candidate waits longer for votes than a leader waits for replies. A node with a slow
     // inbound link could therefore win every election, and never commit anything.
     if (alive == 0 && commit_ < office->barrier) timer_.hesitate(now_);
-    if (alive == 0) become_follower(hard_.term, {});
+    if (alive == 0) become_follower(gate_.term(), {});
 }
 
 template <class Unused>
 inline void basic_consensus<Unused>::fence(const fence_mark& mark) noexcept {
     fence_.raise(mark);
-    dirty_ |= fence_dirty;
-    if (!role_.template is<follower_state>()) become_follower(hard_.term, {});
+    gate_.on_fence_changed();
+    if (!role_.template is<follower_state>()) become_follower(gate_.term(), {});
     touch();
 }
 
@@ -287,8 +274,8 @@ template <class Unused>
 [[gnu::noinline]] inline void basic_consensus<Unused>::lift_fence() noexcept {
     const index_t stable = stable_.stable();
     const log_id durable{stable, log_.term_at(stable)};
-    if (!fence_.try_lift(durable, std::min(verified_, stable))) return;
-    dirty_ |= fence_dirty;
+    if (!fence_.try_lift(durable, reply_.match(stable))) return;
+    gate_.on_fence_changed();
     touch();
 }
 

@@ -111,7 +111,7 @@ inline void basic_consensus<Unused>::step_aside() noexcept {
     if (!leads() || !running()) return;
     awaits_log_ = stable_.stable() < log_.last_index();
     timer_.hesitate(now_);
-    become_follower(hard_.term, {});
+    become_follower(gate_.term(), {});
 }
 
 // If the successor lacks entries, it loses the election, and an ordinary election follows.

@@ -15,15 +15,15 @@ namespace core {
 // therefore not confirm a read, extend a lease or raise a match index.
 template <class Unused>
 inline bool basic_consensus<Unused>::heard(const peer_heard& batch) noexcept {
-    if (!running() || batch.term != hard_.term) return false;
+    if (!running() || batch.term != gate_.term()) return false;
     if (progress* each = peer(batch.peer)) {
         if (batch.accepted) each->heard_at = std::max(each->heard_at, batch.at);
         had_request_ |= !batch.accepted;
         status_stale_ = true;
         return false;
     }
-    if (!batch.accepted || !heard_ || batch.peer != leader()) return false;
-    heard_at_ = std::max(heard_at_, batch.at);
+    if (!batch.accepted || !contact_.is_established() || batch.peer != leader()) return false;
+    contact_.on_batched_heartbeat(batch.at);
     timer_.put_off_if_later(batch.at);
     return true;
 }
@@ -34,7 +34,7 @@ inline bool basic_consensus<Unused>::heard(const peer_heard& batch) noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::yield_to_pre_candidate(node_id from, log_id last) noexcept {
     if (role() == role_kind::pre_candidate && (last != log_.last() || from < who_.self))
-        become_follower(hard_.term, {});
+        become_follower(gate_.term(), {});
 }
 
 template <class Unused>
@@ -53,8 +53,8 @@ heartbeat_state basic_consensus<Unused>::update_idle(bool allowed, Reaches reach
     leader_state* office = leading();
     if (office == nullptr) {
         // The host's reply counts for CheckQuorum, so it has the conditions of flush_reply().
-        if (!leader() || !hard_is_durable() || !may_acknowledge()) return {};
-        return {kind::follower, leader(), hard_.term, commit_};
+        if (!leader() || !gate_.term_and_vote_are_durable() || !may_acknowledge()) return {};
+        return {kind::follower, leader(), gate_.term(), commit_};
     }
     // A new leader assumes that every peer is reachable. It would then read entries from the disk
     // for a dead peer with each heartbeat, and would never become idle.
@@ -69,7 +69,7 @@ heartbeat_state basic_consensus<Unused>::update_idle(bool allowed, Reaches reach
         office->heartbeat_at = idle ? office->quorum_at : now_;
     }
     if (!idle) return {};
-    return {kind::idle_leader, who_.self, hard_.term, commit_};
+    return {kind::idle_leader, who_.self, gate_.term(), commit_};
 }
 
 template <class Unused>
@@ -77,7 +77,7 @@ inline bool basic_consensus<Unused>::has_nothing_to_do(leader_state& office) con
     const index_t last = log_.last_index();
     const instant quiet_since = std::max(last_request_at_, office.elected_at);
     if (!options_.check_quorum || now_ < quiet_since + options_.election_timeout_min) return false;
-    if (applied_ < last || !office.reads.empty() || office.transfer || office.resigning)
+    if (apply_.applied() < last || !office.reads.empty() || office.transfer || office.resigning)
         return false;
     for (progress& each : office.peers) {
         if (each.leaving) return false;
@@ -107,10 +107,9 @@ inline void basic_consensus<Unused>::release_memory() noexcept {
     builder_.end_batch();
     count_in_host(leads() && commit_ < log_.last_index() ? uncommitted_bytes_ : 0);
     (filling_ == turns_ ? turns_[1] : turns_[0]).loads.clear();
-    // Messages are held back mainly during elections, so this capacity is seldom needed again.
-    if (held_.empty() && held_.capacity() != 0) held_ = {};
+    gate_.release_memory();
     if (log_.tail().empty()) return;
-    index_t unneeded = std::min(stable_.stable(), applied_);
+    index_t unneeded = std::min(stable_.stable(), apply_.applied());
     const leader_state* office = leading();
     if (office != nullptr && !shared_->is_above_resident_limit()) {
         for (const progress& each : office->peers) {

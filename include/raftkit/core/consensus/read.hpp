@@ -17,9 +17,7 @@ inline result<void> basic_consensus<Unused>::read(request_id id, bool lease_allo
     had_request_ = true;
     if (lease_allowed && options_.lease_reads && !office->lease_revoked && !office->transfer &&
         commit_ >= office->barrier && office->reads.leased()) {
-        const instant until =
-            office->reads.lease_from() + lease_timeout_ - options_.lease_drift_max;
-        if (now_ < until) {
+        if (now_ < contact_.lease_end(office->reads.lease_from(), options_)) {
             out().reads.push_back({id, commit_, {}});
             out().has |= effects::reading;
             return {};

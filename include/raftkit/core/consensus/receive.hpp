@@ -1,6 +1,6 @@
 #pragma once
-// Messages from peers. Nothing in them is trusted: ids, terms, lengths and checksums are judged
-// first, and what fails is counted and dropped.
+// The receivers of Raft's RPCs and their replies. Ids, terms, lengths and checksums are validated
+// first, and an invalid message is counted and dropped.
 
 #include <raftkit/core/consensus.hpp>
 
@@ -48,14 +48,10 @@ inline bool basic_consensus<Unused>::receive_progress(node_id from, u64 bytes) n
         status_stale_ |= each->activity.add(bytes, now_, each->heard_at, options_);
         return false;
     }
-    if (!heard_ || from != leader()) return false;
-    if (!leader_activity_.add(bytes, now_, heard_at_, options_)) return false;
+    if (!contact_.is_established() || from != leader()) return false;
+    if (!contact_.on_bytes(bytes, now_, options_)) return false;
     timer_.put_off(now_);
-    if (now_ >= std::max(heard_at_, keepalive_at_) + options_.heartbeat_interval) {
-        keepalive_at_ = now_;
-        reply_.due = true;
-        stir();
-    }
+    if (reply_.schedule_keepalive(now_, contact_.heard_at(), options_.heartbeat_interval)) stir();
     return true;
 }
 
@@ -80,20 +76,20 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
     vote_reply reply;
     reply.round = asked.round;
     reply.pre = asked.pre;
-    reply.term = hard_.term;
-    // A transfer breaks stickiness, but only for those who may be handed the lead (scenario A14).
+    reply.term = gate_.term();
+    // A leadership transfer to a voter overrides the promise to the leader (scenario A14).
     const bool forced = asked.forced && members_.latest().votes(from);
-    const bool kept_by_leader = sticky() && !forced;
+    const bool kept_by_leader = denies_votes() && !forced;
     if (asked.pre) {
         // A PreVote changes neither the term, the vote nor the timer (known bug 4).
-        reply.granted = asked.term > hard_.term && !kept_by_leader && may_vote() &&
-                        at_least_as_new_as_ours(asked.last);
+        reply.granted =
+            asked.term > gate_.term() && !kept_by_leader && may_vote() && is_up_to_date(asked.last);
         if (reply.granted) reply.term = asked.term;
         if (reply.granted && shared_ != nullptr) yield_to_pre_candidate(from, asked.last);
-        return send_held(from, now_stamp(), reply);
+        return send_when_durable(from, reply);
     }
-    if (asked.term < hard_.term || kept_by_leader) return send_held(from, now_stamp(), reply);
-    if (asked.term > hard_.term) {
+    if (asked.term < gate_.term() || kept_by_leader) return send_when_durable(from, reply);
+    if (asked.term > gate_.term()) {
         if (leader_state* office = leading(); office != nullptr && office->transfer) {
             const bool handed_over = office->transfer->target == from;
             end_transfer(handed_over
@@ -102,18 +98,19 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
         }
         become_follower(asked.term, {});
     }
-    reply.term = hard_.term;
-    const bool free = !hard_.voted_for || hard_.voted_for == from;
+    reply.term = gate_.term();
+    // Each term has one vote, which goes only to a candidate with an up-to-date log.
+    const bool free = !gate_.voted_for() || gate_.voted_for() == from;
     const bool follows = role_.template is<follower_state>() && !leader();
-    if (free && follows && may_vote() && at_least_as_new_as_ours(asked.last)) {
+    if (free && follows && may_vote() && is_up_to_date(asked.last)) {
         reply.granted = true;
-        if (hard_.voted_for != from) {
-            hard_.voted_for = from;
-            hard_changed();
+        if (gate_.voted_for() != from) {
+            gate_.vote_for(from);
+            touch();
         }
         timer_.restart(now_, options_, random_);
     }
-    send_held(from, now_stamp(), reply);
+    send_when_durable(from, reply);
 }
 
 // Handles the reply to RequestVote or PreVote.
@@ -121,47 +118,46 @@ template <class Unused>
 inline void basic_consensus<Unused>::handle_request_vote_reply(node_id from,
                                                                const vote_reply& answer) noexcept {
     candidate_state* running_for = campaigning();
-    // A refusal from a later term ends any campaign: the term is taken over, the vote is not (known
-    // bugs 5, 6).
-    if (!answer.granted && answer.term > hard_.term) return become_follower(answer.term, {});
+    // A denial from a later term ends any campaign. It never sets the vote (known bugs 5, 6).
+    if (!answer.granted && answer.term > gate_.term()) return become_follower(answer.term, {});
     if (running_for == nullptr) return;
     if (answer.pre != running_for->pre || answer.round != running_for->round)
-        return;  // known bug 3
+        return;  // The reply belongs to an earlier campaign (known bug 3).
     if (!members_.latest().votes(from)) return reject();
-    const term_t asked = running_for->pre ? hard_.term.next() : hard_.term;
+    const term_t asked = running_for->pre ? gate_.term().next() : gate_.term();
     if (answer.granted && answer.term != asked) return reject();  // known bug 2
     running_for->votes.cast(from, answer.granted);
     count_votes();
 }
 
-// A message only a leader sends. Returns false if it must not be looked at.
+// Accepts the sender of an AppendEntries or InstallSnapshot as the leader. Returns false if the
+// message must be ignored.
 template <class Unused>
 inline bool basic_consensus<Unused>::follow(node_id from, term_t term) noexcept {
     const auto* leads_us = role_.template get_if<follower_state>();
-    const bool known = leads_us != nullptr && leads_us->leader == from && term == hard_.term;
-    if (!known && !follow_anew(from, term)) return false;
-    heard_ = true;
-    heard_at_ = now_;
+    const bool known = leads_us != nullptr && leads_us->leader == from && term == gate_.term();
+    if (!known && !follow_new_leader(from, term)) return false;
+    contact_.on_message(now_);
     timer_.put_off(now_);
     return true;
 }
 
 template <class Unused>
-[[gnu::noinline]] inline bool basic_consensus<Unused>::follow_anew(node_id from,
-                                                                   term_t term) noexcept {
-    if (term < hard_.term) return false;
-    if (leads() && term == hard_.term) {  // two leaders in one term: somebody lies
+[[gnu::noinline]] inline bool basic_consensus<Unused>::follow_new_leader(node_id from,
+                                                                         term_t term) noexcept {
+    if (term < gate_.term()) return false;
+    if (leads() && term == gate_.term()) {  // A term cannot have two leaders.
         reject();
         return false;
     }
     const auto* following = role_.template get_if<follower_state>();
-    if (term > hard_.term || following == nullptr || following->leader != from) {
-        if (following != nullptr && term == hard_.term && following->leader) {
+    if (term > gate_.term() || following == nullptr || following->leader != from) {
+        if (following != nullptr && term == gate_.term() && following->leader) {
             reject();
             return false;
         }
         if (leader_state* office = leading(); office && office->transfer)
-            if (office->transfer->target == from) end_transfer({});  // it leads: as was asked
+            if (office->transfer->target == from) end_transfer({});  // The transfer has succeeded.
         become_follower(term, from);
         timer_.leader_found(now_, options_, random_);
         record_campaign(from);
@@ -169,30 +165,29 @@ template <class Unused>
     return true;
 }
 
-// Handles AppendEntries (Raft §5.3). flush_reply() sends the reply.
+// Handles AppendEntries (Raft §5.3). The steps are numbered as in Figure 2, and flush_reply() sends
+// the reply.
 template <class Unused>
 inline void basic_consensus<Unused>::handle_append_entries(node_id from,
                                                            const append_request& request) noexcept {
-    if (request.term < hard_.term) {
-        append_reply stale;  // tells an old leader that its term is over
-        stale.term = hard_.term;
+    // Step 1: reject a request from an earlier term. The reply makes its sender step down.
+    if (request.term < gate_.term()) {
+        append_reply stale;
+        stale.term = gate_.term();
         stale.rejected = request.previous.index;
-        return send_held(from, now_stamp(), stale);
+        return send_when_durable(from, stale);
     }
     if (from != leader() && !accepts_leader(from, request)) return reject();
     if (!follow(from, request.term)) return;
     stir();
-    leaders_commit_ = request.commit;
-    reply_.read_round = std::max(reply_.read_round, request.read_round);
-    if (request.entries.empty() || request.read_round > reply_.answered_round) reply_.due = true;
-    if (flow_.past_return()) return;  // the log is about to be replaced
-    take_entries(request);
+    reply_.on_request(request);
+    if (snapshots_.blocks_append()) return;  // The leader will send the entries again.
+    check_and_append(request);
 }
 
-// Log matching (Raft §5.3): believes the entries only if ours agrees with the leader's just before
-// them.
+// Validates the entries, and appends them if the logs match just before them.
 template <class Unused>
-inline void basic_consensus<Unused>::take_entries(const append_request& request) noexcept {
+inline void basic_consensus<Unused>::check_and_append(const append_request& request) noexcept {
     run_view entries = request.entries;
     const log_id previous = request.previous;
     bool has_members = false;
@@ -205,59 +200,58 @@ inline void basic_consensus<Unused>::take_entries(const append_request& request)
             check_run(entries.span(), entries.first, entries.term, entries.count);
         if (!found.sound) return reject();
         has_members = found.has_members;
-        entries.commands_only = found.commands_only;  // whatever its sender says
+        entries.commands_only = found.commands_only;  // The sender's flag is not trusted.
     }
-    if (previous.index < log_.base().index) return take_above_base(request, entries, has_members);
+    if (previous.index < log_.base().index) return append_above_base(request, entries, has_members);
+    // Step 2: the log must contain the previous entry. By induction, all earlier ones then match.
     if (log_.term_at(previous.index) != previous.term || previous.index > log_.last_index())
-        return refuse_append(previous.index, previous.term);
-    take_sound(entries, previous.index, request.commit, has_members);
+        return reject_append(previous.index, previous.term);
+    append_matching(entries, previous.index, request.commit, has_members);
 }
 
-// What lies at or below the base is committed and equal (known bug 56): only the part above counts.
+// Skips the entries up to the base, which are committed and therefore match (known bug 56).
 template <class Unused>
-[[gnu::noinline]] inline void basic_consensus<Unused>::take_above_base(
+[[gnu::noinline]] inline void basic_consensus<Unused>::append_above_base(
     const append_request& request, const run_view& entries, bool has_members) noexcept {
     const index_t base = log_.base().index;
     if (entries.empty() || entries.last() <= base) {
         const index_t last = entries.empty() ? request.previous.index : entries.last();
-        verified_ = std::max(verified_, std::min(last, base));
-        reply_.due = true;
+        reply_.on_match(std::min(last, base));
+        reply_.schedule();
         return;
     }
-    // The run holds the entry at the base as well, so it has the base's term, or its leader lies.
+    // The run includes the entry at the base, so it must have the base's term.
     if (entries.term != log_.base().term) return reject();
-    take_sound(entries.slice(base.next(), entries.last()), base, request.commit, has_members);
+    append_matching(entries.slice(base.next(), entries.last()), base, request.commit, has_members);
 }
 
-// They are sound and connect to our log, behind `previous`.
+// Requires that the entries are valid, and that the log matches the leader's up to `previous`.
 template <class Unused>
-[[gnu::always_inline]] inline void basic_consensus<Unused>::take_sound(const run_view& entries,
-                                                                       index_t previous,
-                                                                       index_t commit,
-                                                                       bool has_members) noexcept {
-    // A full tail waits for the machine, which frees it. Entries that are not committed yet don't:
-    // only what this leader sends can commit or replace them, and its own limits bound them.
-    const bool machine_lags = applied_ < std::min(commit_, stable_.stable());
+[[gnu::always_inline]] inline void basic_consensus<Unused>::append_matching(
+    const run_view& entries, index_t previous, index_t commit, bool has_members) noexcept {
+    // A full tail drops new entries only if the state machine can free memory. Uncommitted entries
+    // need further messages to be committed or replaced, and the leader's limits bound their size.
+    const bool machine_lags = apply_.applied() < durable_commit();
     const bool full =
         log_.tail().block_bytes_held() > options_.tail_bytes_max || host_memory_is_full();
     if (full && machine_lags && !entries.empty()) return;
     const index_t matched = entries.empty() ? previous : entries.last();
-    // Not stored: a peer that lies about committed entries. Ours are not what it sent.
     if (!entries.empty() && !store_entries(entries, has_members)) return reject();
-    verified_ = std::max(verified_, matched);
-    // Only what is known to match may be committed (known bug 18).
+    reply_.on_match(matched);
+    // Step 5: advance the commit index, but only over matching entries (known bug 18).
     raise_commit(std::min(commit, matched));
-    if (std::min(verified_, stable_.stable()) > reply_.acked) reply_.due = true;
-    if (!entries.empty() && matched <= stable_.stable()) reply_.due = true;
+    reply_.schedule_if_advanced(stable_.stable());
+    if (!entries.empty() && matched <= stable_.stable()) reply_.schedule();
     if (fence_.up()) lift_fence();
 }
 
-// Cuts a repeated prefix, truncates from the first conflict only, appends the rest (known bug 17).
-// Returns false if they contradict what is committed.
+// Steps 3 and 4: skips the entries that the log has, truncates it at the first conflict, and
+// appends the rest. A delayed request therefore removes nothing (known bug 17). Returns false if
+// the entries contradict committed ones.
 template <class Unused>
 inline bool basic_consensus<Unused>::store_entries(const run_view& entries,
                                                    bool has_members) noexcept {
-    if (entries.first > log_.last_index() && !has_members) {  // nearly always
+    if (entries.first > log_.last_index() && !has_members) {  // The common case.
         log_.append(entries);
         return true;
     }
@@ -273,16 +267,15 @@ template <class Unused>
     if (overlap >= entries.first) {
         fresh = std::min(log_.terms().first_other(entries.first, entries.term), overlap.next());
     }
-    if (fresh > entries.last()) return true;  // nothing new
+    if (fresh > entries.last()) return true;  // The log has all of them.
     if (fresh <= last) {
-        // A committed entry never conflicts; a leader that says so lost it or lies (known bug 50).
+        // Committed entries are never truncated. Only a faulty leader requests that (known bug 50).
         if (fresh <= commit_ || fresh <= log_.base().index) return false;
         const ticket lent = stable_.issued();
         log_.truncate(fresh, lent);
         stable_.truncate(fresh);
         if (members_.truncate(fresh)) members_in_force();
         if (persist_cursor_.index > fresh) persist_cursor_ = {fresh, 0, 0, 0};
-        if (apply_cursor_.index > fresh) apply_cursor_ = {fresh, 0, 0, 0};
     }
     if (fresh == entries.first) {
         log_.append(entries);
@@ -294,9 +287,9 @@ template <class Unused>
     for (const entry_view entry : entries) {
         if (entry.kind != entry_kind::membership || entry.at.index < fresh) continue;
         result<configuration> next = decode_configuration(entry.body);
-        if (!next) continue;  // check_run decoded it already
+        if (!next) continue;  // check_run() has validated the entry.
         next->index = entry.at.index;
-        forget_namesakes(members_.latest(), *next);
+        if (directories_.forget_namesakes(members_.latest(), *next)) book_changed();
         members_.append(std::move(*next));
         changed = true;
     }
@@ -308,14 +301,10 @@ template <class Unused>
 }
 
 template <class Unused>
-[[gnu::noinline]] inline void basic_consensus<Unused>::refuse_append(index_t previous,
+[[gnu::noinline]] inline void basic_consensus<Unused>::reject_append(index_t previous,
                                                                      term_t term) noexcept {
-    reply_.due = true;
-    reply_.refuses = true;
-    reply_.rejected = previous;
-    // Our newest entry that can still be the leader's: it skips whole terms at once (Raft §5.3,
-    // last paragraph).
-    reply_.conflict = log_.terms().last_not_above(previous.previous(), term);
+    // The hint lets the leader skip entire terms (Raft §5.3, last paragraph).
+    reply_.on_mismatch(previous, log_.terms().last_not_above(previous.previous(), term));
 }
 
 template <class Unused>
@@ -326,33 +315,23 @@ inline void basic_consensus<Unused>::raise_commit(index_t to) noexcept {
     if (commit_ > before) members_committed(before);
 }
 
-// One reply a poll: a watermark of what is durable and equal to the leader's log. It can't
-// acknowledge an entry that was overwritten since, because both halves of the minimum are lowered
-// by truncation.
+// Sends the reply to AppendEntries. The term must be durable first, or the node could follow an
+// older leader after a crash, and overwrite the entries that it has acknowledged.
 template <class Unused>
 inline void basic_consensus<Unused>::flush_reply() noexcept {
-    if (!hard_is_durable()) return;
+    if (!gate_.term_and_vote_are_durable()) return;
     const node_id to = leader();
-    if (!to || leads() || !may_acknowledge()) {
-        reply_.due = reply_.refuses = false;
-        return;
-    }
-    const index_t match = std::min(verified_, stable_.stable());
-    const index_t rejected = reply_.refuses ? reply_.rejected : index_t{};
-    const log_id conflict = reply_.refuses ? reply_.conflict : log_id{};
-    send_now<append_reply>(to, hard_.term, match, rejected, conflict, reply_.read_round);
-    reply_.answered_round = reply_.read_round;
-    reply_.acked = match;
-    reply_.due = reply_.refuses = false;
+    if (!to || leads() || !may_acknowledge()) return reply_.cancel();
+    send_now<append_reply>(to, reply_.take(gate_.term(), stable_.stable()));
 }
 
 // Handles the reply to AppendEntries, which also confirms a ReadIndex round (thesis §6.4).
 template <class Unused>
 inline void basic_consensus<Unused>::handle_append_entries_reply(
     node_id from, const append_reply& reply) noexcept {
-    if (reply.term > hard_.term) return become_follower(reply.term, {});
+    if (reply.term > gate_.term()) return become_follower(reply.term, {});
     leader_state* office = leading();
-    if (office == nullptr || reply.term < hard_.term) return;
+    if (office == nullptr || reply.term < gate_.term()) return;
     progress* each = peer(from);
     if (each == nullptr) return reject();
     if (reply.match > log_.last_index() || reply.read_round > office->reads.round())
@@ -365,7 +344,7 @@ inline void basic_consensus<Unused>::handle_append_entries_reply(
         confirm_reads();
     }
     if (each->is_snapshotting()) {
-        // It caught up by itself (scenario D81): the shipment is not needed any more.
+        // The follower has caught up without the snapshot (scenario D81).
         if (reply.match >= log_.base().index && each->accept(reply.match)) {
             snapshot_effects(cancel_ship{from});
             each->become_probing(reply.match.next());
@@ -374,7 +353,7 @@ inline void basic_consensus<Unused>::handle_append_entries_reply(
         return;
     }
     if (reply.rejected) {
-        // It refuses this one and still tells what it has: it will not say that again soon.
+        // A rejection also carries a match index, which the follower may not repeat soon.
         if (each->accept(reply.match)) try_commit();
         const log_id ours = log_.terms().last_not_above(reply.conflict.index, reply.conflict.term);
         each->refuse(reply.rejected, std::min(ours.index, reply.conflict.index));
@@ -385,7 +364,7 @@ inline void basic_consensus<Unused>::handle_append_entries_reply(
     if (!rose && reply.match == each->match() && reply.match.next() == each->next())
         each->probe_answered();
     if (rose && reply.match > commit_) try_commit();
-    if (each->next() <= log_.last_index()) touch();  // the window has room again
+    if (each->next() <= log_.last_index()) touch();  // The send window has space again.
     if (office->transfer) advance_transfer();
 }
 
@@ -393,8 +372,8 @@ inline void basic_consensus<Unused>::handle_append_entries_reply(
 template <class Unused>
 inline void basic_consensus<Unused>::handle_timeout_now(node_id from,
                                                         const timeout_now& order) noexcept {
-    if (order.term != hard_.term || from != leader()) return;
-    if (!may_campaign()) return;  // a learner never leaves follower by any door (known bug 9)
+    if (order.term != gate_.term() || from != leader()) return;
+    if (!may_campaign()) return;  // Even TimeoutNow cannot make a learner campaign (known bug 9).
     campaign(true);
 }
 

@@ -21,14 +21,15 @@ inline result<void> basic_consensus<Unused>::may_propose(entry_kind kind,
         return error{errc::too_large, 0, detail::core_errors.command_too_large, bytes};
     // With everything applied nothing frees the tail but the next entry: one block may be larger
     // than the limit.
-    if (log_.tail().block_bytes_held() > options_.tail_bytes_max && applied_ < log_.last_index()) {
+    if (log_.tail().block_bytes_held() > options_.tail_bytes_max &&
+        apply_.applied() < log_.last_index()) {
         return error{errc::busy, 0, detail::core_errors.tail_full};
     }
     // A clock entry is a barrier that directly precedes its command. If it counted as a backlog, a
     // group with timers would accept nothing for as long as other groups hold the memory.
     const bool follows_clock_entry = ends_with_barrier_ && kind != entry_kind::barrier;
     if (host_memory_is_full() &&
-        (follows_clock_entry ? applied_.next() : applied_) < log_.last_index())
+        (follows_clock_entry ? apply_.applied().next() : apply_.applied()) < log_.last_index())
         return error{errc::busy, 0, detail::core_errors.host_memory_full};
     return {};
 }
@@ -56,7 +57,7 @@ inline result<log_id> basic_consensus<Unused>::append_copy(entry_kind kind, byte
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
         return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     }
-    const log_id at{log_.last_index().next(), hard_.term};
+    const log_id at{log_.last_index().next(), gate_.term()};
     run_view made = builder_.append(at, kind, command, unix_ns, frame);
     if (made.empty()) return error{errc::busy, 0, "core.propose: out of memory"};
     append_own(kind, made);
@@ -79,7 +80,7 @@ inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer c
     if (uncommitted_bytes_ + command.size() > options_.uncommitted_bytes_max) {
         return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     }
-    const log_id at{log_.last_index().next(), hard_.term};
+    const log_id at{log_.last_index().next(), gate_.term()};
     block* owner = command.owner();
     std::byte* record = owner->bytes() + (start - owner->bytes()) - before;
     if (stamp_bytes != 0) store_le(record + record_header_bytes, unix_ns);
@@ -110,9 +111,9 @@ inline effects& basic_consensus<Unused>::take_effects() noexcept {
     work_ = false;
     if (running()) {
         if (peers_due_) flush_leader();
-        if (dirty_ || persist_cursor_.index <= log_.last_index()) flush_persist();
-        if (reply_.due) flush_reply();
-        if (handed_ < std::min(commit_, stable_.stable())) flush_apply();
+        if (gate_.has_changes() || persist_cursor_.index <= log_.last_index()) flush_persist();
+        if (reply_.is_due()) flush_reply();
+        if (apply_.released() < durable_commit()) flush_apply();
     }
     turn& full = *filling_;
     filling_ = filling_ == turns_ ? turns_ + 1 : turns_;
@@ -155,7 +156,7 @@ inline progress* basic_consensus<Unused>::peer(node_id id) noexcept {
 
 template <class Unused>
 inline void basic_consensus<Unused>::peer_changed(node_id id, bool reachable) noexcept {
-    if (reachable && std::exchange(founding_pause_, {}).ns != 0) introduce_at_ = now_;
+    if (reachable) bootstrap_.on_peer_connected(now_);
     progress* each = peer(id);
     if (each == nullptr || !running()) return;
     each->reachable = each->present = reachable;
@@ -202,7 +203,7 @@ template <class Unused>
     if (round_begins) confirm_reads();
     if (office->resigning) {
         for (progress& each : office->peers) send_heartbeat(*office, each);
-        become_follower(hard_.term, {});
+        become_follower(gate_.term(), {});
         return;
     }
     if (!office->leaving) return;
@@ -250,7 +251,7 @@ inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& 
     const index_t base = log_.base().index;
     // The log no longer reaches the peer. Even with a full window: if what is in flight was lost,
     // no refusal can say so, because there is no position left that a heartbeat could ask about.
-    const bool out_of_reach = each.next() <= base && has_state_to_ship();
+    const bool out_of_reach = each.next() <= base && snapshots_.has_state_to_ship();
     if (out_of_reach && each.reachable && !each.is_snapshotting()) each.become_snapshotting();
     for (;;) {
         const bool entries = each.next() <= log_.last_index();
@@ -302,7 +303,7 @@ inline void basic_consensus<Unused>::send_append(leader_state& office, progress&
         return send_empty_probe(office, each);
     }
     const index_t before = entries.first.previous();
-    send_now<append_request>(each.id, hard_.term, log_id{before, log_.term_at(before)}, commit_,
+    send_now<append_request>(each.id, gate_.term(), log_id{before, log_.term_at(before)}, commit_,
                              log_.last_index(), office.reads.round(), entries);
     each.told_commit = std::min(commit_, entries.empty() ? before : entries.last());
     each.sent(entries, now_);
@@ -326,7 +327,7 @@ inline void basic_consensus<Unused>::send_heartbeat(leader_state& office, progre
     const index_t last = std::max(known, asked_for);
     log_id previous;
     if (last >= log_.base().index) previous = {last, log_.term_at(last)};
-    send_now<append_request>(each.id, hard_.term, previous, commit_, log_.last_index(),
+    send_now<append_request>(each.id, gate_.term(), previous, commit_, log_.last_index(),
                              office.reads.round(), run_view{});
     each.told_commit = std::max(each.told_commit, std::min(commit_, previous.index));
 }
@@ -371,29 +372,14 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
                                             std::span<const run> entries) noexcept {
     if (!running()) return;
     touch();
-    if (id == apply_load_) {
-        apply_load_ = {};
-        if (status) return stop(status);  // our own log can't be read: nothing more may be applied
-        // Asked for before an install: its state holds these entries, or they are asked for again.
-        if (opening_restore_ || flow_.pauses_apply()) return;
-        for (const run& each : entries) {
-            const run_view& view = each.view();
-            if (view.first != handed_.next() || log_.term_at(view.first) != view.term) break;
-            const index_t limit = std::min(commit_, stable_.stable());
-            if (view.first > limit) break;
-            const run_view fits = view.slice(view.first, std::min(view.last(), limit));
-            replayed_.push_back(run(fits));
-            handed_out(out().apply.emplace_back(fits));
-        }
-        apply_cursor_ = {handed_.next(), 0, 0, 0};
-        return;
-    }
+    if (id == apply_.pending_load()) return apply_loaded(status, entries);
     leader_state* office = leading();
     if (office == nullptr) return;
     for (progress& each : office->peers) {
         if (!each.loading || each.load != id) continue;
         each.loading = false;
-        if (status.code == errc::compacted && has_state_to_ship() && !each.is_snapshotting())
+        if (status.code == errc::compacted && snapshots_.has_state_to_ship() &&
+            !each.is_snapshotting())
             each.become_snapshotting();
         each.load_paused = bool(status);  // asked again at the next heartbeat
         count_failed_loads(each, status);
@@ -423,7 +409,7 @@ template <class Unused>
     const u64 reached = office->voters.agreed(
         stable_.stable().value, [&](u8 at) { return office->peers[at].match().value; });
     const index_t to{std::min(reached, log_.last_index().value)};
-    if (to <= commit_ || log_.term_at(to) != hard_.term) return;
+    if (to <= commit_ || log_.term_at(to) != gate_.term()) return;
     const index_t before = commit_;
     commit_ = to;
     stir();

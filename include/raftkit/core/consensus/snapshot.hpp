@@ -1,5 +1,6 @@
 #pragma once
-// Snapshots as the core sees them: positions, gates and when the log may shrink (Raft §7).
+// InstallSnapshot and log compaction (Raft §7). The core decides when a snapshot may replace the
+// state and when the log may shrink. The node transfers and stores the chunks.
 
 #include <raftkit/core/consensus.hpp>
 
@@ -19,89 +20,74 @@ inline void basic_consensus<Unused>::answer_offer(install_status status, snapsho
                                                   index_t match, node_id to) noexcept {
     if (!to || to == who_.self || !may_acknowledge()) return;
     snapshot_done done;
-    done.term = hard_.term;
+    done.term = gate_.term();
     done.id = id;
     done.status = status;
     done.match = match;
-    done.steps = flow_.steps;
-    send_held(to, now_stamp(), done);
+    done.steps = snapshots_.install().steps;
+    send_when_durable(to, done);
     touch();
 }
 
-// At or below it a snapshot brings nothing. For a machine without a state it brings all, if the log
-// goes on from it.
+// A snapshot at or below the commit index could move the state machine backwards. A state machine
+// that has lost its state accepts any snapshot from which the log continues.
 template <class Unused>
 inline index_t basic_consensus<Unused>::install_floor() const noexcept {
-    return flow_.machine_lost ? log_.base().index.previous() : commit_;
+    return snapshots_.needs_install() ? log_.base().index.previous() : commit_;
 }
 
 // Handles InstallSnapshot (Raft §7). The host fetches the chunks if the offer is accepted.
 template <class Unused>
 inline void basic_consensus<Unused>::handle_install_snapshot(node_id from,
                                                              const snapshot_offer& offer) noexcept {
-    if (offer.term < hard_.term) {
+    if (offer.term < gate_.term()) {
         append_reply stale;
-        stale.term = hard_.term;
-        return send_held(from, now_stamp(), stale);
+        stale.term = gate_.term();
+        return send_when_durable(from, stale);
     }
     if (!follow(from, offer.term)) return;
     result<snapshot_meta> meta = decode_snapshot_meta(offer.meta.bytes());
-    if (!meta || meta->id != offer.id || meta->id.at.term > hard_.term ||
+    if (!meta || meta->id != offer.id || meta->id.at.term > gate_.term() ||
         meta->members.members.empty()) {
         return reject();
     }
-    // As entries that contradict committed ones (known bug 50).
+    // A snapshot must not contradict a committed entry (known bug 50).
     const index_t at = offer.id.at.index;
     const bool known = at >= log_.base().index && at <= commit_;
     if (known && log_.term_at(at) != offer.id.at.term) return reject();
-    weigh_offer(
+    consider_offer(
         {from, offer.term, std::move(*meta), offer.manifest.keep(), offer.first, offer.credit});
 }
 
 template <class Unused>
-inline void basic_consensus<Unused>::weigh_offer(accept_snapshot offer) noexcept {
+inline void basic_consensus<Unused>::consider_offer(accept_snapshot offer) noexcept {
     const snapshot_id id = offer.meta.id;
     const node_id from = offer.from;
-    const index_t durable = std::min(commit_, stable_.stable());
+    const index_t durable = durable_commit();
     if (id.at.index <= std::min(install_floor(), durable)) {
         return answer_offer(install_status::already_have, id, durable, from);
     }
-    if (flow_.step >= install_step::filled && !flow_.is(id)) {
-        return answer_offer(install_status::installing, id, {}, from);
-    }
-    // Its end will be told; meanwhile this keeps it, and the log behind it, at the leader.
-    if (flow_.is(id) && flow_.step >= install_step::stored) {
-        return answer_offer(install_status::installing, id, {}, from);
-    }
-    if (opening_restore_) return answer_offer(install_status::installing, id, {}, from);
-    if (!hard_is_durable()) {  // the leader's term first; the chunks behind the offer are lost
-        offer.credit = 0;
-        early_offer_ = std::move(offer);
-        return;
-    }
-    // Which of two offers is fetched is the receiver's business; snapshot_received() tells which
-    // one came.
-    if (flow_.step == install_step::idle) {
-        flow_.meta = offer.meta;
-        flow_.step = install_step::fetching;
-    }
-    flow_.from = from;
+    // This reply makes the leader keep the snapshot, and the log after it, until the install ends.
+    if (!snapshots_.may_fetch(id)) return answer_offer(install_status::installing, id, {}, from);
+    // A stored snapshot with a higher term than the hard state would look like corruption.
+    if (!gate_.term_and_vote_are_durable()) return snapshots_.defer_offer(std::move(offer));
+    snapshots_.begin_fetch(offer.meta, from);
     snapshot_effects(std::move(offer));
 }
 
-// Its term is durable now, unless there is a newer one.
+// Reconsiders an offer that was waiting for the disk, unless its sender no longer leads.
 template <class Unused>
-inline void basic_consensus<Unused>::take_early_offer() noexcept {
-    accept_snapshot offer = *std::exchange(early_offer_, std::nullopt);
-    if (offer.term == hard_.term && offer.from == leader()) weigh_offer(std::move(offer));
+inline void basic_consensus<Unused>::resume_deferred_offer() noexcept {
+    accept_snapshot offer = snapshots_.take_deferred_offer();
+    if (offer.term == gate_.term() && offer.from == leader()) consider_offer(std::move(offer));
 }
 
 // Handles the reply to InstallSnapshot.
 template <class Unused>
 inline void basic_consensus<Unused>::handle_install_snapshot_reply(
     node_id from, const snapshot_done& done) noexcept {
-    if (done.term > hard_.term) return become_follower(done.term, {});
-    if (leading() == nullptr || done.term < hard_.term) return;
+    if (done.term > gate_.term()) return become_follower(done.term, {});
+    if (leading() == nullptr || done.term < gate_.term()) return;
     progress* each = peer(from);
     if (each == nullptr) return reject();
     each->heard_at = now_;
@@ -119,8 +105,7 @@ inline void basic_consensus<Unused>::handle_install_snapshot_reply(
         advance_transfer();
         return;
     }
-    // Refused or failed: a refusal never moves match. `installing` and `busy` leave the shipment as
-    // it is.
+    // A failure never raises the match index. `installing` and `busy` let the transfer continue.
     if (done.status == install_status::installing || done.status == install_status::busy) return;
     cancel_shipment(*each);
 }
@@ -135,30 +120,30 @@ inline void basic_consensus<Unused>::ship_ended(node_id to, snapshot_id, errc) n
 
 template <class Unused>
 inline bool basic_consensus<Unused>::admits(node_id from, term_t term, snapshot_id) const noexcept {
-    if (!running() || term != hard_.term) return false;
+    if (!running() || term != gate_.term()) return false;
     if (const leader_state* office = leading()) {
         for (const progress& each : office->peers) {
             if (each.id == from) return true;
         }
         return false;
     }
-    return flow_.step == install_step::fetching &&
+    return snapshots_.install().step == install_step::fetching &&
            (from == leader() || members_.latest().find(from) != nullptr);
 }
 
 template <class Unused>
 inline bool basic_consensus<Unused>::lets_fetch(node_id from, term_t term) const noexcept {
-    return running() && term == hard_.term && members_.latest().find(from) != nullptr;
+    return running() && term == gate_.term() && members_.latest().find(from) != nullptr;
 }
 
-// The configuration at a captured index, never the newest one (known bug 37).
+// A snapshot stores the configuration at its own index, never the latest one (known bug 37).
 template <class Unused>
 inline result<snapshot_basis> basic_consensus<Unused>::basis_at(index_t at) const noexcept {
-    if (at > applied_ || at > stable_.stable() || flow_.machine_lost)
+    if (at > apply_.applied() || at > stable_.stable() || snapshots_.needs_install())
         return error{errc::not_applied, 0, "core.basis_at", at.value};
     if (at < log_.base().index) return error{errc::compacted, 0, "core.basis_at", at.value};
-    // A node that joined without a list knows none before the first membership entry: such a
-    // snapshot would be useless to everybody, itself included.
+    // A node that was added knows no configuration before the first membership entry, and no node
+    // could start from a snapshot without one.
     const configuration& members = members_.at(at);
     if (members.members.empty()) return error{errc::not_member, 0, "core.basis_at", at.value};
     return snapshot_basis{{at, log_.term_at(at)}, members};
@@ -166,131 +151,109 @@ inline result<snapshot_basis> basic_consensus<Unused>::basis_at(index_t at) cons
 
 template <class Unused>
 inline void basic_consensus<Unused>::snapshot_published(const snapshot_meta& meta) noexcept {
-    if (!newest_ || older(newest_->id, meta.id)) newest_ = meta;
+    snapshots_.on_published(meta);
     touch();
 }
 
-// While the machine is being replaced only one that is overwritten in place can fail.
+// Reports the failure of an install to the leader.
 template <class Unused>
 inline void basic_consensus<Unused>::accept_failed(snapshot_id id, install_status status) noexcept {
     if (!running()) return;
-    if (flow_.step == install_step::idle) return;
-    const bool ours = flow_.is(id);
-    if (ours && flow_.step == install_step::resetting) return;
-    answer_offer(status, id, {}, flow_.from);
+    if (snapshots_.install().step == install_step::idle) return;
+    const bool ours = snapshots_.install().is(id);
+    if (ours && snapshots_.install().step == install_step::resetting) return;
+    answer_offer(status, id, {}, snapshots_.install().from);
     if (!ours || status == install_status::installing) return;
-    flow_.machine_lost |= flow_.step == install_step::restoring;
-    flow_.close();
+    snapshots_.fail_install();
 }
 
-// (4) The gate, first time: what the commit index passed meanwhile is kept as an ordinary snapshot.
+// The commit index may have passed the snapshot during the transfer.
 template <class Unused>
 inline bool basic_consensus<Unused>::snapshot_received(const snapshot_meta& meta) noexcept {
     touch();
-    if (!running()) return false;
-    if (flow_.step > install_step::fetching || leads() || opening_restore_) return false;
-    flow_.meta = meta;
-    if (meta.id.at.index <= install_floor()) {
-        if (!newest_ || older(newest_->id, meta.id)) newest_ = meta;
-        close_flow_as_kept();
-        return false;
-    }
-    flow_.step = install_step::stored;
-    return true;
+    if (!running() || leads() || !snapshots_.on_stored(meta)) return false;
+    if (meta.id.at.index > install_floor()) return true;
+    keep_without_restoring();
+    return false;
 }
 
 template <class Unused>
 inline void basic_consensus<Unused>::snapshot_filled(snapshot_id id) noexcept {
-    if (!running() || !flow_.is(id) || flow_.step != install_step::stored) return;
-    flow_.step = install_step::filled;
+    if (!running() || !snapshots_.on_filled(id)) return;
     touch();
-    maybe_restore();
+    if (snapshots_.may_restore(apply_)) restore_if_still_needed();
 }
 
-// (4) again, and (5): no range goes out from here; when all that went out are applied, the point of
-// no return.
+// Compares the snapshot with the commit index once more, because a restore cannot be cancelled.
 template <class Unused>
-inline void basic_consensus<Unused>::maybe_restore() noexcept {
-    if (flow_.step != install_step::filled || applied_ != handed_) return;
-    if (flow_.meta.id.at.index <= install_floor()) {
-        snapshot_effects(cancel_accept{flow_.meta.id});
-        if (!newest_ || older(newest_->id, flow_.meta.id)) newest_ = flow_.meta;
-        close_flow_as_kept();
-        return;
+inline void basic_consensus<Unused>::restore_if_still_needed() noexcept {
+    const snapshot_id id = snapshots_.install().meta.id;
+    if (id.at.index <= install_floor()) {
+        snapshot_effects(cancel_accept{id});
+        return keep_without_restoring();
     }
-    flow_.step = install_step::restoring;
-    snapshot_effects(restore_snapshot{flow_.meta.id});
+    snapshots_.begin_restore(apply_);
+    snapshot_effects(restore_snapshot{id});
 }
 
+// Ends an install that has become unnecessary, and keeps its snapshot as an ordinary one.
 template <class Unused>
-inline void basic_consensus<Unused>::close_flow_as_kept() noexcept {
-    answer_offer(install_status::already_have, flow_.meta.id, std::min(commit_, stable_.stable()),
-                 flow_.from);
-    flow_.close();
+inline void basic_consensus<Unused>::keep_without_restoring() noexcept {
+    const snapshot_flow& install = snapshots_.install();
+    snapshots_.on_published(install.meta);
+    answer_offer(install_status::already_have, install.meta.id, durable_commit(), install.from);
+    snapshots_.cancel_install();
 }
 
 template <class Unused>
 inline std::optional<accepted_install> basic_consensus<Unused>::accepted() const noexcept {
-    if (!running()) return std::nullopt;
-    if (opening_restore_ && newest_) return accepted_install(newest_->id);
-    if (flow_.step != install_step::restoring) return std::nullopt;
-    return accepted_install(flow_.meta.id);
+    const snapshot_meta* meta = snapshots_.restoring();
+    if (!running() || meta == nullptr) return std::nullopt;
+    return accepted_install(meta->id);
 }
 
-// The machine now holds the snapshot's state. (6) keep the suffix if the log agrees at its
-// position, else reset.
+// Continues from the snapshot's state. The log is kept if it contains the snapshot's last entry,
+// and is discarded otherwise (Raft, Figure 13, steps 6 and 7).
 template <class Unused>
 inline void basic_consensus<Unused>::snapshot_restored(accepted_install what) noexcept {
     const snapshot_id id = what.id();
     if (!running()) return;
     touch();
-    if (opening_restore_) {
-        if (!newest_ || newest_->id != id) return;
-        opening_restore_ = false;
-        applied_ = handed_ = std::max(handed_, id.at.index);
-        apply_cursor_ = {handed_.next(), 0, 0, 0};
+    const snapshot_meta* meta = snapshots_.restoring();
+    if (meta == nullptr || meta->id != id) return;
+    if (snapshots_.restores_at_start()) {
+        snapshots_.finish_start();
+        apply_.restart_after(std::max(apply_.applied(), id.at.index));
         commit_ = std::max(commit_, std::min(id.at.index, log_.last_index()));
         campaign_now_if_only_voter();
         return;
     }
-    if (!flow_.is(id) || flow_.step != install_step::restoring) return;
-    const snapshot_meta meta = flow_.meta;
-    newest_ = meta;
     const bool keeps = log_.terms().contains(id.at);
     if (!keeps) {
-        reset_log_to(meta);
+        reset_log_to(*meta);
         forget_removed();
         members_in_force();
     }
-    applied_ = handed_ = id.at.index;
-    apply_cursor_ = {handed_.next(), 0, 0, 0};
-    lent_.clear();
-    lent_bytes_ = 0;
-    replayed_.clear();
-    apply_load_ = {};  // what it asked for is behind us, and may be gone from disk
+    apply_.restart_after(id.at.index);
     commit_ = std::max(commit_, id.at.index);
-    verified_ = std::max(verified_, id.at.index);
-    flow_.machine_lost = false;
-    flow_.step = install_step::resetting;
-    flow_.reset_ticket = stable_.upcoming();
+    reply_.on_match(id.at.index);
     forget_removed();
-    answer_offer(install_status::installed, id, id.at.index, flow_.from);
-    if (keeps) flow_.close();
+    answer_offer(install_status::installed, id, id.at.index, snapshots_.install().from);
+    snapshots_.finish_restore(keeps ? ticket{} : stable_.upcoming());
 }
 
 template <class Unused>
 inline bool basic_consensus<Unused>::restore_instead(const snapshot_meta* older) noexcept {
-    if (!running() || !opening_restore_ || stable_.reset_open()) return false;
-    // The log must have what follows it, and be the one that it was made of (known bug 55).
+    if (!running() || !snapshots_.restores_at_start() || stable_.reset_open()) return false;
+    // The log must contain the snapshot's last entry, with the same term (known bug 55).
     const bool goes_on =
         older == nullptr ? !log_.base().index : log_.terms().contains(older->id.at);
     if (!goes_on) return false;
     touch();
     if (older != nullptr) {
-        newest_ = *older;
+        snapshots_.start_from(*older);
     } else {
-        newest_.reset();
-        opening_restore_ = false;
+        snapshots_.start_from_log();
         campaign_now_if_only_voter();
     }
     return true;
@@ -298,10 +261,8 @@ inline bool basic_consensus<Unused>::restore_instead(const snapshot_meta* older)
 
 template <class Unused>
 inline bool basic_consensus<Unused>::wait_for_install() noexcept {
-    if (!running() || !opening_restore_ || stable_.reset_open()) return false;
-    newest_.reset();
-    opening_restore_ = false;
-    flow_.machine_lost = true;
+    if (!running() || !snapshots_.restores_at_start() || stable_.reset_open()) return false;
+    snapshots_.start_without_state();
     touch();
     return true;
 }
@@ -309,35 +270,34 @@ inline bool basic_consensus<Unused>::wait_for_install() noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::reset_log_to(const snapshot_meta& meta) noexcept {
     log_.reset(meta.id.at, stable_.issued());
-    forget_namesakes(members_.latest(), meta.members);
+    if (directories_.forget_namesakes(members_.latest(), meta.members)) book_changed();
     members_.reset(meta.members);
-    forget_unnamed_learners();
+    if (directories_.forget_unnamed_learners(members_.latest(), who_.self)) book_changed();
     stable_.reset();
-    ++reset_version_;
-    dirty_ |= reset_dirty;
+    gate_.on_log_reset();
     persist_cursor_ = {meta.id.at.index.next(), 0, 0, 0};
     touch();
 }
 
-// Everything below `keep_from` may go: it is in a durable snapshot, applied and durable here. The
-// caller's number is clamped, never believed.
+// Discards the entries below `keep_from`, but only those that a durable snapshot covers and that
+// are applied and durable on this node.
 template <class Unused>
 inline void basic_consensus<Unused>::compact_to(index_t keep_from) noexcept {
-    if (!running() || !newest_ || stable_.reset_open()) return;
-    index_t to = std::min(keep_from.previous(), newest_->id.at.index);
-    to = std::min({to, applied_, stable_.stable()});
+    if (!running() || !snapshots_.newest() || stable_.reset_open()) return;
+    index_t to = std::min(keep_from.previous(), snapshots_.newest_at().index);
+    to = std::min({to, apply_.applied(), stable_.stable()});
     if (to <= log_.base().index) return;
     move_base(to);
 }
 
 template <class Unused>
 inline void basic_consensus<Unused>::compact_behind_machine(index_t keep_from) noexcept {
-    // What a machine said before its state is replaced does not count any more.
-    if (!running() || stable_.reset_open() || opening_restore_ || flow_.pauses_apply()) return;
-    const index_t to = std::min({keep_from.previous(), applied_, stable_.stable()});
-    // A base names the members. A node that joined knows none before the first membership entry.
+    // The state machine's report does not hold for a state that is being replaced.
+    if (!running() || stable_.reset_open() || snapshots_.blocks_apply()) return;
+    const index_t to = std::min({keep_from.previous(), apply_.applied(), stable_.stable()});
+    // A base needs a configuration. An added node has none before the first membership entry.
     if (to <= log_.base().index || members_.at(to).members.empty()) return;
-    machine_base_ = to;
+    snapshots_.set_machine_base(to);
     move_base(to);
 }
 

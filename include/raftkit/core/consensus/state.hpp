@@ -14,19 +14,18 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
                                                 shared_blocks* shared) noexcept
     : who_(who),
       options_(numbers),
-      lease_timeout_(numbers.election_timeout_min),
-      promise_timeout_(numbers.election_timeout_min),
       random_(seed),
-      hard_(found.hard),
-      book_(std::move(found.peers)),
-      fence_(found.fence),
       shared_(shared),
       builder_(pool_, shared),
+      gate_(found.hard),
       log_(found.base.at, std::move(found.term_runs), found.last.index),
       members_(std::move(found.base.members)),
+      snapshots_(found),
+      directories_(std::move(found.peers), who.self),
+      fence_(found.fence),
       stable_(found.last.index),
-      newest_(std::move(found.snapshot)) {
-    // The rare turn that has more to say than all before it must not allocate either.
+      contact_(numbers) {
+    // Reserve enough that even an unusually busy event-loop iteration does not allocate.
     // A hosted group saves the memory instead.
     for (turn& each : turns_) {
         if (shared != nullptr) break;
@@ -35,33 +34,26 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
         each.append.reserve(8);
     }
     log_.tail().count_in(shared);
-    for (const auto& [id, incarnation] : book_.incarnations) book_order_.push_back(id);
     for (configuration& each : found.members) members_.append(std::move(each));
-    if (members_.latest().members.empty()) book_.newcomer = true;
-    superseded_ = book_.find(who_.self) != 0;
+    if (members_.latest().members.empty()) directories_.mark_newcomer();
     // Replies are addressed by id, so a vote for one directory may be delivered to another.
     rounds_ = who_.incarnation >> 32 << 32;
-    if (found.machine_has_base) machine_base_ = log_.base().index;
-    if (newest_ && newest_->id.at.index >= machine_base_) {
+    const log_id snapshot = snapshots_.newest_at();
+    if (snapshots_.newest() && snapshot.index >= snapshots_.machine_base()) {
         // Start plan row 7: persist the reset before anything else is acknowledged.
-        const bool keeps = log_.terms().contains(newest_->id.at);
-        if (!keeps) reset_log_to(*newest_);
+        if (!log_.terms().contains(snapshot)) reset_log_to(*snapshots_.newest());
     }
-    commit_ = std::max(hard_.commit_hint, log_.base().index);
-    if (newest_) commit_ = std::max(commit_, newest_->id.at.index);
-    // What a durable machine applied was committed, whatever the hint still says.
+    const index_t base = log_.base().index;
+    commit_ = std::max(found.hard.commit_hint, std::max(base, snapshot.index));
+    // Entries that a durable state machine has applied are committed, even if the hint is older.
     commit_ = std::max(commit_, found.machine_applied);
     commit_ = std::min(commit_, log_.last_index());
-    opening_restore_ = newest_.has_value() && !found.restore_skipped;
-    flow_.machine_lost = found.needs_install;
-    applied_ = handed_ = found.restore_skipped ? std::max(found.machine_applied, log_.base().index)
-                                               : log_.base().index;
-    apply_cursor_.index = handed_.next();
+    apply_.restart_after(found.restore_skipped ? std::max(found.machine_applied, base) : base);
     persist_cursor_.index = log_.last_index().next();
-    announced_ = {role_kind::follower, hard_.term, {}};
+    announced_ = {role_kind::follower, gate_.term(), {}};
     announce_members(members_.latest());
     forget_removed();
-    forget_unnamed_learners();
+    if (directories_.forget_unnamed_learners(members_.latest(), who_.self)) book_changed();
     try_join();
 }
 
@@ -81,16 +73,8 @@ inline node_id basic_consensus<Unused>::leader() const noexcept {
 }
 
 template <class Unused>
-inline void basic_consensus<Unused>::hard_changed() noexcept {
-    ++hard_version_;
-    dirty_ |= hard_dirty;
-    touch();
-}
-
-template <class Unused>
 inline void basic_consensus<Unused>::book_changed() noexcept {
-    ++book_version_;
-    dirty_ |= book_dirty;
+    gate_.on_book_changed();
     touch();
 }
 
@@ -102,7 +86,7 @@ inline void basic_consensus<Unused>::reject() noexcept {
 
 template <class Unused>
 inline void basic_consensus<Unused>::announce_role() noexcept {
-    const role_change now{role(), hard_.term, leader()};
+    const role_change now{role(), gate_.term(), leader()};
     if (now.role == announced_.role && now.term == announced_.term &&
         now.leader == announced_.leader)
         return;
@@ -128,46 +112,18 @@ template <class Body, class... Fields>
     add(filling_->out.send, to, who_.incarnation, made_there<decltype(make)>{make});
 }
 
+// Sends a message once the term, the vote, the peer book and any reset of the log are durable.
 template <class Unused>
-template <class Body>
-void basic_consensus<Unused>::send_held(node_id to, const stamp& needs, const Body& body) noexcept {
-    if (needs.reached(durable_)) {
-        send_now<Body>(to, body);
-        return;
-    }
-    if (held_.size() >= held_messages_max) make_room_to_hold(to);
-    held_message& waiting = held_.emplace_back();
-    waiting.needs = needs;
-    waiting.term = hard_.term;
-    waiting.mail.peer = to;
-    waiting.mail.incarnation = who_.incarnation;
-    waiting.mail.body.template emplace<Body>(body);
+[[gnu::noinline]] inline void basic_consensus<Unused>::send_when_durable(
+    node_id to, const message& body) noexcept {
+    gate_.submit({to, who_.incarnation, body}, out().send);
+    if (!out().send.empty()) out().has |= effects::sending;
 }
 
-// A stalled disk must not cost memory without end. Any message may be lost: whoever misses a vote,
-// a reply or an introduction asks again. So the oldest goes: the same peer's, which the new one
-// outdates, and only else another's, so that nobody displaces what is meant for others.
-template <class Unused>
-inline void basic_consensus<Unused>::make_room_to_hold(node_id to) noexcept {
-    auto oldest =
-        detail::first_where(held_, [to](const held_message& each) { return each.mail.peer == to; });
-    held_.erase(oldest != held_.end() ? oldest : held_.begin());
-}
-
-// A held reply whose term has passed is dropped: it would speak for a promise that was overtaken.
 template <class Unused>
 [[gnu::noinline]] inline void basic_consensus<Unused>::release_held() noexcept {
-    std::size_t kept = 0;
-    for (held_message& each : held_) {
-        if (each.term != hard_.term) continue;
-        if (each.needs.reached(durable_)) {
-            out().send.push_back(each.mail);
-            out().has |= effects::sending;
-        } else {
-            held_[kept++] = each;
-        }
-    }
-    held_.resize(kept);
+    gate_.release(out().send);
+    if (!out().send.empty()) out().has |= effects::sending;
 }
 
 template <class Unused>
@@ -175,8 +131,8 @@ inline void basic_consensus<Unused>::stop(error why) noexcept {
     if (stopped_) return;
     if (leader_state* office = leading()) fail_reads(*office);
     stopped_ = why ? why : error{errc::stopped, 0, "core.stop"};
-    held_.clear();
-    reply_ = {};
+    gate_.drop_messages();
+    reply_.cancel();
     log_.tail().count_in(nullptr);
     count_in_host(0);
     touch();
@@ -186,8 +142,7 @@ template <class Unused>
 inline result<void> basic_consensus<Unused>::reconfigure(const core::options& numbers) noexcept {
     if (result<void> valid = numbers.validate(); !valid) return valid.why();
     options_ = numbers;
-    lease_timeout_ = std::min(lease_timeout_, numbers.election_timeout_min);
-    promise_timeout_ = std::max(promise_timeout_, numbers.election_timeout_min);
+    contact_.on_options_changed(options_);
     touch();
     return {};
 }
@@ -208,7 +163,8 @@ inline instant basic_consensus<Unused>::deadline() const noexcept {
     // Of the nodes that may not vote, only a founder introduces itself. A hosted group does not
     // wake up for the others.
     const bool introduces = shared_ != nullptr ? waits_to_bootstrap() : !may_vote();
-    if (introduces || fence_.up() || flow_.machine_lost) next = earliest(next, introduce_at_);
+    if (introduces || fence_.up() || snapshots_.needs_install())
+        next = earliest(next, bootstrap_.next_round_at());
     return next;
 }
 
@@ -218,21 +174,21 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
     status_stale_ = false;
     core::status& s = status_;
     s.role = role();
-    s.term = hard_.term;
+    s.term = gate_.term();
     s.leader = leader();
-    s.voted_for = hard_.voted_for;
+    s.voted_for = gate_.voted_for();
     s.first = log_.first();
     s.last = log_.last_index();
     s.last_term = log_.last().term;
     s.stable = stable_.stable();
     s.commit = commit_;
-    s.applied = applied_;
-    s.snapshot = newest_ ? newest_->id.at.index : index_t{};
-    s.snapshot_term = newest_ ? newest_->id.at.term : term_t{};
+    s.applied = apply_.applied();
+    s.snapshot = snapshots_.newest_at().index;
+    s.snapshot_term = snapshots_.newest_at().term;
     s.joined = may_vote();
-    s.awaits_founding = !options_.founds_cluster && !founding_seen_ && waits_to_bootstrap();
+    s.awaits_founding = !bootstrap_.is_requested(options_) && waits_to_bootstrap();
     s.fenced = fence_.up();
-    s.needs_install = flow_.machine_lost;
+    s.needs_install = snapshots_.needs_install();
     s.joint = members_.latest().joint;
     s.stopped = !running();
     s.stop_cause = stopped_;

@@ -1,0 +1,216 @@
+#pragma once
+// Owns the peer book, which binds each node id to one data directory. Raft assumes that a server
+// never forgets its votes and entries, so a wiped node must not count as the server that it was.
+// The rules M1 to M8 are stated in node/README.md.
+//
+// Invariant: a message never binds an id to another directory, or to an earlier incarnation of the
+// same one. This node's own directory votes only if it founded the cluster, or if a configuration
+// in the log names it.
+//
+// The caller persists the book after each change.
+
+#include <utility>
+
+#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/core/detail/history.hpp>
+#include <raftkit/core/persist.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace core {
+
+/// Returns whether `members` binds `id` to another data directory than that of `incarnation`.
+inline bool names_other_directory(const configuration& members, node_id id,
+                                  u64 incarnation) noexcept {
+    const member* listed = members.find(id);
+    return listed != nullptr && listed->incarnation != 0 &&
+           !same_directory(listed->incarnation, incarnation);
+}
+
+}  // namespace core
+
+namespace detail {
+
+class directory_registry {
+public:
+    /// The book is bounded because any sender that knows the cluster id can claim any node id.
+    static constexpr std::size_t entries_max = 2 * peers_max;
+
+    enum class sender : u8 { expected, other_directory, invalid };
+
+    directory_registry(peer_book&& stored, node_id self) noexcept
+        : book_(std::move(stored)), superseded_(book_.find(self) != 0) {
+        for (const auto& each : book_.incarnations) arrival_order_.push_back(each.first);
+    }
+
+    const peer_book& book() const noexcept { return book_; }
+    /// Returns the incarnation that `id` is bound to, or 0.
+    u64 find(node_id id) const noexcept { return book_.find(id); }
+
+    // ---- this node's directory
+
+    /// Returns whether this node may vote as a founder (M1). The `joined` flag alone is no proof,
+    /// because version 0.2 also set it on wiped nodes that were replaying old configurations.
+    bool votes_as_founder(const identity& who, const configuration& latest) const noexcept {
+        return !superseded_ && book_.joined && !core::asks_to_return(who.incarnation) &&
+               !core::names_other_directory(latest, who.self, who.incarnation);
+    }
+    /// Returns whether this node may vote because `members` names its directory (M1).
+    bool votes_by_name(const identity& who, const configuration& members) const noexcept {
+        const member* self = members.find(who.self);
+        return !superseded_ && self != nullptr && self->incarnation != 0 &&
+               same_directory(self->incarnation, who.incarnation);
+    }
+    void mark_founder() noexcept {
+        RAFTKIT_ASSERT(!book_.newcomer);
+        RAFTKIT_ASSERT(!superseded_);
+        book_.joined = true;
+    }
+    /// Returns whether this directory can no longer found a cluster.
+    bool is_newcomer() const noexcept { return book_.newcomer; }
+    /// Returns true if the book has changed.
+    bool mark_newcomer() noexcept { return !std::exchange(book_.newcomer, true); }
+    bool is_superseded() const noexcept { return superseded_; }
+    /// Records that the real cluster knows this node's id by another directory (M8). The mark is an
+    /// entry for the node's own id, which the book does not have otherwise.
+    void mark_superseded(node_id self, node_id reported_by) noexcept {
+        RAFTKIT_ASSERT(!superseded_);
+        store(self, reported_by.value);
+        superseded_ = true;
+    }
+
+    // ---- the peers' directories
+
+    /// Compares a sender with the directory in the book, or else in the configuration (M3).
+    sender classify(node_id id, u64 incarnation, const configuration& latest) const noexcept {
+        if (id == history_key || is_annotation(incarnation)) return sender::invalid;
+        const u64 known = find(id);
+        const bool other = known != 0 ? !same_directory(known, incarnation)
+                                      : core::names_other_directory(latest, id, incarnation);
+        if (other) return sender::other_directory;
+        // The low bits of an incarnation increase when the directory is repaired, or when it asks
+        // to rejoin after a wipe. A lower incarnation of the same directory is therefore stale.
+        return incarnation < known ? sender::invalid : sender::expected;
+    }
+    /// Records the incarnation of an `expected` sender.
+    void bind(node_id id, u64 incarnation) noexcept {
+        const u64 known = find(id);
+        RAFTKIT_ASSERT(known == 0 || same_directory(known, incarnation));
+        RAFTKIT_ASSERT(known <= incarnation);
+        store(id, incarnation);
+    }
+    /// Removes the entries that the annotation `value` under `key` replaces (history.hpp).
+    void erase_annotation(node_id key, u64 value) noexcept {
+        RAFTKIT_ASSERT(is_annotation(value));
+        erase_if([&](const binding& each) { return each.first == key || each.second == value; });
+    }
+
+    bool is_full() const noexcept { return book_.incarnations.size() >= entries_max; }
+    /// Removes the oldest binding for which `is_needed(id)` is false. Returns false if none is.
+    template <class Predicate>
+    bool evict_oldest(Predicate is_needed) noexcept {
+        arrival_order_.erase_if([&](node_id id) { return find(id) == 0; });
+        for (const node_id id : arrival_order_) {
+            if (is_needed(id) || is_annotation(find(id))) continue;
+            erase_if([id](const binding& each) { return each.first == id; });
+            arrival_order_.erase_if([id](node_id each) { return each == id; });
+            return true;
+        }
+        return false;
+    }
+
+    // ---- changes of the configuration. Each function returns true if the book has changed.
+
+    /// Unbinds each id whose removal is committed, because it may return with another directory.
+    ///
+    /// An id is also unbound if `latest` names another directory, even before `latest` is
+    /// committed. Truncating the log cannot bring the old directory back, because an id is added
+    /// again only after its removal is committed.
+    bool forget_removed(const configuration& latest, index_t commit, node_id leader) noexcept {
+        RAFTKIT_ASSERT(!superseded_);  // The mark would be erased.
+        const bool agreed = !latest.joint && latest.index <= commit;
+        return erase_if([&](const binding& known) {
+            if (is_annotation(known.second)) {
+                return known.first != history_key &&
+                       !some_of(latest.members, [&](const member& each) {
+                           return same_directory(each.incarnation, known.second);
+                       });
+            }
+            const member* named = latest.find(known.first);
+            if (named == nullptr) return agreed && known.first != leader;
+            return named->incarnation != 0 && !same_directory(named->incarnation, known.second);
+        });
+    }
+    /// Unbinds each id that `next` adds without naming a directory. The new member is then bound by
+    /// its own first message, and not by that of an earlier node with the same id.
+    bool forget_namesakes(const configuration& before, const configuration& next) noexcept {
+        return erase_if([&](const binding& known) {
+            const member* added = next.find(known.first);
+            return added != nullptr && added->incarnation == 0 &&
+                   before.find(known.first) == nullptr;
+        });
+    }
+    /// Unbinds each added learner for which `latest` names no directory yet. Call it when `latest`
+    /// comes from the disk or from a snapshot. The book may then still hold an earlier member with
+    /// the same id, because it is written after the entry that adds the learner, and because a
+    /// snapshot can skip a removal. A leader would put that old directory into the configuration,
+    /// and then reject the learner forever.
+    bool forget_unnamed_learners(const configuration& latest, node_id self) noexcept {
+        return erase_if([&](const binding& known) {
+            const member* listed = latest.find(known.first);
+            return latest.index && listed != nullptr && listed->incarnation == 0 &&
+                   !latest.votes(known.first) && known.first != self;
+        });
+    }
+
+    // ---- replacements that this node's log does not show yet (M4). They are not persisted.
+
+    /// Records the claim of another directory that a leader has added it as the member `id`.
+    void declare_replacement(node_id id, u64 incarnation, const configuration& latest) noexcept {
+        RAFTKIT_ASSERT(latest.find(id) != nullptr);
+        replacements_.erase_if([&](const binding& each) {
+            return each.first == id || latest.find(each.first) == nullptr;
+        });
+        replacements_.push_back({id, incarnation});
+        RAFTKIT_ASSERT(replacements_.size() <= latest.members.size());
+    }
+    bool is_declared_replacement(node_id id, u64 incarnation) const noexcept {
+        return some_of(replacements_, [&](const binding& each) {
+            return each.first == id && same_directory(each.second, incarnation);
+        });
+    }
+    /// Records the directory of a leader that is followed although its id is bound to another one.
+    void accept_unlisted_leader(u64 incarnation) noexcept { unlisted_leader_ = incarnation; }
+    bool is_unlisted_leader(u64 incarnation) const noexcept {
+        return same_directory(incarnation, unlisted_leader_);
+    }
+
+private:
+    using binding = std::pair<node_id, u64>;
+
+    void store(node_id id, u64 value) noexcept {
+        auto& known = book_.incarnations;
+        const auto place =
+            first_where(known, [id](const binding& each) { return each.first >= id; });
+        if (place != known.end() && place->first == id) {
+            place->second = value;
+        } else {
+            known.emplace(place, id, value);
+            arrival_order_.push_back(id);
+        }
+    }
+    template <class Predicate>
+    bool erase_if(Predicate matches) noexcept {
+        return drop_few(book_.incarnations, matches) != 0;
+    }
+
+    peer_book book_;
+    bool superseded_;
+    lean_vector<node_id> arrival_order_;
+    lean_vector<binding> replacements_;
+    u64 unlisted_leader_ = 0;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
