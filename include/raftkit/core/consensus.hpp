@@ -402,7 +402,7 @@ private:
     }
     bool host_memory_is_full() const noexcept { return shared_ != nullptr && shared_->is_full(); }
 
-    // consensus/health.hpp
+    // consensus/detail/health.hpp
     void mark_requested_round(leader_state& office) noexcept;
 
     // consensus/read.hpp
@@ -517,5 +517,5 @@ RAFTKIT_NAMESPACE_END
 #include <raftkit/core/consensus/change.hpp>
 #include <raftkit/core/consensus/snapshot.hpp>
 #include <raftkit/core/consensus/hosted.hpp>
-#include <raftkit/core/consensus/health.hpp>
+#include <raftkit/core/consensus/detail/health.hpp>
 // clang-format on
