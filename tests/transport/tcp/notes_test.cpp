@@ -118,6 +118,28 @@ TEST_CASE("a peer that restarts with another software version is recognized imme
     CHECK(old.mail.empty());
 }
 
+TEST_CASE("a duplicate that is not at the peer's address never keeps the real peer out") {
+    network net;
+    tcp_node& a = net.add(who(1));
+    tcp_node& real = net.add(who(2));
+    a.transport.announce_program(capabilities_of(100));
+    real.transport.announce_program(capabilities_of(200));
+    net.connect(a, 2, real);
+    REQUIRE(net.until([&] { return a.programs.contains(2); }));
+    std::vector<raw_peer> duplicates;
+    for (u64 count = 1; count <= 3; ++count) {  // One more takeover would count as a duplicate.
+        raw_peer& duplicate = duplicates.emplace_back(a);
+        duplicate.say_hello(2, 1);
+        send_version_marker(duplicate, 2, 1);
+        send_extension_message(duplicate, capabilities_of(300));
+        duplicate.put_frame(envelope{{1}, 0, timeout_now{{count}}});
+        REQUIRE(net.until([&] { return a.mail.size() == count; }));
+    }
+    net.connect(real, 1, a);
+    REQUIRE(net.until([&] { return !a.refusals.empty() || !duplicates.back().listen(); }));
+    CHECK(a.refusals.empty());
+}
+
 TEST_CASE("a newer peer gets version 2, or both sides learn that they have no common version") {
     for (const u8 least : {u8{2}, u8{3}}) {
         network net;
