@@ -175,8 +175,8 @@ public:
     /// Exists only for exactly_once<Machine>.
     ///
     /// A node that is starting or has lost contact with the cluster could return a time that has
-    /// passed. Except on the event loop, the call therefore waits up to 5 seconds for such a node to
-    /// catch up. After one timeout, calls do not wait again during the same outage.
+    /// passed. Except on the event loop, the call therefore waits up to 5 seconds for such a node
+    /// to catch up. After one timeout, calls do not wait again during the same outage.
     instant latest_until() const noexcept
         requires detail::keyed_machine<Machine>
     {

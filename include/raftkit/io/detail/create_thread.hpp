@@ -37,8 +37,8 @@ inline int run_detached(void* (*body)(void*), void* argument) noexcept {
     return failure;
 }
 
-/// Calls `destroy()` on a detached thread, for an object whose destructor would wait for the calling
-/// thread. If no thread can be started, the object is leaked.
+/// Calls `destroy()` on a detached thread, for an object whose destructor would wait for the
+/// calling thread. If no thread can be started, the object is leaked.
 template <class Destroy>
 void destroy_in_background(Destroy destroy) noexcept {
     const auto body = [](void* stored) -> void* {
