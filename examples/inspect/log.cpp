@@ -138,7 +138,7 @@ void print_identity(posix_files& files, const std::string& path) {
                 n(found->self.incarnation & 0xffff), found->peers.joined ? "joined" : "not joined");
     for (const auto& [id, incarnation] : found->peers.incarnations) {
         if (id == server_tools::history_key)
-            std::printf("    history=%012llx\n", n(incarnation >> 16));
+            std::printf("    history=%012llx\n", n(server_tools::history_in(incarnation)));
         if (server_tools::is_annotation(incarnation)) continue;
         std::printf("    knows node=%llu incarnation=%012llx.%llu\n", n(id.value),
                     n(incarnation >> 16), n(incarnation & 0xffff));

@@ -54,6 +54,7 @@ inline constexpr auto& corruption_text = detail::corruption_text;
 /// `is_annotation(value)` returns whether an entry of a `peer_book` describes no peer's directory.
 using detail::is_annotation;
 /// The key of the `peer_book` entry whose upper 48 bits are the history id.
+using detail::history_in;
 using detail::history_key;
 
 /// The application's own wording for the steps that add a node to a cluster.

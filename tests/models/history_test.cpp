@@ -1,5 +1,5 @@
 // Checks rules H1 to H4 and M8 of node/README.md with two clusters whose cluster ids and node ids
-// are equal. README.md describes both models.
+// are equal. README.md describes the models.
 
 #include <doctest/doctest.h>
 
@@ -26,7 +26,15 @@ constexpr const char* own_founders = "a founder registers only its own cluster";
 constexpr u8 none = 9;
 constexpr u64 incarnation_of(u8 directory) { return (directory + u64{1}) << 16; }
 
-enum class flaw : u8 { no, unchecked, records_empty, ids_only, any_address, any_founder };
+enum class flaw : u8 {
+    no,
+    unchecked,
+    records_empty,
+    ids_only,
+    any_address,
+    any_founder,
+    adopts_late
+};
 
 // The directories 0 and 1 have each founded a cluster as node 1. Directory 2 founds a third one if
 // directory 0 is wiped, at the same address. The directories 3 and 4 start empty, as node 2.
@@ -185,6 +193,49 @@ struct founding_model {
     }
 };
 
+// The directories 0 to 2 and 3 to 5 have founded two clusters with start_rule::trusted, so each has
+// its own id and has met no other voter. The directories 0 and 3 lead first. The others may lead
+// once they hold a committed entry.
+struct trusted_model {
+    struct state {
+        std::array<u8, 6> history{0, 1, 2, 3, 4, 5}, settled{};
+    };
+    flaw has = flaw::no;
+
+    static std::vector<state> starts() { return {state{}}; }
+    bool accepts(const state& now, u8 self, u8 peer) const {
+        const auto claim_of = [&](u8 of) {
+            history_claim made{now.history[of] | detail::final_history_bit};
+            made.listing = peer_listing::unmet_voter;
+            made.settled = now.settled[of] != 0 && has != flaw::any_founder;
+            return *detail::claim_in(detail::as_message(made));
+        };
+        return detail::share_history(claim_of(self), incarnation_of(self), claim_of(peer),
+                                     incarnation_of(peer));
+    }
+    void steps(const state& now, auto&& visit) const {
+        for (u8 pair = 0; pair < 36; ++pair) {
+            const u8 self = pair / 6, leader = pair % 6;
+            if (self / 3 != leader / 3 || (now.settled[leader] == 0 && leader % 3 != 0)) continue;
+            state next = now;
+            next.settled[self] = 1;
+            if (has != flaw::adopts_late) next.history[self] = now.history[leader];
+            visit(next,
+                  [&] { return std::to_string(self) + " follows " + std::to_string(leader); });
+        }
+    }
+    const char* broken(const state& now) const {
+        for (u8 pair = 0; pair < 36; ++pair) {
+            const u8 self = pair / 6, leader = pair % 6;
+            if (now.settled[leader] == 0) continue;
+            const bool related = self / 3 == leader / 3;
+            if (related && !accepts(now, self, leader)) return members_accepted;
+            if (!related && now.settled[self] != 0 && accepts(now, self, leader)) return never_mix;
+        }
+        return nullptr;
+    }
+};
+
 }  // namespace
 
 TEST_CASE("clusters with equal ids never mix or stop each other, whichever addresses are wrong") {
@@ -201,6 +252,12 @@ TEST_CASE("H2: comparing only the ids would lock out a member after a downgrade"
 
 TEST_CASE("H3: a leader that records an empty directory may share it with another cluster") {
     models::must_break(running_model{flaw::records_empty}, never_mix);
+}
+
+TEST_CASE("H2, H3: trusted founders with committed entries accept only their own cluster") {
+    models::must_hold(trusted_model{}, 60);
+    models::must_break(trusted_model{flaw::any_founder}, never_mix);
+    models::must_break(trusted_model{flaw::adopts_late}, members_accepted);
 }
 
 TEST_CASE("M8: a former peer stops a wiped founder, and without the address any cluster could") {

@@ -73,6 +73,12 @@ struct site : cluster {
             return to_string(why).find(text) != std::string::npos;
         });
     }
+    // Starts the cluster with start_rule::trusted, so that the node `absent` meets no other node.
+    void found_without(u64 absent) {
+        for (u64 id = 1; id <= 3; ++id) at(id).options.first_start = start_rule::trusted;
+        cut_off(absent);
+        found(1);
+    }
     void enable_healing() {
         for (u64 id = 1; id <= 4; ++id) {
             at(id).options.first_start = start_rule::returns;
@@ -156,15 +162,46 @@ TEST_CASE("an empty directory stores no entry before its history id is durable")
 
 TEST_CASE("a trusted founder stores no entry before the leader's history id is durable") {
     site one(100);
-    for (u64 id = 1; id <= 3; ++id) one.at(id).options.first_start = start_rule::trusted;
-    one.cut_off(3);
-    one.found(1);
+    one.found_without(3);
     REQUIRE(one.status(3).history != one.status(1).history);
     one.at(3).disk.late = true;
     one.cut_off(3, false);
     one.run(seconds(2));
     CHECK(one.status(3).history == one.status(1).history);
     CHECK(!one.status(3).last);
+}
+
+TEST_CASE("running clusters stay apart although each trusts a founder that it has never met") {
+    site one(100), other(200);
+    one.found_without(3);
+    other.found_without(one.leader());
+    other.run(seconds(1));
+    other.crash(3);
+    other.at(3).disk.hard.commit_hint = {};  // The write-ahead log rarely stores the commit index.
+    one.set_many(20);
+    one.take_disk(other, 3);
+    const index_t last = one.status(3).last;
+    one.cut_off(3, false);
+    one.run(seconds(5));
+    CHECK(one.status(3).last == last);
+    CHECK(one.status(one.elect()).foreign_peer == node_id{3});
+}
+
+TEST_CASE("trusted founders of an older release accept each other when they first meet") {
+    site one(100);
+    one.found_without(3);
+    const u64 leader = one.leader(), follower = 3 - leader;
+    one.run(seconds(1));
+    one.save(follower);
+    one.discard_history(follower);
+    one.cut_off(3, false);
+    REQUIRE(!one.set(1, 1));
+    one.run(seconds(1));
+    one.crash(leader);
+    REQUIRE(one.start(follower));
+    REQUIRE(one.status(follower).history != one.status(3).history);
+    one.elect();
+    CHECK(!one.set(2, 2));
 }
 
 TEST_CASE("a wiped founder that has registered its peers stays empty until it is added again") {

@@ -26,6 +26,18 @@ constexpr u64 hash_with(u64 hash, u64 value) noexcept {
     return prng::scramble(hash);
 }
 
+// This bit is clear in a *provisional* history id. A node has such an id if an older release wrote
+// its first entries before it had met all voters. Those voters may have other ids.
+inline constexpr u64 final_history_bit = u64{1} << 47;
+constexpr u64 as_provisional(u64 history) noexcept { return (history & ~final_history_bit) | 1; }
+
+// No history id has this bit. The peer book uses it to record that an entry has been committed.
+inline constexpr u64 settled_history_bit = u64{1} << 46;
+/// Returns the history id in the peer book's annotation for `history_key`.
+constexpr u64 history_in(u64 annotation) noexcept {
+    return annotation >> 16 & ~settled_history_bit;
+}
+
 /// Derives a history id of 48 bits from the random ids of the voters' data directories (rule H1).
 /// `directory_of(id)` returns a voter's incarnation, or 0 if it is unknown. The result is never 0.
 u64 derive_history(u64 cluster, const configuration& members, const auto& directory_of) noexcept {
@@ -33,7 +45,7 @@ u64 derive_history(u64 cluster, const configuration& members, const auto& direct
     for (const member& each : members.members) {
         if (members.votes(each.id)) hash = hash_with(hash, directory_of(each.id) >> 16);
     }
-    return hash >> 16 | u64{1} << 47;
+    return hash >> 18 | final_history_bit;
 }
 
 /// Describes how a node's configuration lists the id of a peer.
@@ -55,7 +67,11 @@ struct history_claim {
     /// is empty: the incarnation that has answered at the peer's address, or 0.
     u64 directory = 0;
     bool answer = false;
+    bool settled = false;  ///< The sender holds a committed entry of its history.
 
+    constexpr bool is_final() const noexcept {
+        return settled && (history & final_history_bit) != 0;
+    }
     constexpr bool names(u64 incarnation) const noexcept {
         return listing == peer_listing::known && same_directory(directory, incarnation);
     }
@@ -70,7 +86,8 @@ constexpr bool share_history(const history_claim& own, u64 own_directory,
                              const history_claim& theirs, u64 their_directory) noexcept {
     if (own.history == theirs.history) return true;
     if (own.names(their_directory) || theirs.names(own_directory)) return true;
-    // After start_rule::trusted, two founders may meet for the first time when both have entries.
+    if (own.is_final() && theirs.is_final()) return false;
+    // Founders that start_rule::trusted let start have different ids until they follow a leader.
     const auto is_open = [](peer_listing listing) {
         return listing == peer_listing::absent || listing == peer_listing::unmet_voter;
     };
@@ -90,8 +107,8 @@ inline constexpr u64 claim_round = 0x7473'6968'6b74'7200;  // "rtkhist"; the low
 constexpr bool is_claim_round(u64 round) noexcept { return round >> 8 == claim_round >> 8; }
 
 constexpr vote_request as_message(const history_claim& claim) noexcept {
-    const u64 flags =
-        u64{claim.answer} | u64{claim.empty} << 1 | static_cast<u64>(claim.listing) << 2;
+    const u64 flags = u64{claim.answer} | u64{claim.empty} << 1 |
+                      static_cast<u64>(claim.listing) << 2 | u64{claim.settled} << 4;
     return {{}, {{claim.history}, {claim.directory >> 16}}, claim_round | flags, true, false};
 }
 
@@ -99,9 +116,12 @@ constexpr vote_request as_message(const history_claim& claim) noexcept {
 inline std::optional<history_claim> claim_in(const message& body) noexcept {
     const auto* carrier = std::get_if<vote_request>(&body);
     if (carrier == nullptr || carrier->term || !is_claim_round(carrier->round)) return std::nullopt;
-    return history_claim{carrier->last.index.value << 16 >> 16, (carrier->round & 2) != 0,
+    return history_claim{carrier->last.index.value << 16 >> 16,
+                         (carrier->round & 2) != 0,
                          static_cast<peer_listing>(carrier->round >> 2 & 3),
-                         carrier->last.term.value << 16, (carrier->round & 1) != 0};
+                         carrier->last.term.value << 16,
+                         (carrier->round & 1) != 0,
+                         (carrier->round & 16) != 0};
 }
 
 /// Returns whether `body` is the reply of a release without history ids to a claim.

@@ -52,7 +52,8 @@ public:
     bool admits(const envelope& mail) noexcept {
         const bool is_vote = std::holds_alternative<vote_request>(mail.body) ||
                              std::holds_alternative<vote_reply>(mail.body);
-        return (!is_vote && is_settled() && trusts(mail.peer, mail.incarnation)) || examine(mail);
+        return (!is_vote && own_.is_settled() && trusts(mail.peer, mail.incarnation)) ||
+               examine(mail);
     }
 
     /// Does the work that is due, and calls `deliver(envelope)` for each message that was held
@@ -136,7 +137,10 @@ private:
             if (state_.leads() && !trusts(mail.peer, mail.incarnation)) probe_log(mail.peer);
             return false;
         }
-        if (trusts(mail.peer, mail.incarnation) && !needs_leaders_id(mail)) return true;
+        if (trusts(mail.peer, mail.incarnation) && !needs_leaders_id(mail)) {
+            if (!state_.core->has_entries() && is_from_leader(mail.body)) on_first_entries(mail);
+            return true;
+        }
         if (joining_) return false;
         const bool introduces = std::holds_alternative<introduce>(mail.body);
         if (introduces && admits_introduction(mail.peer, mail.incarnation)) return true;
@@ -170,21 +174,29 @@ private:
                std::holds_alternative<snapshot_offer>(body);
     }
 
-    // Returns whether this node holds a committed entry of its history.
-    bool is_settled() const noexcept { return state_.core->commit() && state_.core->has_entries(); }
-
     // Returns whether this node must adopt the sender's history id before it stores the sender's
     // entries (rule H3). Founders derive equal ids only if each has met all the others.
     bool needs_leaders_id(const envelope& mail) noexcept {
-        if (is_settled() || !is_from_leader(mail.body) || term_of(mail.body) < state_.core->term())
+        if (own_.is_settled() || !is_from_leader(mail.body) ||
+            term_of(mail.body) < state_.core->term())
             return false;
         if (joining_) return true;
         const contact* leader = find(mail.peer, mail.incarnation);
         if (leader != nullptr && leader->is == relation::older) return false;
         if (leader != nullptr && leader->history != 0) return leader->history != own_.id();
-        const node_options& options = state_.options;
-        return !state_.core->has_entries() && (own_.id() == 0 || options.first_start_trusted ||
-                                               options.first_start == start_rule::trusted);
+        return own_.id() == 0 || starts_trusted();
+    }
+    bool starts_trusted() const noexcept {
+        return state_.options.first_start_trusted ||
+               state_.options.first_start == start_rule::trusted;
+    }
+
+    // An older leader cannot give the founders a common id.
+    void on_first_entries(const envelope& mail) noexcept {
+        const contact* leader = find(mail.peer, mail.incarnation);
+        if (leader != nullptr && leader->is == relation::older && own_.id() != 0 &&
+            own_.has_unmet_voter())
+            own_.adopt(as_provisional(own_.id()));
     }
 
     bool is_new_learner(node_id peer) const noexcept {
@@ -245,7 +257,7 @@ private:
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
         // A wiped founder may already follow the sender, whose directory it has registered.
         const bool leads = sender.leads || is_leader(sender);
-        const bool replaces_id = !is_settled() && !state_.leads() &&
+        const bool replaces_id = !own_.is_settled() && !state_.leads() &&
                                  theirs.history != own.history &&
                                  trusts(sender.peer, sender.incarnation);
         if ((own.empty || replaces_id || missed_founding(own, theirs)) && leads &&
@@ -267,9 +279,10 @@ private:
             if (sender.is != relation::trusted) sender.is = relation::empty;
         } else if (share_history(own, state_.self.incarnation, theirs, sender.incarnation)) {
             if (is_leader(sender) && theirs.history != own.history) own_.adopt(theirs.history);
-            // A founder has dropped this leader's entries until it had adopted the id.
-            if (state_.leads() && theirs.answer && previous != own.history &&
-                own.names(sender.incarnation))
+            // A founder drops this leader's entries until it has compared the ids.
+            const bool has_dropped =
+                theirs.answer ? previous != own.history : starts_trusted() && !theirs.settled;
+            if (state_.leads() && has_dropped && own.names(sender.incarnation))
                 state_.core->peer_changed(sender.peer, true);
             accept(sender, relation::trusted);
         } else {
@@ -282,12 +295,9 @@ private:
     // Returns true if start_rule::trusted made this node a founder, but the cluster listed it as a
     // learner before they ever met. Without entries, the directory is as good as empty.
     bool missed_founding(const history_claim& own, const history_claim& theirs) const noexcept {
-        if (theirs.listing != peer_listing::new_learner || own.listing == peer_listing::known ||
-            own.history == theirs.history || state_.core->has_entries() ||
-            !state_.core->status().joined)
-            return false;
-        return some_of(state_.core->members().members,
-                       [this](const member& each) { return own_.directory_of(each.id) == 0; });
+        return theirs.listing == peer_listing::new_learner && own.listing != peer_listing::known &&
+               own.history != theirs.history && !state_.core->has_entries() &&
+               state_.core->status().joined && own_.has_unmet_voter();
     }
 
     bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
@@ -332,6 +342,7 @@ private:
             claim.listing =
                 members.votes(peer) ? peer_listing::unmet_voter : peer_listing::new_learner;
         }
+        claim.settled = own_.is_settled();
         if (claim.history != 0) return claim;
         claim.empty = true;
         for (const contact& each : contacts_) {

@@ -2,8 +2,8 @@
 // Determines which history this node's data directory belongs to, and keeps that fact and the
 // members' addresses in the peer book (rules H1 and M8 in node/README.md).
 //
-// Invariant: the history id changes only to that of the node's leader. Event loop only, and only
-// after the core has started.
+// Invariant: the history id changes only to that of the node's leader, or becomes provisional if
+// that leader has none. Event loop only, and only after the core has started.
 
 #include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
@@ -22,7 +22,7 @@ public:
     /// Returns the history id, or 0 if the directory is empty.
     u64 id() const noexcept {
         if (id_ != 0) return id_;
-        if (const u64 stored = stored_id()) return stored;
+        if (stored_id() != 0) return stored_id();
         return state_.core->status().joined || state_.core->has_entries() ? derived_id() : 0;
     }
 
@@ -34,10 +34,24 @@ public:
         return listed->incarnation != 0 ? listed->incarnation : state_.core->peers().find(id);
     }
 
+    /// Returns whether this node knows no data directory for one of the voters.
+    bool has_unmet_voter() const noexcept {
+        const configuration& members = state_.core->members();
+        return some_of(members.members, [&](const member& each) {
+            return members.votes(each.id) && directory_of(each.id) == 0;
+        });
+    }
+
+    /// Returns whether this node is known to hold a committed entry of its history.
+    bool is_settled() const noexcept {
+        return state_.core->has_entries() && (state_.core->commit() || has_stored_settled());
+    }
+
     /// Takes over the history id of a leader.
     void adopt(u64 history) noexcept {
         evidence.history = id_ = history;
-        state_.core->annotate(history_key, history << 16);
+        const u64 settled = must_store_settled() || has_stored_settled() ? settled_history_bit : 0;
+        state_.core->annotate(history_key, (history | settled) << 16);
     }
 
     /// Brings `evidence` and the peer book up to date. Returns true if the transport has reached a
@@ -46,8 +60,12 @@ public:
         const auto& core = *state_.core;
         evidence.had_leader |= bool(core.leader());
         const bool reached = evidence.take_change();
-        const bool is_settled = id_ != 0 && !evidence.founding;
-        if (is_settled && !reached && members_at_ == core.members().index) return false;
+        if (!was_settled_ && is_settled()) {
+            was_settled_ = true;
+            if (must_store_settled()) adopt(id());
+        }
+        if (id_ != 0 && !evidence.founding && !reached && members_at_ == core.members().index)
+            return false;
         members_at_ = core.members().index;
         evidence.book = &core.peers();
         evidence.history = id();
@@ -63,10 +81,18 @@ public:
     }
 
 private:
-    u64 stored_id() const noexcept { return state_.core->peers().find(history_key) >> 16; }
+    u64 stored() const noexcept { return state_.core->peers().find(history_key); }
+    u64 stored_id() const noexcept { return history_in(stored()); }
+    bool has_stored_settled() const noexcept { return (stored() >> 16 & settled_history_bit) != 0; }
+    // A restart can lose the commit index, on which the check of an unmet voter depends (rule H2).
+    bool must_store_settled() const noexcept {
+        return is_settled() && state_.core->status().joined && has_unmet_voter() &&
+               (id() & final_history_bit) != 0;
+    }
     u64 derived_id() const noexcept {
-        return derive_history(state_.self.cluster, state_.core->members(),
-                              [this](node_id each) { return directory_of(each); });
+        const u64 derived = derive_history(state_.self.cluster, state_.core->members(),
+                                           [this](node_id each) { return directory_of(each); });
+        return state_.core->has_entries() && has_unmet_voter() ? as_provisional(derived) : derived;
     }
 
     // Only a member that was added after the founding can stop a wiped founder, so the founders
@@ -81,6 +107,7 @@ private:
     State& state_;
     u64 id_ = 0;
     index_t members_at_;
+    bool was_settled_ = false;
 };
 
 }  // namespace detail
