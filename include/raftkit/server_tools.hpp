@@ -53,9 +53,10 @@ inline constexpr auto& corruption_text = detail::corruption_text;
 
 /// `is_annotation(value)` returns whether an entry of a `peer_book` describes no peer's directory.
 using detail::is_annotation;
-/// The key of the `peer_book` entry whose upper 48 bits are the history id.
-using detail::history_in;
+/// The key of the `peer_book` entry that holds the history id.
 using detail::history_key;
+/// `history_in(value)` returns the history id in the `peer_book` entry for `history_key`.
+using detail::history_in;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;
