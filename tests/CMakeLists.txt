@@ -24,7 +24,7 @@ set(long_running_tests
     "core/sim.*"
     "models/.*"
     "storage/wal/(crash|space|fault)"
-    "testing/(cluster|hosts|host_scenarios|once_failed|same_runs|suspended_hosts|trace|wiped_members|check/liveness)")
+    "testing/(cluster|hosts|hosts_disk|host_scenarios|once_failed|same_runs|suspended_hosts|trace|wiped_members|check/liveness)")
 list(JOIN long_running_tests "|" long_running_tests)
 set(RAFTKIT_LONG_TESTS_OPTIONS "" CACHE STRING
     "Additional compiler options of the tests that take longer to run than to compile")

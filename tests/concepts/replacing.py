@@ -25,7 +25,7 @@ NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
 INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
             "needs_time": "detail::timed_machine"}
 # Members that only a hosted group's components have. The page lists them separately.
-HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage", "open_after"},
+HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage", "open_after", "exceeds_capacity"},
                "Transport": {"reaches", "allows_idle", "report"}}
 LISTS = {"Storage": "storage", "Transport": "transport", "SnapshotStore": "store", "writer": "writer",
          "reader": "reader"}

@@ -34,7 +34,7 @@ INDIRECT = [
     ("propose($|: applied)|replace_member: begun|change_members: committed", "outcome_unknown"),
     ("(propose|replace_state): no space", "busy"),
     ("node: no space", "no_space"),
-    ("group: over the log's budget", "busy no_space"),
+    ("group: (over the log's budget|too large for the disk)", "busy no_space"),
     ("read: the leader speaks", "not_leader"),
     ("request$", REQUEST_CODES),
     ("sender: the peer", "timed_out"),

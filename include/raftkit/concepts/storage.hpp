@@ -103,6 +103,10 @@ concept storage_ready_despite_budget = requires(const S& s, u64 bytes) {
     { s.ready_despite_budget(bytes) } -> gives_truth;
 };
 template <class S>
+concept storage_exceeds_capacity = requires(const S& s, u64 bytes) {
+    { s.exceeds_capacity(bytes) } -> gives_truth;
+};
+template <class S>
 concept storage_open_after = requires(S& s, const identity& who, const log_base& snapshot) {
     {
         s.open_after(who, completion_port{}, snapshot)

@@ -130,7 +130,7 @@ void fill_disk(starting_point& start) {
     REQUIRE(host.open());
     modeled_group kept(host, start.made, 1), large(host, start.made, 2);
     kept.write_at(1, 1, 1, 100);
-    for (u64 index = 1; large.log.ready_for(3000); ++index) {
+    for (u64 index = 1; large.log.ready_despite_budget(3000); ++index) {
         large.write_at(index, 1, 1, 3000);
         host.pass(milliseconds(200));
     }

@@ -24,7 +24,7 @@ struct finite_host {
         wal_options files = small_segments();
         files.segment_bytes = segment_bytes;
         files.spare_segments = 2;
-        REQUIRE(host.emplace(disk, shared_log_options{.read_bytes = 4096}, files).open());
+        REQUIRE(host.emplace(disk, shared_log_options{.read_bytes = read_bytes}, files).open());
         for (u64 id = 1; id <= 4; ++id) REQUIRE(groups.emplace_back(*host, id).open());
     }
     u64 free_bytes() { return *disk.files().free_bytes("/host"); }
@@ -59,6 +59,12 @@ struct finite_host {
             REQUIRE(free_bytes() >= free_min);
         }
     }
+    u64 largest_file_bytes() {
+        u64 largest = 0;
+        for (const std::string& path : disk.paths())
+            largest = std::max<u64>(largest, disk.content(path).size());
+        return largest;
+    }
     // Writes ten segments of live entries, and then lets other files take all free space.
     void fill_disk() {
         disk.set_capacity(sim_disk::unlimited);
@@ -68,6 +74,7 @@ struct finite_host {
         disk.set_capacity(disk.used_bytes());
     }
 
+    u32 read_bytes = 4096;
     sim_disk disk{1};
     std::optional<test_host> host;
     std::deque<test_group> groups;
@@ -87,6 +94,39 @@ TEST_CASE_FIXTURE(finite_host,
     CHECK(groups[0].marks(1, last) == std::vector<u8>(last, 7));
 }
 
+TEST_CASE_FIXTURE(finite_host,
+                  "reclaim copies less than a segment at once, however large a read is") {
+    read_bytes = shared_log_options{}.read_bytes;
+    restart();
+    stalled = 1;
+    while (append(groups[0])) REQUIRE(last_of(groups[0]) * entry_bytes < disk_bytes / 5);
+    check_writes_continue(segment_bytes);
+    CHECK(largest_file_bytes() == segment_bytes);
+}
+
+TEST_CASE_FIXTURE(finite_host, "reclaim can copy the largest batch that the log accepts") {
+    wait(10);
+    u32 count = 0;
+    while (groups[0].log.ready_despite_budget((count + 1) * entry_bytes)) ++count;
+    CHECK(count * entry_bytes > disk_bytes / 6);
+    CHECK_FALSE(groups[0].log.exceeds_capacity(count * entry_bytes));
+    CHECK(groups[0].log.exceeds_capacity(disk_bytes / 4));
+    stalled = 1;
+    groups[0].append(1, 1, count, 7, entry_bytes);
+    // The log may reject an entry while both the batch and its copy are on the disk.
+    for (u64 written = 0; written < 2 * disk_bytes; written += entry_bytes) {
+        for (int attempts = 1; !append(groups[1]); ++attempts) REQUIRE(attempts < 4);
+    }
+}
+
+TEST_CASE_FIXTURE(finite_host, "a large commit of small records uses ordinary segments") {
+    wait(10);
+    for (test_group& group : groups) group.append(1, 1, 6, 7, entry_bytes);
+    host->pass(milliseconds(100));
+    for (test_group& group : groups) CHECK(group.is_acknowledged());
+    CHECK(largest_file_bytes() == segment_bytes);
+}
+
 TEST_CASE_FIXTURE(finite_host, "a burst that outruns reclaim leaves space for snapshots") {
     wait(10);
     test_group& group = groups[0];
@@ -95,6 +135,7 @@ TEST_CASE_FIXTURE(finite_host, "a burst that outruns reclaim leaves space for sn
         group.log.compact(base_at(index, 1));
     }
     CHECK(host->log.counters().log_bytes < disk_bytes * 2 / 3);
+    CHECK_FALSE(group.log.ready_despite_budget(entry_bytes));
     wait(10);
     CHECK(group.log.ready_for(entry_bytes));
 }
@@ -103,7 +144,7 @@ TEST_CASE_FIXTURE(finite_host, "large batches of many groups do not fill the dis
     for (u64 id = 5; id <= 20; ++id) REQUIRE(groups.emplace_back(*host, id).open());
     wait(10);
     for (test_group& group : groups) {
-        if (group.log.ready_for(20 * entry_bytes)) group.append(1, 1, 20, 7, entry_bytes);
+        if (group.log.ready_for(16 * entry_bytes)) group.append(1, 1, 16, 7, entry_bytes);
     }
     CHECK(host->log.counters().live_bytes > disk_bytes / 5);
     CHECK(host->log.counters().live_bytes < disk_bytes * 2 / 3);

@@ -71,9 +71,12 @@ public:
 
     /// Returns false if the disk is full, or if the group must compact its log before it may grow.
     bool ready_for(u64 bytes) const noexcept;
-    /// Returns false only if the disk is full. A follower calls it for the entries without which
-    /// its group could never compact its log.
+    /// Returns false only if the disk lacks space. A node calls it for the entries without
+    /// which its group could never compact its log.
     bool ready_despite_budget(u64 bytes) const noexcept;
+    /// Returns true if the disk is too small for a batch of `bytes`, even if every group compacts
+    /// its log.
+    bool exceeds_capacity(u64 bytes) const noexcept;
     /// Returns true while the host's budget requires a snapshot that compacts the group's whole
     /// log. The handle wakes the node when the result becomes true.
     bool wants_compaction() const noexcept;

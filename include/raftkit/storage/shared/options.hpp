@@ -42,7 +42,7 @@ struct shared_log_counters {
     u64 log_bytes = 0;            ///< Bytes of all records that are not reclaimed, live or not.
     u64 file_bytes = 0;           ///< The size that the inner storage last reported.
     u64 records = 0;              ///< Records that were written, of all kinds.
-    u64 commits = 0;              ///< Batches that were passed to the inner storage.
+    u64 commits = 0;              ///< Times that records went to the inner storage.
     u64 echoes = 0;               ///< Echo records that were written.
     u64 sweep_reads = 0;          ///< Reads that served the groups' loads.
     u64 reclaim_reads = 0;        ///< Reads that looked for live data to copy.

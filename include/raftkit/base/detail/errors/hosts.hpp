@@ -68,6 +68,11 @@ inline constexpr struct host_error_group : error_group {
     message removal_pending{"group: removal pending",
         "the removal of group # has not finished in time, but continues",
         "Check the host's disk, and repeat the call to learn the outcome"};
+    message exceeds_capacity{"group: too large for the disk",
+        "the command or state is too large for the host's disk, even if every group compacts its "
+        "log",
+        "Split the command, or give the host more disk space. A write that exceeds a log segment "
+        "needs about four times its size"};
     message over_budget{"group: over the log's budget",
         "the group has used up its share of the host's log, and accepts no entries until the host "
         "has compacted that log",

@@ -19,11 +19,12 @@ public:
         term_ = request.term;
         last_ = {request.entries.last(), request.entries.term};
         commit_ = request.commit;
-        bytes_ = request.entries.bytes - trimmed.entries.bytes;
+        const index_t first{request.entries.first.value + trimmed.entries.count};
+        bytes_ = first <= last_.index ? request.entries.slice(first, first).bytes : 0;
     }
 
-    /// Passes a heartbeat to `core` if the entries would now fit. The heartbeat fails the log
-    /// consistency check, and the core's rejection makes the leader resend them.
+    /// Passes a heartbeat to `core` if the first entry would now fit. The heartbeat fails the
+    /// log consistency check, and the core's rejection makes the leader resend the entries.
     void request_if_space_available(auto& core, const auto& admission) noexcept {
         if (bytes_ == 0) return;
         if (admission.rejects_leaders_entries() && core.term() == term_ && core.leader() &&
@@ -39,7 +40,7 @@ private:
     term_t term_;
     log_id last_;
     index_t commit_;
-    u64 bytes_ = 0;  // 0 if no entries are missing.
+    u64 bytes_ = 0;  // The size of the first dropped entry, or 0 if no entries are missing.
 };
 
 }  // namespace detail

@@ -29,8 +29,13 @@ public:
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         if (storage_can_hold(batch_bytes_ + bytes)) return true;
-        snapshots_->scheduler.log_rejected(bytes);
+        if (!exceeds_capacity(bytes)) snapshots_->scheduler.log_rejected(bytes);
         return false;
+    }
+    /// Returns true if the log has space for a chunk of a replace_state(). A host's budget has
+    /// admitted the whole state, and no snapshot can shrink the log before the last chunk.
+    bool has_space_for_chunk(u64 bytes) const noexcept {
+        return has_space_for(bytes) || fits_on_disk(bytes);
     }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
     bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
@@ -38,13 +43,11 @@ public:
         return true;
     }
     /// Returns the `where` of the error for `bytes` that has_space_for() has rejected. That is
-    /// `disk_full`, unless the bytes fit on the disk and only a host's budget rejects them.
-    const char* shortage_cause([[maybe_unused]] u64 bytes, const char* disk_full) const noexcept {
-        if constexpr (need::storage_ready_despite_budget<Storage>) {
-            const u64 total = batch_bytes_ + bytes;
-            if (storage_.ready_despite_budget(total) && !storage_can_hold(total))
-                return host_errors.over_budget;
-        }
+    /// `disk_full`, unless a host's disk is too small or only its budget rejects the bytes.
+    const char* shortage_cause(u64 bytes, const char* disk_full) const noexcept {
+        if (exceeds_capacity(bytes)) return host_errors.exceeds_capacity;
+        const u64 total = batch_bytes_ + bytes;
+        if (fits_on_disk(bytes) && !storage_can_hold(total)) return host_errors.over_budget;
         return disk_full;
     }
     /// Returns true if `bytes` are known to fit without asking the storage.
@@ -94,7 +97,8 @@ public:
     std::optional<append_request> trim_if_full(const append_request& request) noexcept {
         if (request.entries.bytes == 0) return std::nullopt;
         const bool was_full = state_.now < full_until_;
-        const bool fits = has_space_for(request.entries.bytes) || fits_beyond_budget(request);
+        const bool fits = has_space_for(request.entries.bytes) ||
+                          fits_beyond_budget(request, request.entries.bytes);
         // After rejecting an AppendEntries for lack of space, also reject the ones pipelined behind
         // it for one heartbeat interval, even if they would fit.
         if (!fits) full_until_ = state_.now + state_.options.heartbeat_interval;
@@ -123,17 +127,28 @@ public:
     }
 
 private:
-    // Returns the first entries of an AppendEntries that only a host's budget rejects, if they fit.
-    // The leader repeats the same message, which may exceed the share of even an empty log.
+    // Returns true if the storage has a budget, and `bytes` more bytes fit if it is ignored.
+    bool fits_on_disk([[maybe_unused]] u64 bytes) const noexcept {
+        if constexpr (need::storage_ready_despite_budget<Storage>)
+            return bool(storage_.ready_despite_budget(batch_bytes_ + bytes));
+        return false;
+    }
+    bool exceeds_capacity([[maybe_unused]] u64 bytes) const noexcept {
+        if constexpr (need::storage_exceeds_capacity<Storage>)
+            return bool(storage_.exceeds_capacity(bytes));
+        return false;
+    }
+
+    // Returns the first entries of an AppendEntries that a host's log rejects, if they fit. The
+    // leader repeats the same message, which may be too large for even an empty log.
     run_view prefix_within_budget([[maybe_unused]] const append_request& request) const noexcept {
         if constexpr (need::storage_ready_despite_budget<Storage>) {
             const run_view& all = request.entries;
-            if (!matches_log(request.previous) ||
-                !storage_.ready_despite_budget(batch_bytes_ + all.bytes))
-                return {};
+            if (!matches_log(request.previous)) return {};
             for (u32 count = all.count / 2; count > 0; count /= 2) {
                 const run_view prefix = all.slice(all.first, index_t{all.first.value + count - 1});
-                if (storage_can_hold(batch_bytes_ + prefix.bytes)) return prefix;
+                if (has_space_for(prefix.bytes) || fits_beyond_budget(request, prefix.bytes))
+                    return prefix;
             }
         }
         return {};
@@ -143,12 +158,12 @@ private:
     // if the snapshot needs further entries. Uncommitted entries of an earlier term are committed
     // or overwritten only by entries of the new leader, and no snapshot is taken until a
     // replace_state() has concluded.
-    bool fits_beyond_budget([[maybe_unused]] const append_request& request) const noexcept {
+    bool fits_beyond_budget([[maybe_unused]] const append_request& request,
+                            [[maybe_unused]] u64 bytes) const noexcept {
         if constexpr (need::storage_ready_despite_budget<Storage>) {
             const core::status& log = state_.core->status();
             const bool undecided = log.last > log.commit && log.last_term < request.term;
-            if (undecided || snapshots_->saves().replacing())
-                return bool(storage_.ready_despite_budget(batch_bytes_ + request.entries.bytes));
+            if (undecided || snapshots_->saves().replacing()) return fits_on_disk(bytes);
         }
         return false;
     }

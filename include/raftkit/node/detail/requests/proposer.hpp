@@ -137,7 +137,8 @@ public:
     /// use the log space reserved for votes, because no snapshot can free space until the
     /// replacement has ended.
     result<log_id> append_state_chunk(byte_span chunk) noexcept {
-        if (chunk.size() > replacement_header_bytes && !admission_.has_space_for(chunk.size()))
+        if (chunk.size() > replacement_header_bytes &&
+            !admission_.has_space_for_chunk(chunk.size()))
             return error{errc::busy, 0,
                          admission_.shortage_cause(chunk.size(), snapshot_errors.replace_no_space),
                          u64(errc::no_space)};

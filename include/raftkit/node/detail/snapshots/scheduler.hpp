@@ -67,10 +67,12 @@ public:
         shared_.check_trigger = shared_.check_compaction = true;
     }
     /// Records that a shared log asks this group to discard its applied entries. The log repeats
-    /// the request until it has shrunk, so at most one request per second is followed.
+    /// the request until it has shrunk, so at most one request per second is followed. A group
+    /// whose log rejects entries does not wait, because that would limit it to one batch a second.
     void log_over_budget() noexcept {
-        if (!serving_ || parts_.now < next_shrink_at_) return;
-        if (compaction::keeps_for_ever(parts_.policies.compaction)) return;
+        if (!serving_ || compaction::keeps_for_ever(parts_.policies.compaction)) return;
+        shrink_is_deferred_ = parts_.now < next_shrink_at_ && !must_shrink_at_once();
+        if (shrink_is_deferred_) return;
         next_shrink_at_ = parts_.now + seconds(1);
         // An urgent save may use more of the disk than the one that failed. If it fails too, other
         // groups may soon free the space that it needs.
@@ -99,10 +101,11 @@ public:
     instant deadline() const noexcept {
         // A const reference would make a policy with state fail the concepts that are tested below.
         auto& policies = parts_.policies;
-        instant next = never;
+        instant next =
+            shrink_is_deferred_ && parts_.now < next_shrink_at_ ? next_shrink_at_ : never;
         if constexpr (timed_trigger<bare<decltype((policies.trigger))>>) {
             if (shared_.saves.asks_trigger(parts_.now) || uses_marks())
-                next = policies.trigger.wake_at(trigger_input());
+                next = earliest(next, policies.trigger.wake_at(trigger_input()));
         }
         if constexpr (timed_compaction<bare<decltype((policies.compaction))>>) {
             if (may_compact())
@@ -292,6 +295,10 @@ private:
     bool is_shrinking() const noexcept {
         return shrink_upto_ && parts_.core->status().first <= shrink_upto_;
     }
+    bool must_shrink_at_once() noexcept {
+        return !is_shrinking() && parts_.core->status().first <= parts_.core->applied() &&
+               log_is_full();
+    }
     bool shrinking_needs_save() const noexcept {
         return is_shrinking() && shared_.saves.newest() < shrink_upto_;
     }
@@ -359,6 +366,7 @@ private:
     index_t last_command_;    // The last command that a durable state machine has applied, or 0.
     index_t shrink_upto_;     // The last entry that a shared log has asked to discard, or 0.
     instant next_shrink_at_{};
+    bool shrink_is_deferred_ = false;  // A request of a shared log waits for `next_shrink_at_`.
     durable_marks marks_;
 };
 

@@ -4,7 +4,7 @@
 //
 //   live bytes above the budget        the groups with the largest logs are asked to compact
 //   live bytes above twice the option  groups with more than an equal share reject entries, and are
-//   or half of the capacity            asked to compact
+//   or a third of the capacity         asked to compact
 //   reclaim is far behind              all groups reject entries
 //   the disk is full                   all groups that have entries are asked to compact
 
@@ -34,6 +34,13 @@ public:
         const u64 target =
             std::max(log_->options.reclaim_bytes_min, space_factor * std::max(live, option()));
         return extents.bytes() <= target + option() || !reclaim_->can_progress();
+    }
+
+    // Returns whether reclaim can still free space after a batch of `bytes`. This also applies to
+    // the entries that bypass admits().
+    bool leaves_space_for_reclaim(u64 bytes) const noexcept {
+        return bytes <= space_->batch_bytes_max(log_->contents.extents.live_bytes()) &&
+               (!reclaim_->needs_remaining_space() || reclaim_->is_blocked());
     }
 
     // Updates which of the `open` groups must compact. Returns when it must be called again.
@@ -79,7 +86,7 @@ private:
     static u64 size_of(const open_group* group) noexcept {
         return group->state->index.live_bytes();
     }
-    u64 live_max() const noexcept { return std::min(2 * option(), space_->capacity() / 2); }
+    u64 live_max() const noexcept { return std::min(2 * option(), space_->capacity() / 3); }
     bool exceeds_share(const group_state& group) const noexcept {
         return log_->contents.extents.live_bytes() > live_max() &&
                group.index.live_bytes() > equal_share();

@@ -1,7 +1,7 @@
 #pragma once
 // Connects the components of a shared log, and runs them once per event-loop iteration.
 //
-//   group_table ──records──▶ record_writer ──one batch per iteration──▶ inner_storage
+//   group_table ──records──▶ record_writer ──one commit per iteration─▶ inner_storage
 //   reclaimer ───copies───▶               read_sweep, reclaimer ◀──one read at a time──┘
 //
 // `mutex` guards all state, because other threads open and list groups. Only the event loop changes
@@ -96,6 +96,9 @@ inline result<void> engine::open(identity host, completion_port port) noexcept {
             group.last.index.value - group.meta.base.at.index.value - group.index.entries();
     }
     groups.host_incarnation = report.self.incarnation;
+    // The wal joins batches as far as they fit into a segment, but gives a larger batch its own
+    // file. Such a file cannot use a spare, and is freed only when all of its records are dead.
+    if (report.segment_bytes != 0) log.writer.limit_batch_bytes(report.segment_bytes / 4);
     space.start(report.segment_bytes);
     reclaim.on_group_write();
     is_open = true;
@@ -200,7 +203,8 @@ inline void engine::write_echo(u64 durable) {
 inline void engine::send_batch() {
     if (log.failure || log.writer.queued_bytes() == 0) return;
     ++log.counters.commits;
-    on_persisted(inner.persist(log.writer.take_batch()));
+    while (!log.failure && log.writer.queued_bytes() != 0)
+        on_persisted(inner.persist(log.writer.take_batch()));
 }
 
 // A read delays the commit that follows it, so only one read is in progress at any time. The sweep

@@ -2,6 +2,8 @@
 // Counts the total and the live bytes of the shared log in extents, which are ranges of consecutive
 // records. Reclaim can thus drop a dead extent without reading it.
 
+#include <algorithm>
+
 #include <raftkit/base/ring.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -20,6 +22,8 @@ class extent_table {
 public:
     explicit extent_table(u64 extent_bytes) noexcept : extent_bytes_(extent_bytes) {}
 
+    // Lowers the size of the extents that are added from now on.
+    void limit_extent_bytes(u64 bytes) noexcept { extent_bytes_ = std::min(extent_bytes_, bytes); }
     // Declares that the first record of the log follows the sequence number `base`.
     void start_after(u64 base) noexcept { base_ = last_ = base; }
     // Counts the record that follows last(), as dead.
@@ -81,6 +85,13 @@ public:
             all.live_bytes += extents_[at].live_bytes;
         }
         return all;
+    }
+    // Returns the live bytes of the extent that has the most.
+    u64 largest_live_bytes() const noexcept {
+        u64 largest = 0;
+        for (u64 at = extents_.first(); at != extents_.end(); ++at)
+            largest = std::max(largest, extents_[at].live_bytes);
+        return largest;
     }
     // Requires: base() < sequence <= last().
     extent& containing(u64 sequence) noexcept {

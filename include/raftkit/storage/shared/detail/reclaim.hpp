@@ -72,9 +72,11 @@ public:
     bool needs_remaining_space() const noexcept {
         const extent_table& all = log_->contents.extents;
         const u64 dead = all.bytes() - std::min(all.bytes(), all.live_bytes());
-        return all.bytes() + dead / 2 > space_->capacity() && dead >= half_segment() &&
+        return all.bytes() + dead / 2 > space_->reclaimable_capacity() && dead >= half_segment() &&
                can_progress();
     }
+    // Returns whether the next copies are needed, but do not fit.
+    bool is_blocked() const noexcept { return is_blocked_; }
     // Returns whether the disk has no space for reclaim's copies, or even for small entries.
     bool is_out_of_space() const noexcept {
         const u64 small = std::min<u64>(rejected_bytes_, log_->options.read_bytes);
@@ -104,7 +106,7 @@ private:
     u64 group_writes_through_ = 0;
     u64 corrupt_through_ = 0;
     u64 has_space_through_ = 0;
-    bool is_blocked_ = false;  // The next copies are needed, but do not fit.
+    bool is_blocked_ = false;
     instant check_space_at_;
     u64 full_through_ = 0;    // The last record when the disk was last full.
     u64 rejected_bytes_ = 0;  // Not 0 while the disk is full.
@@ -120,7 +122,7 @@ inline bool reclaimer::is_needed(const extent& oldest, u64 log_bytes) noexcept {
     // would take the space that it needs to reach the dead records.
     const bool was_full = oldest.first <= full_through_;
     const u64 dead = log_bytes - std::min(log_bytes, live);
-    const bool exceeds_remaining_space = log_bytes + dead > space_->capacity();
+    const bool exceeds_remaining_space = log_bytes + dead > space_->reclaimable_capacity();
     if ((was_full || exceeds_remaining_space) && dead >= half_segment()) return true;
     return log_bytes > std::max(bytes_min(), space_factor * live);
 }

@@ -9,6 +9,7 @@
 
 #include <raftkit/storage/shared/detail/inner_storage.hpp>
 #include <raftkit/storage/shared/detail/writer.hpp>
+#include <raftkit/storage/wal/segment.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail::shared_disk {
@@ -34,20 +35,33 @@ public:
         file_bytes_ = log_->counters.file_bytes;
         measure_at_ = now + milliseconds(100);
         // A commit that is larger than a segment cannot use a spare, and votes wait behind it.
-        measure(log_->writer.pending_bytes() > segment_bytes_ ? 0 : 1);
+        measure(exceeds_segment(log_->writer.pending_bytes()) ? 0 : 1);
     }
     // Makes the next update() repeat the measurement.
     void invalidate() noexcept { measure_at_ = {}; }
 
     u64 segment_bytes() const noexcept { return segment_bytes_; }
     u64 capacity() const noexcept { return capacity_; }
+    // Returns the capacity that remains for records, dead or live, if reclaim must still be able to
+    // copy the largest extent.
+    u64 reclaimable_capacity() const noexcept { return capacity_ - copy_reserve_; }
+    // Returns the size of the largest batch that reclaim could still copy if it were added to
+    // `live_bytes`.
+    u64 batch_bytes_max(u64 live_bytes) const noexcept {
+        return std::max(segment_bytes_, capacity_ / 2 - std::min(capacity_ / 2, live_bytes));
+    }
     // Returns whether copies of `bytes` fit. Unlike entries, they may use the wal's last spare, but
     // they leave a part of the free space to snapshots. `commit_bytes` of them go into the next
-    // commit, which needs a new file if it is as large as a segment. Queries the file system.
+    // commit, which may need a new file. Queries the file system.
     bool fits_copies(u64 bytes, u64 commit_bytes) noexcept {
-        std::optional<disk_space> space = inner_->space();
-        if (space && commit_bytes >= segment_bytes_) space->prepared = 0;
-        return !space || bytes + std::min(space->free, segment_bytes_) / 2 <= unused_bytes(*space);
+        const std::optional<disk_space> space = inner_->space();
+        if (!space) return true;
+        // A commit that waits for space would hold up the compactions that could free it.
+        const bool needs_file = exceeds_segment(commit_bytes) || commit_bytes > space->prepared;
+        const u64 file_bytes =
+            commit_bytes + log_->writer.pending_bytes() + 4 * wal_disk::page_bytes;
+        if (needs_file && file_bytes > space->free) return false;
+        return bytes + std::min(space->free, segment_bytes_) / 2 <= unused_bytes(*space);
     }
 
 private:
@@ -57,6 +71,11 @@ private:
         if (space->free < segment_bytes_ / 2) inner_->release_spares(spares_kept);
         const u64 total = log_->contents.extents.bytes() + unused_bytes(*space) / 2;
         capacity_ = std::max(total, 2 * segment_bytes_) - segment_bytes_;
+        const u64 largest = log_->contents.extents.largest_live_bytes();
+        copy_reserve_ = exceeds_segment(largest) ? std::min(largest, capacity_) : 0;
+    }
+    bool exceeds_segment(u64 bytes) const noexcept {
+        return bytes > wal_disk::frame_room(segment_bytes_);
     }
     u64 unused_bytes(const disk_space& space) const noexcept {
         const u64 bytes = std::min(space.free, unlimited_bytes) + space.prepared;
@@ -67,6 +86,7 @@ private:
     inner_storage* inner_;
     u64 segment_bytes_ = 0;
     u64 capacity_ = unlimited_bytes;
+    u64 copy_reserve_ = 0;
     u64 file_bytes_ = 0;  // The size of the files at the last measurement.
     instant measure_at_;
 };

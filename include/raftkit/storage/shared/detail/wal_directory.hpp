@@ -227,6 +227,8 @@ error wal_directory<Files, Runner>::remove_directory(const std::string& path) {
 template <class Files, class Runner>
 error wal_directory<Files, Runner>::replay(const recovered_log& found, log_contents& contents) {
     const u64 base = found.base.at.index.value, last = found.last.index.value;
+    // Reclaim copies an extent at once, and only a segment is reserved for the copies.
+    contents.extents.limit_extent_bytes(log.options().segment_bytes / 4);
     contents.extents.start_after(base);
     const auto segments = list_segments(files_, directory());
     if (!segments) return segments.why();

@@ -15,6 +15,9 @@ public:
         if (block_ != nullptr) release_block(block_);
     }
 
+    // Limits the size of every batch that has more than one record.
+    void limit_batch_bytes(u64 bytes) noexcept { batch_bytes_max_ = bytes; }
+
     // Queues `record` with the sequence number `sequence`. If `runs` is not empty, it provides the
     // body. Ensures: `record.body` points to the queued copy. Returns false when out of memory.
     bool add(u64 sequence, group_record& record, std::span<const run_view> runs = {}) noexcept {
@@ -36,7 +39,8 @@ public:
                     static_cast<u32>(payload));
 
         const run_view view{block_, used_, bytes, {sequence}, inner_term, 1};
-        if (queued_bytes_ != 0 && runs_.back().continues(view)) {
+        if (queued_bytes_ != 0 && runs_.back().continues(view) &&
+            runs_.back().view().bytes + bytes <= batch_bytes_max_) {
             runs_.back().extend(view);
         } else {
             runs_.push_back(run(view));
@@ -50,12 +54,17 @@ public:
     u64 queued_bytes() const noexcept { return queued_bytes_; }
     // Returns the size of the records that are not durable yet, including the queued ones.
     u64 pending_bytes() const noexcept { return pending_bytes_; }
-    // Returns the queued records as a batch, which is valid until the next call. Requires: at least
-    // one record is queued.
+    // Returns the oldest queued records as a batch, which is valid until the next call. Requires:
+    // at least one record is queued.
     persist_batch take_batch() {
         views_.clear();
-        for (; taken_ != runs_.end(); ++taken_) views_.push_back(runs_[taken_].view());
-        queued_bytes_ = 0;
+        for (u64 bytes = 0; taken_ != runs_.end(); ++taken_) {
+            const run_view next = runs_[taken_].view();
+            bytes += next.bytes;
+            if (!views_.empty() && bytes > batch_bytes_max_) break;
+            views_.push_back(next);
+            queued_bytes_ -= next.bytes;
+        }
         persist_batch batch;
         batch.id = {views_.back().last().value};
         batch.hard = &hard_;
@@ -86,6 +95,7 @@ private:
     ring<run> runs_;  // The records that are not durable yet.
     u64 taken_ = 0;   // The position in `runs_` of the first run that is in no batch yet.
     u64 queued_bytes_ = 0, pending_bytes_ = 0;
+    u64 batch_bytes_max_ = ~u64{0};
     std::vector<run_view> views_;
     hard_state hard_{inner_term, {}, {}};
 };

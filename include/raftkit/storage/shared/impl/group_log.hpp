@@ -97,12 +97,17 @@ RAFTKIT_INLINE bool group_log::ready_for(u64 bytes) const noexcept {
 
 RAFTKIT_INLINE bool group_log::ready_despite_budget(u64 bytes) const noexcept {
     if (open_ == nullptr || open_->held) return open_ != nullptr;
+    const bool is_allowed = log_->budget.leaves_space_for_reclaim(bytes);
     bytes += detail::shared_disk::record_overhead_bytes + log_->log.writer.queued_bytes();
-    if (log_->inner.ready_for(bytes)) return true;
+    if (is_allowed && log_->inner.ready_for(bytes)) return true;
     const std::lock_guard hold(log_->mutex);
     ++log_->log.counters.disk_rejections;
-    log_->reclaim.on_disk_full(bytes);
+    if (is_allowed) log_->reclaim.on_disk_full(bytes);
     return false;
+}
+
+RAFTKIT_INLINE bool group_log::exceeds_capacity(u64 bytes) const noexcept {
+    return open_ != nullptr && !open_->held && bytes > log_->space.batch_bytes_max(0);
 }
 
 RAFTKIT_INLINE bool group_log::wants_compaction() const noexcept {

@@ -181,6 +181,8 @@ public:
     void wipe();
     /// Ends all faults of the host, and starts it if it is down.
     void end_faults();
+    /// Returns whether the log is larger than reclaim leaves it.
+    bool has_unreclaimed_log();
     /// Checks the sizes of the log and of the files of a host that has been idle for a while.
     void check_idle_disk();
 

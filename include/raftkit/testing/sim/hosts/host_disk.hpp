@@ -149,15 +149,21 @@ void basic_sim_host<Replica>::note_interrupted_imports() {
 }
 
 template <class Replica>
-void basic_sim_host<Replica>::check_idle_disk() {
-    // Corruption and errors may leave files behind until the next start.
-    if (!up() || damaged_ || disturbed_) return;
+bool basic_sim_host<Replica>::has_unreclaimed_log() {
+    if (!up()) return false;
     const hosts_plan& plan = in_->plan;
     const hosting::shared_log_counters log = running_->log.counters();
     // Reclaim stops at its own records, whose echoes can be as large again as its usual target.
     const u64 target = std::max(plan.log.reclaim_bytes_min, 3 * log.live_bytes);
-    const u64 allowed = 2 * target + plan.log.read_bytes;
-    if (log.log_bytes > allowed)
+    return log.log_bytes > 2 * target + plan.log.read_bytes;
+}
+
+template <class Replica>
+void basic_sim_host<Replica>::check_idle_disk() {
+    // Corruption and errors may leave files behind until the next start.
+    if (!up() || damaged_ || disturbed_) return;
+    const hosting::shared_log_counters log = running_->log.counters();
+    if (has_unreclaimed_log())
         fail("I-12 its idle log has " + std::to_string(log.log_bytes) + " bytes, of which " +
              std::to_string(log.live_bytes) + " are live");
     for (const std::string& path : disk_.paths()) {

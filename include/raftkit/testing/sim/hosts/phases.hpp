@@ -81,7 +81,11 @@ inline void host_cluster::check_idle_hosts() {
     run_for(seconds(1));
     if (world_.time.steps() - steps > steps_per_group_max * groups_.size())
         world_.fail("I-11 a host is in a busy loop although its groups are idle");
-    for (const auto& each : hosts_) each->check_idle_disk();
+    for (const auto& each : hosts_) {
+        // A group may have compacted its log just now.
+        if (each->has_unreclaimed_log()) run_for(check_interval);
+        each->check_idle_disk();
+    }
 }
 
 // Returns, by host id, which hosts can still reach each other.

@@ -258,15 +258,12 @@ inline hosts_plan draw_transient_plan(u64 seed) {
     return made;
 }
 
-// A host needs eight times its largest batch or segment, and space for its snapshots.
+// A host needs space for some segments and for its snapshots. A batch may exceed the whole disk.
 inline void draw_disk_size(prng& dice, hosts_plan& made) {
     made.segment_bytes = std::min<u64>(made.segment_bytes, 32U << 10);
-    constexpr u64 batch_bytes_max = 64U << 10;
-    made.disk_bytes = batch_bytes_max * one_of(dice, {8U, 12U});
-    for (group_plan& each : made.groups) {
-        each.features.numbers.uncommitted_bytes_max = batch_bytes_max;
+    made.disk_bytes = one_of(dice, {512U << 10, 768U << 10});
+    for (const group_plan& each : made.groups)
         made.disk_bytes += 6 * (u64{each.features.image_weight} + (4U << 10));
-    }
     // The default limits of the log are larger than the disk.
     if (dice.below(2) == 0) return;
     made.log.live_bytes_max = hosting::shared_log_options{}.live_bytes_max;
