@@ -1,4 +1,4 @@
-// Situations in which the requests of a hosted group must complete although one replica is in trouble.
+// Tests that the requests of a hosted group complete although one replica is in trouble.
 
 #include <doctest/doctest.h>
 

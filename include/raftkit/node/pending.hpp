@@ -67,8 +67,8 @@ public:
     template <class End>
     void covered(index_t upto, bool held, End&& end);
 
-    /// Calls `refuse(operation&)` for each proposal of a term before `term`, and forgets it. Requires
-    /// that an entry of `term` is committed before all remaining proposals.
+    /// Calls `refuse(operation&)` for each proposal of a term before `term`, and forgets it.
+    /// Requires that an entry of `term` is committed before all remaining proposals.
     template <class Refuse>
     void reject_before(term_t term, Refuse&& refuse);
 

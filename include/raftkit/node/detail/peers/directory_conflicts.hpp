@@ -53,7 +53,7 @@ public:
         }
     }
 
-    /// Stops a founder that has replaced a member's directory, once its own cluster has had a leader.
+    /// Stops a founder that has replaced a member's directory, once its cluster has had a leader.
     /// Until then it serves nothing, and its entries may be the leftover of an unrelated cluster.
     void advance() noexcept {
         had_leader_ = had_leader_ || state_.leader();

@@ -177,8 +177,8 @@ public:
                         [this](operation& request) { on_overwritten(request); });
     }
 
-    /// Completes the proposals that an installed snapshot ending at `last` covers or rules out. Call
-    /// it before the core discards its log.
+    /// Completes the proposals that an installed snapshot ending at `last` covers or rules out.
+    /// Call it before the core discards its log.
     void on_snapshot_installed(log_id last) noexcept {
         const bool log_matched = state_.core->term_at(last.index) == last.term;
         in_flight_.covered(last.index, log_matched, state_.completer());

@@ -53,7 +53,7 @@ inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
 }
 
 // Runs in the unrelated cluster. The only founder of a group elects itself, and then serves another
-// history at a member's address exactly as a wiped founder does. Rule M8 may stop only that replica.
+// history at a member's address, as a wiped founder does. Rule M8 may stop only that replica.
 inline void host_cluster::start_leftover(node_id visitor) {
     host(visitor).start();
     for (std::size_t index = 0; index < groups_.size(); ++index) {
