@@ -214,6 +214,19 @@ TEST_CASE("a leader whose late replies still acknowledge entries is replaced jus
     CHECK(nodes.leader() != leader);
 }
 
+TEST_CASE("a follower that acknowledges no entries does not hide a slow inbound link") {
+    network_cluster nodes;
+    const node_id leader = nodes.leader();
+    nodes.seat(nodes.other_than(leader, 0)).impair(swarm::impairment::hung_disk);
+    for (const u64 which : {0U, 1U})
+        nodes.net().limit(nodes.other_than(leader, which), leader, {400});
+    for (int count = 0; count < 20; ++count) {
+        nodes.write(leader, 70'000, seconds(60));
+        nodes.run(milliseconds(250));
+    }
+    CHECK_FALSE(nodes.seat(leader).leads());
+}
+
 TEST_CASE("a node that receives votes in time but replies too late does not win every election") {
     network_cluster nodes([](node_options& options) {
         options.election_timeout_max = seconds(4);

@@ -45,10 +45,11 @@ public:
         confirmed_ = round;
         if (round_ - round < rounds_kept) lease_from_ = sent_at_[round % rounds_kept];
     }
-    /// Returns when the oldest unconfirmed round among the last 64 began, or `never`.
-    instant unconfirmed_since() const noexcept {
-        const u64 unconfirmed = std::min(round_ - confirmed_, rounds_kept);
-        return unconfirmed == 0 ? never : sent_at_[(round_ + 1 - unconfirmed) % rounds_kept];
+    /// Returns when the first round after `answered` began, or `never` if there is none. Only the
+    /// last 64 rounds are considered.
+    instant unanswered_since(u64 answered) const noexcept {
+        const u64 unanswered = std::min(round_ - answered, rounds_kept);
+        return unanswered == 0 ? never : sent_at_[(round_ + 1 - unanswered) % rounds_kept];
     }
     instant lease_from() const noexcept { return lease_from_; }
     // Rounds that were sent until now still confirm reads, whenever they are answered, but a lease

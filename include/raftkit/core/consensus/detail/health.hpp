@@ -42,21 +42,25 @@ inline duration basic_consensus<Unused>::oldest_round_age() const noexcept {
     const leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
     if (!awaits_round(office->reads.round())) return {};
-    return now_ - office->reads.unconfirmed_since();
+    return now_ - office->reads.unanswered_since(office->reads.confirmed());
 }
 
-// Only the window of a replicating peer lists all the entries that its link may be carrying.
+// One late voter stands for all. It must be replicating, because only then does its window list the
+// entries on its link. The voter with the longest log is the least likely to have a slow disk.
 template <class Unused>
 inline bool basic_consensus<Unused>::entries_precede_oldest_round() const noexcept {
     const leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
     if (office->other_groups_bytes >= detail::link_activity::bytes_per_sign) return true;
-    const instant began = office->reads.unconfirmed_since();
-    const auto stored_earlier_entries = [&](u8 at) -> u64 {
-        const progress& each = office->peers[at];
-        return each.is_replicating() && each.window().oldest_sent_at() > began;
-    };
-    return office->voters.agreed(1, stored_earlier_entries) == 0;
+    const progress* best = nullptr;
+    for (const progress& each : office->peers) {
+        const bool is_late = each.read_round <= office->reads.confirmed() &&
+                             each.heard_at + options_.election_timeout_min > now_;
+        if (!is_late || !each.is_replicating() || !members().votes(each.id)) continue;
+        if (best == nullptr || each.match() > best->match()) best = &each;
+    }
+    return best == nullptr ||
+           best->window().oldest_sent_at() <= office->reads.unanswered_since(best->read_round);
 }
 
 template <class Unused>
