@@ -37,8 +37,7 @@ persisted wal_engine<Files, Clock>::commit_group() noexcept {
     if (resumed) {
         if (!failed_) compact_ahead_of_queue();
     } else {
-        const std::lock_guard hold(guard_);
-        std::swap(filling_, working_);
+        queue_.take(working_);
     }
     while (!waits_ && job_at_ < working_.jobs.size() && run(working_.jobs[job_at_])) {
         ++job_at_;
@@ -50,11 +49,9 @@ persisted wal_engine<Files, Clock>::commit_group() noexcept {
         return watermark();
     }
     if (!failed_) durable_ = accepted_;
-    const u64 written = working_.entry_bytes;
-    working_.clear();
     job_at_ = 0;
     publish();
-    waiting_bytes_.fetch_sub(written, std::memory_order_release);
+    queue_.finish(working_);
     // Nobody asks again for what was flushed during the wait.
     return resumed && waiting() ? commit_group() : watermark();
 }
@@ -62,8 +59,7 @@ persisted wal_engine<Files, Clock>::commit_group() noexcept {
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::publish() noexcept {
     report_room();
-    const std::lock_guard hold(guard_);
-    published_ = {durable_, failed_, places_.bytes(), write_took_, sync_took_, compact_took_};
+    queue_.publish({durable_, failed_, places_.bytes(), write_took_, sync_took_, compact_took_});
 }
 
 template <files Files, class Clock>
@@ -75,7 +71,7 @@ template <files Files, class Clock>
 bool wal_engine<Files, Clock>::ready_for(u64 bytes) const noexcept {
     constexpr u64 overhead = 1024;  // frame header, record header, the rest of a sector
     // First what waits: what has left it is seen in the room then.
-    const u64 wanted = bytes + overhead + waiting_bytes_.load(std::memory_order_acquire);
+    const u64 wanted = bytes + overhead + queue_.unwritten_bytes();
     Files files = files_;
     if (copies_on_write_) {  // nothing is prepared there: votes need what is free, too
         const auto free = files.free_bytes(options_->directory);
@@ -321,8 +317,7 @@ void wal_engine<Files, Clock>::note_written(u64 offset, instant now) noexcept {
         places_.frame(draft_.first, draft_.last, writer_.segment().seq, offset);
     if (draft_.bases) places_.forget_through(base_.index);
     last_ = draft_.end;
-    mark_due_ = true;
-    frame_at_ = now;
+    marks_.on_frame_written(now);
     const u64 end = writer_.end().offset;
     pace_.wrote(end - offset, now);
     const wal_disk::segment_header& current = writer_.segment();

@@ -1,22 +1,24 @@
 #pragma once
-// The log on disk, without a thread: the raft context enqueues, and the runner decides where and
-// when commit_group() turns everything that waits into one frame, one write, one sync, one
-// watermark. Answers to loads and retired segments follow in the same order. The first failed write
-// or sync is the last: it is reported for ever, and nothing is acknowledged behind it (known from
-// fsyncgate: a second sync proves nothing). Only what no descriptor or no block was free for is
-// tried again, at the place where it stopped: until then it waits, as for a slow disk.
+// The write-ahead log, without a thread. The event loop queues jobs, and the runner decides where
+// and when commit_group() turns them into one frame, one write and one fsync. Reads and compactions
+// run in the same order.
 //
-//   raft context      lock     runner's context
-//   enqueue ─▶ job_list ─swap─▶ job_list ─▶ frame_draft ─▶ segment_writer ─▶ catalog ─▶ persisted
+// A failed write or fsync stops the log permanently, because a later fsync may succeed without
+// writing the lost pages. Only an operation that lacked a file descriptor or free space is retried,
+// from the point where it stopped.
+//
+//   event loop              committing thread
+//   enqueue ─▶ job_queue ─▶ job_list ─▶ frame_draft ─▶ segment_writer ─▶ catalog ─▶ persisted
 //                                                                ▲
 //   background: segment_retirer ─▶ segment_preparer ─▶ segment_successor
 
 #include <atomic>
-#include <mutex>
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/storage/identity.hpp>
+#include <raftkit/storage/wal/detail/job_queue.hpp>
+#include <raftkit/storage/wal/detail/sync_marks.hpp>
 #include <raftkit/storage/wal/draft.hpp>
 #include <raftkit/storage/wal/jobs.hpp>
 #include <raftkit/storage/wal/load.hpp>
@@ -38,8 +40,8 @@ RAFTKIT_DECLARE_MARK(wal_waits);
 RAFTKIT_DECLARE_MARK(wal_idle_mark);
 }  // namespace marks
 
-// `Clock` is copyable and has `instant now() const noexcept`: it measures, and decides only when
-// work is done, never what is acknowledged.
+/// `Clock` is copyable and has `instant now() const noexcept`. It affects when work is done, but
+/// never what is acknowledged.
 template <files Files, class Clock>
 class wal_engine {
 public:
@@ -55,44 +57,32 @@ public:
           writer_(files, options, spares_, successor_, seed),
           reader_(files, options.directory),
           pace_(options.segment_bytes) {
-        filling_.reserve();
         working_.reserve();
         draft_.reserve();
         draft_.clear();
     }
     wal_engine(wal_engine&&) = delete;
 
-    // Raft context, once, before anything else: storage/wal/reopen.hpp.
+    /// Recovers or creates the log. Call it once, on the event loop, before any other function.
     result<recovered_log> open(const identity& who, completion_port port,
                                const wal_mending& mending) noexcept;
 
-    // ---- raft context -----------------------------------------------------------------------
-    // Never waits for the disk. What a batch points to is copied, the bytes of its runs stay lent.
-    void enqueue(const persist_batch& batch) noexcept {
-        const std::lock_guard hold(guard_);
-        const u64 before = filling_.entry_bytes;
-        filling_.add(batch, batches_max_);
-        waiting_bytes_.fetch_add(filling_.entry_bytes - before, std::memory_order_relaxed);
-    }
-    void batches_max(u32 count) noexcept {
-        const std::lock_guard hold(guard_);
-        batches_max_ = count;
-    }
-    // Names the file of what is amiss, and the place where the log holds its first entry or would.
-    // After open(), before the first batch.
+    // ---- event loop only
+
+    /// Queues a batch without waiting for the disk. Copies everything except the entries' bytes.
+    void enqueue(const persist_batch& batch) noexcept { queue_.add(batch); }
+    void batches_max(u32 count) noexcept { queue_.set_batches_max(count); }
+    /// Fills in the file and offset at which the first entry of `found` is, or should be, stored.
+    /// Call it after open() and before the first batch.
     void locate(damage& found) const;
-    void enqueue(const load_request& asked) noexcept {
-        const std::lock_guard hold(guard_);
-        filling_.add(asked);
-    }
+    void enqueue(const load_request& asked) noexcept { queue_.add(asked); }
     void enqueue_compaction(const log_base& upto) noexcept {
-        const std::lock_guard hold(guard_);
-        filling_.add_compaction(upto, shed_asked_);
+        queue_.add_compaction(upto, shed_asked_);
     }
     void shed_superseded() noexcept { ++shed_asked_; }
     bool holds_superseded() const noexcept { return shed_done_.load() != shed_asked_; }
-    // May entries of this size be accepted, behind all that was enqueued? False while the disk has
-    // no room for segments and the rest is kept for votes and a compaction. Any context.
+    /// Returns whether entries of this size fit after the queued ones, without using the space that
+    /// is reserved for votes and a compaction. Thread-safe.
     bool ready_for(u64 bytes) const noexcept;
     u64 prepared_bytes() const noexcept {
         if (copies_on_write_) return 0;
@@ -100,48 +90,40 @@ public:
                spares_held() * options_->segment_bytes;
     }
     void release_spares(u32 kept) noexcept { spares_.release_spares(kept); }
-    // Attempts that failed and were repeated: to prepare a segment, or to write what waits.
+    /// Counts the failed attempts to prepare a segment or to write a job that were retried.
     u64 prepare_failures() const noexcept {
         return spares_.failed_attempts() + repeated_.load(std::memory_order_relaxed);
     }
 
-    // ---- any context ------------------------------------------------------------------------
-    bool waiting() const noexcept {
-        const std::lock_guard hold(guard_);
-        return !filling_.jobs.empty();
-    }
-    persisted watermark() const noexcept {
-        const std::lock_guard hold(guard_);
-        return published_;
-    }
+    // ---- thread-safe
 
-    // ---- the runner's context, one at a time ----------------------------------------------------
-    // Everything that waits becomes durable, or the log fails for good.
+    bool waiting() const noexcept { return queue_.has_jobs(); }
+    persisted watermark() const noexcept { return queue_.published(); }
+
+    // ---- the committing thread, one call at a time
+
+    /// Makes all queued jobs durable, unless the log fails or must retry. Returns the watermark.
     persisted commit_group() noexcept;
-    // After an idle second the mark is synced, so that from then on no damage can look like a torn
-    // tail. Returns when it wants to be called again: `now` if the log has just failed, so that the
-    // watermark is worth a look.
+    /// Writes or syncs the mark, and retries blocked I/O. Returns the time for the next call, which
+    /// is `now` if the log has just failed, so that the runner reports the watermark.
     instant idle_step(instant now) noexcept;
-    // May run beside the other two, in a context of its own.
+    /// Does background work. It may run on another thread, concurrently with the two calls above.
     instant prepare_step(instant now) noexcept;
     bool wants_preparing() const noexcept {
         return is_open_ && (successor_.wanting() || retirer_.wanting() || spares_.wanting());
     }
 
-    // Commits what waits and leaves a synced mark. The lock goes with the engine.
+    /// Commits the queued jobs and syncs a mark. The directory stays locked until destruction.
     void close() noexcept;
 
 private:
-    static constexpr duration idle_before_mark = seconds(1);
-    // A direct write waits for the disk: between the frames of a busy log there is no mark.
-    static constexpr duration direct_mark_after = milliseconds(2);
     static constexpr duration repeat_every = milliseconds(100);
 
     using job = wal_disk::job;
     using job_list = wal_disk::job_list;
     using wal_verdict = wal_disk::wal_verdict;
 
-    // opening: reopen.hpp
+    // reopen.hpp
     static recovered_log damaged_log(const identity& owner, wal_verdict&& verdict);
     result<recovered_log> open_new(const identity& who) noexcept;
     [[gnu::cold]] result<recovered_log> open_found(wal_verdict&& verdict,
@@ -154,7 +136,7 @@ private:
     [[gnu::cold]] result<void> drop_stale(const wal_verdict& verdict) noexcept;
     void report_room() noexcept;
 
-    // committing: commit.hpp. True: done with, or failed for good; false: it goes on from there.
+    // commit.hpp and idle.hpp. A `run` function returns false if its job must be resumed later.
     bool run(const job& asked) noexcept;
     bool run_batch(const job& asked) noexcept;
     bool begin_batch(const job& asked, std::span<const run_view> runs) noexcept;
@@ -211,47 +193,39 @@ private:
     bool is_open_ = false;
     bool copies_on_write_ = false;
 
-    mutable std::mutex guard_;  // of the next four
-    job_list filling_;
-    u32 batches_max_ = ~0u;
-    persisted published_;
-    error background_failure_;
-    std::atomic<bool> background_failed_{false};
+    // Shared between threads.
+    detail::job_queue queue_;
     std::atomic<u64> room_allocated_{0};
-    std::atomic<u64> waiting_bytes_{0};  // of entries that are enqueued and not written
-    u32 shed_asked_ = 0;                 // the raft context's
+    u32 shed_asked_ = 0;  // Counts the calls of shed_superseded(). Event loop only.
     std::atomic<u32> shed_done_{0};
 
-    // The runner's context.
+    // The committing thread's state.
     u32 shed_begun_ = 0;
-    u64 shed_below_ = 0;  // the segment that was begun for that
+    u64 shed_below_ = 0;  // Shedding is complete when all segments below this one are retired.
     job_list working_;
     wal_disk::frame_draft draft_;
     wal_disk::catalog places_;
     node_identity identity_;
     hard_state hard_;
     log_id base_, last_;
-    u64 base_segment_ = 0;  // has the record of base_, and stays; 0: that is from before open()
+    u64 base_segment_ = 0;  // The segment with the record of `base_`, or 0 if that predates open().
     std::optional<fence_mark> fence_;
     std::array<std::byte, record_bytes(wal_disk::fence_payload_bytes)> own_fence_{};
     wal_disk::write_pace pace_;
     ticket accepted_, durable_;
     error failed_;
-    // Of working_: the job that is being done, and what of it is in the draft or written.
+    // The position in `working_` from which an interrupted commit resumes.
     std::size_t job_at_ = 0, run_at_ = 0;
     run_view run_left_;
     bool job_begun_ = false;
-    wal_disk::frame_draft cut_;  // goes before what waits; its record is beside it
+    wal_disk::frame_draft cut_;  // A compaction that overtakes the blocked jobs.
     std::vector<std::byte> cut_record_;
-    bool waits_ = false;  // it could not go on for now
+    bool waits_ = false;  // A write is blocked, and is retried at `again_at_`.
     instant again_at_;
-    detail::lean_vector<load_request> unread_;  // no descriptor was free for their files
+    detail::lean_vector<load_request> unread_;  // The reads that lacked a file descriptor.
     std::atomic<u64> repeated_{0};
     duration write_took_, sync_took_, compact_took_;
-    bool mark_due_ = false;  // frames were written since the last mark
-    bool mark_unsynced_ = false;
-    instant written_at_;  // of the mark, by the caller's time
-    instant frame_at_;    // of the last frame, by the clock
+    detail::sync_marks marks_;
 };
 
 RAFTKIT_NAMESPACE_END

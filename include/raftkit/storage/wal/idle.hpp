@@ -12,31 +12,29 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     if (!is_open_ || failed_) return never;
     if (waits_ || !unread_.empty()) return retry_blocked_io(now);
     check_background();
-    if (!failed_ && mark_due_ && writer_.writes_directly()) {
-        const duration left = frame_at_ + direct_mark_after - clock_.now();
+    if (!failed_ && marks_.owes_mark() && writer_.writes_directly()) {
+        const duration left = marks_.direct_write_at() - clock_.now();
         if (left > duration{}) return now + left;
     }
     // The mark, which records that the last commit is durable, is written here and not in
     // commit_group(), so that it does not delay acknowledgements.
-    if (!failed_ && mark_due_ && !waiting()) {
-        mark_due_ = false;
-        mark_unsynced_ = true;
-        written_at_ = now;
+    if (!failed_ && marks_.owes_mark() && !waiting()) {
+        marks_.on_mark_written(now);
         check(writer_.write_mark(hard_, last_), true);
-    } else if (!failed_ && mark_unsynced_ && now >= written_at_ + idle_before_mark) {
+    } else if (!failed_ && marks_.sync_is_due(now)) {
         RAFTKIT_MARK(wal_idle_mark);
         if (check(writer_.sync(), true)) {
             const result<void> done = switch_to_prepared_segment();
             check(done, writer_.spoilt());
         }
-        mark_unsynced_ = waits_;  // if the sync or the rotation has to wait, repeat both later
+        if (!waits_) marks_.on_mark_synced();  // Otherwise the sync and the rotation are repeated.
     }
     if (failed_) {
         publish();
         return now;
     }
     if (waits_) return now + repeat_every;
-    return mark_unsynced_ ? written_at_ + idle_before_mark : never;
+    return marks_.sync_at();
 }
 
 // Switches to the next segment if that file was given its name in advance. Such a file has a
@@ -58,14 +56,12 @@ result<void> wal_engine<Files, Clock>::switch_to_prepared_segment() noexcept {
 // spare files, because a commit may have to wait for a rename, but never waits for a spare file.
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
-    if (!is_open_ || background_failed_.load()) return never;
+    if (!is_open_ || queue_.has_background_failure()) return never;
     if (!successor_.wanting() && !retirer_.wanting()) return spares_.step(now);
     const result<void> done = successor_.wanting() ? successor_.step() : retirer_.run();
     if (done) return now;
     if (detail::lacks_descriptor(done.why())) return now + repeat_every;
-    const std::lock_guard hold(guard_);
-    background_failure_ = done.why();
-    background_failed_ = true;
+    queue_.set_background_failure(done.why());
     return now;
 }
 
@@ -74,10 +70,9 @@ instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::check_background() noexcept {
     if (!failed_) failed_ = writer_.check_not_deleted(clock_);
-    if (!background_failed_.load() || failed_) return;
+    if (!queue_.has_background_failure() || failed_) return;
     RAFTKIT_MARK(wal_failed);
-    const std::lock_guard hold(guard_);
-    failed_ = background_failure_;
+    failed_ = queue_.background_failure();
 }
 
 // Retries the reads of log entries that failed because no file descriptor was available.
@@ -118,12 +113,11 @@ template <files Files, class Clock>
 void wal_engine<Files, Clock>::compact_ahead_of_queue() noexcept {
     cut_.clear();
     cut_.base = {};
-    {
-        const std::lock_guard hold(guard_);
-        if (!find_queued_compaction(working_, job_at_) || !find_queued_compaction(filling_, 0) ||
-            !cut_.base.index)
-            return;
-    }
+    const auto search = [this](const job_list& queued) {
+        return find_queued_compaction(queued, 0);
+    };
+    if (!find_queued_compaction(working_, job_at_) || !queue_.inspect(search) || !cut_.base.index)
+        return;
     cut_.end = last_;
     cut_.bases = true;
     cut_.add_record(cut_record_);
