@@ -45,7 +45,7 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     const auto bad = judge_hello(greeting, self_, known == nullptr ? 0 : known->incarnation);
     if (bad == refusal_reason::other_cluster && is_host()) {  // Only the name determines its id.
         reject(from, greeting.from, *bad, transport_errors.other_cluster_name);
-        rejections_.back().cluster = greeting.cluster;
+        events_.last_rejection().cluster = greeting.cluster;
         return;
     }
     if (bad == refusal_reason::other_cluster && greeting.cluster >> 32 != self_.cluster >> 32)
@@ -53,9 +53,9 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     if (bad) {
         const u64 cluster = *bad == refusal_reason::other_cluster ? greeting.cluster : 0;
         reject(from, greeting.from, *bad);
-        rejections_.back().cluster = cluster;
+        events_.last_rejection().cluster = cluster;
         if (from.dialled() && greeting.from == from.peer)
-            rejections_.back().answered_as = greeting.incarnation;
+            events_.last_rejection().answered_as = greeting.incarnation;
         return;
     }
     if (from.dialled() && (greeting.from != from.peer || greeting.lane != from.lane)) {
@@ -169,7 +169,7 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
                                const char* place) noexcept {
     if (reason != refusal_reason::certificate) {
         ++counters_.refused;
-        rejections_.push_back(
+        events_.add_rejection(
             {who, reason, false,
              peer_error(errc::foreign, place != nullptr ? place : rejection_text(reason, false),
                         who, address_of(who, from))});

@@ -26,10 +26,7 @@ void tcp_state<Stream>::tick(instant now) noexcept {
         record_failed_dial(*each);
         disconnect(*each);
     }
-    if (resume_accepting_at_ <= now) {
-        resume_accepting_at_ = never;
-        (void)loop_->change(listener_, poll_in);
-    }
+    if (acceptor_.resume_if_due(now)) (void)loop_->change(listener_, poll_in);
     if constexpr (Stream::secures) resume_paused_handshakes();
     for (auto& [id, peer] : peers_) {
         if (!should_dial(id, peer)) continue;
@@ -49,12 +46,12 @@ void tcp_state<Stream>::tick(instant now) noexcept {
 template <class Stream>
 instant tcp_state<Stream>::next_due() const noexcept {
     if (!open_) return never;
-    instant due = resume_accepting_at_;
+    instant due = acceptor_.resumes_at();
     for (const auto& each : connections_) {
         if (each->is_closed()) continue;
         due = earliest(due, each->give_up);
         if (Stream::secures && each->is_paused())
-            due = earliest(due, handshake_budget_.available_at());
+            due = earliest(due, acceptor_.budget_available_at());
     }
     for (const auto& [id, peer] : peers_) {
         if (!should_dial(id, peer)) continue;
@@ -175,7 +172,7 @@ void tcp_state<Stream>::accept_pending() noexcept {
 // Accepts one incoming connection. Returns null if none is pending or if it cannot be accepted now.
 template <class Stream>
 auto tcp_state<Stream>::accept_one() noexcept -> tcp_connection* {
-    auto taken = accept_tcp(listener_socket_);
+    auto taken = acceptor_.accept();
     if (!taken) {  // The usual cause is that the process has run out of descriptors.
         ++counters_.accept_paused;
         pause_accepting_until(monotonic_now() + accept_pause);
@@ -190,7 +187,7 @@ auto tcp_state<Stream>::accept_one() noexcept -> tcp_connection* {
 // would wake the event loop continuously.
 template <class Stream>
 void tcp_state<Stream>::pause_accepting_until(instant again) noexcept {
-    resume_accepting_at_ = again;
+    acceptor_.pause_until(again);
     (void)loop_->change(listener_, 0);
     rearm_timer();
 }
@@ -279,7 +276,7 @@ void tcp_state<Stream>::record_unreachable(node_id id, tcp_peer& peer, error why
                           now - peer.unreached_reported < unreachable_report_interval;
     if (!lasts || reported) return;
     peer.unreached_reported = now;
-    unreachable_events_.push_back({id, why});
+    events_.add_failed_dial({id, why});
 }
 
 template <class Stream>

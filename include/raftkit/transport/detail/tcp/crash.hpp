@@ -30,7 +30,7 @@ void tcp_state<Stream>::report_exit_if_refused(node_id id, tcp_peer& peer,
                                                const error& why) noexcept {
     if (why.os != ECONNREFUSED || !peer.control.untried.empty()) return;
     if (peer.process == 0 || peer.has_open_connection()) return;
-    exit_events_.push_back({id, std::exchange(peer.process, 0)});
+    events_.add_exit(id, std::exchange(peer.process, 0));
 }
 
 }  // namespace detail

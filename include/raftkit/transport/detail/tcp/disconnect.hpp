@@ -62,7 +62,7 @@ void tcp_state<Stream>::on_connection_lost(tcp_connection& connection) noexcept 
         if (before != 0) peer->large_again = now + milliseconds(250) * (i64{1} << before);
         if (before >= 2) {
             constexpr auto reason = refusal_reason::garbage;
-            rejections_.push_back(
+            events_.add_rejection(
                 {connection.peer, reason, true,
                  peer_error(errc::too_large, rejection_text(reason, true), connection.peer,
                             address_of(connection.peer, connection))});
@@ -80,7 +80,7 @@ void tcp_state<Stream>::disconnect_for_invalid_data(tcp_connection& connection) 
     record_failed_dial(connection);
     if (connection.is_open()) {
         constexpr auto reason = refusal_reason::garbage;
-        rejections_.push_back(
+        events_.add_rejection(
             {connection.peer, reason, false,
              peer_error(errc::corrupt, rejection_text(reason, false), connection.peer,
                         address_of(connection.peer, connection))});
@@ -120,7 +120,7 @@ void tcp_state<Stream>::update_reachability(node_id id, tcp_peer& peer) noexcept
     if (reachable == peer.reachable) return;
     peer.reachable = reachable;
     peer.unreached_since = peer.unreached_reported = never;
-    reachability_events_.push_back({id, reachable});
+    events_.add_reachability({id, reachable});
 }
 
 // Frees the closed connections. Also forgets each disconnected peer that is known only because it

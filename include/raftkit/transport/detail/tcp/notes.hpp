@@ -69,7 +69,7 @@ template <class Stream>
 void tcp_state<Stream>::report_host_connection(node_id id, const tcp_peer& peer) noexcept {
     const auto is_ready = [](const tcp_connection* each) { return each != nullptr && each->said; };
     const bool connected = is_ready(peer.control.dialled) || is_ready(peer.control.accepted);
-    host_connection_events_.push_back({id, connected && peer.program ? peer.program->process : 0});
+    events_.add_host_connection(id, connected && peer.program ? peer.program->process : 0);
 }
 
 // Queues a report if the peer's capabilities have changed. The capabilities are taken from the
@@ -83,14 +83,13 @@ void tcp_state<Stream>::report_capabilities(node_id id, tcp_peer& peer) noexcept
     }
     if (!peer.reachable) {  // The capabilities must be reported again after a reconnection.
         peer.program.reset();
-        capability_events_.erase_if(
-            [id](const core::note_envelope& each) { return each.peer == id; });
+        events_.drop_capabilities(id);
     }
     if (newest == nullptr) return;
     peer.metadata = newest->metadata;
     if (peer.program == newest->said) return;
     peer.program = newest->said;
-    capability_events_.push_back({id, newest->incarnation, *newest->said});
+    events_.add_capabilities({id, newest->incarnation, *newest->said});
 }
 
 // Sends an extension message, or drops it if no connection supports protocol version 2. A request

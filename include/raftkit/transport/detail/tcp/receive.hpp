@@ -26,7 +26,7 @@ void tcp_state<Stream>::drain(Sink& sink) noexcept {
         }
     }
     being_read_.clear();
-    deliver_peer_events(sink);
+    events_.deliver<Stream::secures>(sink);
     draining_ = false;
     free_closed_connections();
     rearm_timer();
@@ -39,24 +39,13 @@ auto tcp_state<Stream>::tagged_frame_handler([[maybe_unused]] tcp_connection& fr
                                              [[maybe_unused]] Sink& sink) noexcept {
     if constexpr (requires { &Sink::on_tagged_frame; }) {
         return [this, &from, &sink](const frame_head& head, block& owner, u32 offset) {
-            deliver_host_connections(sink);
+            events_.deliver_host_connections(sink);
             const u64 process = from.said ? from.said->process : 0;
             return sink.on_tagged_frame(from.peer, process, head, owner, offset);
         };
     } else {
         return nullptr;
     }
-}
-
-template <class Stream>
-template <class Sink>
-void tcp_state<Stream>::deliver_host_connections(Sink& sink) noexcept {
-    // The sink may send, and a failed write adds an event.
-    for (std::size_t i = 0; i < host_connection_events_.size(); ++i) {
-        const peer_process next = host_connection_events_[i];
-        sink.on_host_connection(next.peer, next.process);
-    }
-    host_connection_events_.clear();
 }
 
 template <class Stream>
@@ -136,12 +125,12 @@ void tcp_state<Stream>::handle_rejection(tcp_connection& from, refusal_reason re
     // an unknown reason code.
     const char* place =
         reason != refusal_reason::garbage ? rejection_text(reason, true) : unknown_rejection_text;
-    rejections_.push_back(
+    events_.add_rejection(
         {from.peer, reason, true,
          peer_error(errc::foreign, place, from.peer, address_of(from.peer, from))});
     (void)from.take_frames(frame_body_max, [this](const wire_frame& next) {
         if (const auto* details = std::get_if<hello>(&next))
-            rejections_.back().peer_details = details->incarnation;
+            events_.last_rejection().peer_details = details->incarnation;
     });
     disconnect(from);
 }
@@ -166,42 +155,6 @@ void tcp_state<Stream>::choose_reply_connection(tcp_connection& from) noexcept {
     } else if (tcp_connection* theirs = peer_for(from.peer).control.accepted) {
         theirs->brought_append = false;
     }
-}
-
-// Delivers the queued events about peers (reachability, capabilities, exits, rejections and failed
-// dials) to the sink. An event is discarded if the sink has no handler for its type.
-template <class Stream>
-template <class Sink>
-void tcp_state<Stream>::deliver_peer_events(Sink& sink) noexcept {
-    if constexpr (requires { &Sink::on_tagged_frame; }) deliver_host_connections(sink);
-    for (std::size_t i = 0; i < reachability_events_.size(); ++i)
-        sink(peer_state(reachability_events_[i]));
-    reachability_events_.clear();
-    if constexpr (core::note_sink<Sink>) {
-        for (std::size_t i = 0; i < capability_events_.size(); ++i)
-            sink.take_note(core::note_envelope(capability_events_[i]));
-        for (std::size_t i = 0; i < exit_events_.size(); ++i)
-            sink.process_ended(exit_events_[i].peer, exit_events_[i].process);
-    }
-    capability_events_.clear();
-    exit_events_.clear();
-    if constexpr (requires(const peer_refused& refused) { sink(refused); }) {
-        for (std::size_t i = 0; i < rejections_.size(); ++i)
-            sink(static_cast<const peer_refused&>(rejections_[i]));
-        for (std::size_t i = 0; Stream::secures && i < explained_rejections_.size(); ++i) {
-            explained_rejection rejection =
-                explained_rejections_[i];  // Copied: the sink may grow the vector.
-            rejection.what.text = rejection.text.c_str();
-            sink(static_cast<const peer_refused&>(rejection.what));
-        }
-    }
-    rejections_.clear();
-    explained_rejections_.clear();
-    if constexpr (requires(const peer_unreached& seen) { sink(seen); }) {
-        for (std::size_t i = 0; i < unreachable_events_.size(); ++i)
-            sink(static_cast<const peer_unreached&>(unreachable_events_[i]));
-    }
-    unreachable_events_.clear();
 }
 
 }  // namespace detail

@@ -14,20 +14,14 @@ namespace detail {
 
 // Accepts one incoming connection and prepares its secure handshake. Unauthenticated connections
 // may use only a limited share of the event loop's time, and this work counts towards that budget.
-//
-// While the budget is used up, new connections wait in the kernel's backlog. Accepting them could
-// close the oldest unauthenticated connections before their handshakes finish, because the number
-// of such connections is limited. As an exception, one connection is accepted after every
-// `steps_per_accept_max` handshake steps, so that slow handshakes cannot lock out new peers.
 template <class Stream>
 void tcp_state<Stream>::accept_with_handshake() noexcept {
     const instant now = monotonic_now();
-    if (!handshake_budget_.has_budget(now) && steps_since_accept_ < steps_per_accept_max)
-        return pause_accepting_until(handshake_budget_.available_at());
-    steps_since_accept_ = 0;
+    if (!acceptor_.may_begin_handshake(now))
+        return pause_accepting_until(acceptor_.budget_available_at());
     const duration before = thread_time();
     if (tcp_connection* const made = accept_one()) begin_handshake(*made);
-    handshake_budget_.spend(now, thread_time() - before);
+    acceptor_.on_handshake_begun(now, thread_time() - before);
 }
 
 template <class Stream>
@@ -53,11 +47,10 @@ void tcp_state<Stream>::on_handshake_ready(tcp_connection& connection) noexcept 
 template <class Stream>
 bool tcp_state<Stream>::run_budgeted_handshake_step(tcp_connection& connection) noexcept {
     const instant now = monotonic_now();
-    if (!handshake_budget_.has_budget(now)) return false;
+    if (!acceptor_.may_run_step(now)) return false;
     const duration before = thread_time();
-    ++steps_since_accept_;
     run_handshake_step(connection);
-    handshake_budget_.spend(now, thread_time() - before);
+    acceptor_.on_step(now, thread_time() - before);
     return true;
 }
 
@@ -92,11 +85,11 @@ void tcp_state<Stream>::report_stream_failure(const tcp_connection& connection,
     ++counters_.refused;
     const std::string address = who ? address_of(who, connection) : connection.caller;
     const std::string name = who ? "node " + std::to_string(who.value) : "an unidentified peer";
-    explained_rejections_.push_back(
-        {{who, refusal_reason::certificate, failed->by_peer,
-          peer_error(errc::foreign, failed->place, who, address)},
-         name + (address.empty() ? "" : " at " + address) +
-             (failed->by_peer ? " rejected this node: " : " was rejected: ") + failed->text});
+    events_.add_stream_failure({who, refusal_reason::certificate, failed->by_peer,
+                                peer_error(errc::foreign, failed->place, who, address)},
+                               name + (address.empty() ? "" : " at " + address) +
+                                   (failed->by_peer ? " rejected this node: " : " was rejected: ") +
+                                   failed->text);
 }
 
 // Closes the connections whose peers are no longer trusted after a change of credentials.

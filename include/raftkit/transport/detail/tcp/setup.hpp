@@ -40,11 +40,8 @@ result<void> tcp_state<Stream>::open(const identity& who) noexcept {
 template <class Stream>
 result<void> tcp_state<Stream>::listen() noexcept {
     if (options_.listen.empty()) return {};
-    auto listening = listen_at(options_.listen);
-    if (!listening) return listening.why();
-    listener_socket_ = *std::move(listening);
-    if (const auto bound = local_address(listener_socket_)) listening_at_ = text_of(*bound);
-    init_watcher(listener_, listener_socket_.fd(), [](watcher& waiting, u32) noexcept {
+    if (const auto listening = acceptor_.listen(options_.listen); !listening) return listening;
+    init_watcher(listener_, acceptor_.fd(), [](watcher& waiting, u32) noexcept {
         static_cast<owned_watcher&>(waiting).owner->accept_pending();
     });
     return loop_->add(listener_, poll_in);
@@ -67,8 +64,7 @@ void tcp_state<Stream>::close() noexcept {
     if (timer_watcher_.fd >= 0) loop_->remove(timer_watcher_);
     if (resolver_watcher_.fd >= 0) loop_->remove(resolver_watcher_);
     listener_.fd = timer_watcher_.fd = resolver_watcher_.fd = -1;
-    if (process_.is_current()) listener_socket_.stop_listening();
-    listener_socket_.close();
+    acceptor_.close();
     for (auto& [id, peer] : peers_) {
         peer.control = {};
         peer.bulk = {};

@@ -16,13 +16,13 @@
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/detail/owned.hpp>
-#include <raftkit/base/detail/time_share.hpp>
 #include <raftkit/core/detail/directory_evidence.hpp>
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/io/timer.hpp>
 #include <raftkit/port/events.hpp>
+#include <raftkit/transport/detail/tcp/acceptor.hpp>
+#include <raftkit/transport/detail/tcp/event_queue.hpp>
 #include <raftkit/transport/detail/tcp/reasons.hpp>
 #include <raftkit/transport/tcp/peers.hpp>
 
@@ -75,7 +75,7 @@ public:
     bool is_at_address(node_id id, u64 process) const noexcept;
 
     const tcp_counters& counters() const noexcept { return counters_; }
-    const std::string& listening_at() const noexcept { return listening_at_; }
+    const std::string& listening_at() const noexcept { return acceptor_.address(); }
     typename Stream::setup& setup() noexcept { return setup_; }
     template <class Look>
     void each_stream(Look& look) const {
@@ -102,9 +102,6 @@ private:
     // The extra send buffer space for small messages that are queued ahead of a message that fills
     // the buffer by itself.
     static constexpr u64 small_frames_reserve = 64u << 10;
-    // After this many handshake steps, a new connection is accepted even if unauthenticated
-    // connections have used up their share of the event loop's time.
-    static constexpr u64 steps_per_accept_max = 8;
     static constexpr std::size_t metadata_bytes_max = 1024;
     static constexpr u32 spare_blocks_max = 8;
     static constexpr duration accept_pause = milliseconds(100);
@@ -213,16 +210,12 @@ private:
     template <class Sink>
     auto tagged_frame_handler(tcp_connection& from, Sink& sink) noexcept;
     template <class Sink>
-    void deliver_host_connections(Sink& sink) noexcept;
-    template <class Sink>
     void handle_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept;
     template <class Sink>
     void handle_extension_message(tcp_connection& from, const core::note& body,
                                   Sink& sink) noexcept;
     void handle_rejection(tcp_connection& from, refusal_reason reason) noexcept;
     void choose_reply_connection(tcp_connection& from) noexcept;
-    template <class Sink>
-    void deliver_peer_events(Sink& sink) noexcept;
 
     // ---- disconnect.hpp
     void disconnect(tcp_connection& connection) noexcept;
@@ -240,39 +233,20 @@ private:
     poller* loop_ = nullptr;
     identity self_;
     bool open_ = false, host_flushes_ = false, configured_ = false, draining_ = false;
-    tcp_socket listener_socket_;
-    raftkit::detail::owning_process process_;
-    std::string listening_at_;
+    acceptor acceptor_;
     owned_watcher listener_, timer_watcher_, resolver_watcher_;
     timer timer_;
-    instant resume_accepting_at_ = never;
     flat_map<node_id, tcp_peer> peers_;
     // The input buffers. The pool is declared first because it must outlive the connections.
     block_pool blocks_{spare_blocks_max};
     connection_list connections_;
     lean_vector<tcp_connection*> readable_, being_read_, unflushed_;
-    lean_vector<peer_state> reachability_events_;
-    lean_vector<peer_refused> rejections_;
-    struct explained_rejection {
-        peer_refused what;
-        std::string text;
-    };
-    lean_vector<explained_rejection> explained_rejections_;
-    // The time budget for accepting unauthenticated connections and running their handshakes.
-    time_share handshake_budget_{10, microseconds(100)};
-    u64 steps_since_accept_ = 0;
-    std::size_t next_resumed_ = 0;
-    lean_vector<peer_unreached> unreachable_events_;
+    std::size_t next_resumed_ = 0;  // The connection whose paused handshake is resumed first.
+    event_queue events_;
     // The capabilities that this node announces. Empty if it offers only protocol version 1.
     std::optional<core::about> own_capabilities_;
     directory_evidence* evidence_ = nullptr;  // Borrowed from the node, if there is one.
     std::string own_metadata_;                // Sent together with the capabilities.
-    lean_vector<core::note_envelope> capability_events_;
-    struct peer_process {
-        node_id peer;
-        u64 process;
-    };
-    lean_vector<peer_process> exit_events_, host_connection_events_;
     tcp_counters counters_;
     tcp_connection* current_connection_ =
         nullptr;  // The connection whose message is being delivered.
