@@ -234,3 +234,12 @@ TEST_CASE("what is no key file is refused, also without an end, and a key is not
           "a key was given instead of the path of a key file. Save the key in a file, and give the "
           "path of that file");
 }
+
+TEST_CASE("a key file with a relative path is reloaded after chdir") {
+    const file_of_keys keys(line(1, 'a'));
+    const fs::path previous = fs::current_path(), path = keys.path;
+    fs::current_path(path.parent_path());
+    result<sodium_cipher> cipher = sodium_cipher::from_file(path.filename());
+    fs::current_path(previous);
+    CHECK(cipher.value().reload());
+}

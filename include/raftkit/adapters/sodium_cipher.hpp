@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/detail/private_file.hpp>
 #include <raftkit/policy/codec/key_file.hpp>
 #include <raftkit/policy/codec/sealed.hpp>
@@ -118,7 +119,7 @@ inline result<sodium_cipher> sodium_cipher::from_file(const std::string& path) {
     result<shared_ring> found = read_keys(path);
     if (!found) return found.why();
     sodium_cipher made;
-    made.state_->path = path;
+    made.state_->path = raftkit::detail::anchored_path<posix_files>(path);
     made.state_->ring = std::move(*found);
     return made;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// Makes the path of a data directory independent of later calls to chdir().
+// Makes the path of a data directory or key file independent of later calls to chdir().
 
 #include <unistd.h>
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/detail/private_file.hpp>
 #include <raftkit/io/detail/secret.hpp>
 
@@ -16,11 +17,17 @@ namespace detail {
 class kept_file {
 public:
     // Reads the file, and blocks while doing so. Returns an error message that names `path`, or an
-    // empty string on success.
+    // empty string on success. A relative path keeps its first meaning after chdir().
     [[nodiscard]] std::string read(const std::string& path, readers who, std::size_t bytes_max) {
         if (read_from_pipe_) return {};
+        const std::string resolved = anchored_path<posix_files>(path);
+        if (path != given_path_) {
+            given_path_ = path;
+            resolved_path_ = resolved;
+        }
         secret all = secret::with_room(bytes_max + 1);
-        const result<private_contents> got = read_private_file(path, all.room(), who);
+        const result<private_contents> got =
+            read_private_file(resolved == resolved_path_ ? path : resolved_path_, all.room(), who);
         if (!got) return to_string(got.why());
         all.grew(got->bytes);
         if (got->bytes > bytes_max) {
@@ -34,6 +41,7 @@ public:
     const secret& text() const noexcept { return text_; }
 
 private:
+    std::string given_path_, resolved_path_;
     secret text_;
     bool read_from_pipe_ = false;
 };
