@@ -7,6 +7,7 @@
 #include <string>
 
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/node/recover_offline.hpp>
 #include <raftkit/node/restore_to.hpp>
 #include <raftkit/open_custom.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
@@ -159,6 +160,15 @@ auto open_compressed(const site& at) {
         .value();
 }
 
+result<offline_findings> recover_into(const site& target, const site& source) {
+    offline_recovery request;
+    request.directory = source.options.directory;
+    request.into = target.options.directory;
+    request.log = *source.options.storage;
+    request.dry_run = false;
+    return recover_offline(posix_files{}, request);
+}
+
 }  // namespace
 
 TEST_CASE("each kind of state machine passes through each store into a new cluster") {
@@ -305,4 +315,30 @@ TEST_CASE(
     CHECK(restore_as_snapshot(complete, archive, {.index = {why.detail}}, restored)
               .value()
               .meta.bytes == 2);
+}
+
+TEST_CASE("offline recovery keeps a compressed chain") {
+    const site source, target;
+    replicated<wrapped_map> node = open_stacked(source).value();
+    (void)add_and_save(node, long_note);
+    (void)add_and_save(node, "a");
+    node.stop();
+    REQUIRE(is_delta(open_compressed(source).manifest()));
+    CHECK(recover_into(target, source).value().snapshot.at.index);
+    CHECK(text_of(open_stacked(target)) == long_note + "a");
+}
+
+TEST_CASE("offline recovery keeps a deduplicating store, or fails if its chunks are lost") {
+    site plain, source, target, failed;
+    const auto start = [](const site& at) {
+        return open<simple_notes>(at.options.with(deduplicating_snapshots(at.store)));
+    };
+    (void)source.begin_with(save_note<simple_notes>(plain));  // The log lacks the note.
+    REQUIRE(text_of(start(source)) == long_note);
+    REQUIRE(recover_into(target, source));
+    CHECK(text_of(start(target)) == long_note);
+
+    fs::remove_all(source.store + "/pool");
+    CHECK(recover_into(failed, source).why().code == errc::corrupt);
+    CHECK_FALSE(fs::exists(failed.options.directory));
 }

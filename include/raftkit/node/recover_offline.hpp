@@ -13,7 +13,7 @@
 // the larger index). The id of the cluster is new, so that old members who come back after all are
 // refused, and two clusters never write into one another.
 //
-// For nodes with a basic_wal and basic_file_snapshots, whatever their machine; of one that is
+// For nodes with a basic_wal and a store in files, whatever their machine; of one that is
 // durable by itself, its files are copied by whoever knows them. If it cuts the log at its
 // durable_index(), those files may be the only state: see `state_in_machine`.
 
@@ -27,6 +27,7 @@
 #include <raftkit/core/run.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/node/detail/startup/offline_snapshots.hpp>
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/snapshot/copy.hpp>
@@ -97,13 +98,11 @@ public:
     offline_findings found;
 
 private:
-    using reader = snapshot_disk::file_snapshot_reader<Files>;
     static constexpr u32 read_bytes = 1u << 20;
 
     u64 entries() const noexcept { return found.last.index.value - base_.at.index.value; }
     error take_log();
     error choose_state();
-    std::optional<snapshot_manifest> read_whole(const std::string& place);
     error begin_with(std::optional<snapshot_manifest> state);
     error choose_members();
     template <class GoesOn>
@@ -118,10 +117,9 @@ private:
     typename Files::handle lock_;
     recovered_log log_;
     wal_disk::catalog places_;
-    std::optional<snapshot_manifest> state_;
-    std::string place_;         // of the state
-    log_base base_;             // of the new log
-    bool passed_over_ = false;  // a snapshot that is no readable state
+    std::optional<offline_snapshots<Files>> snapshots_;
+    snapshot_chain links_;  // The snapshots to copy, oldest first.
+    log_base base_;         // of the new log
     hard_state hard_;
     ticket tickets_;
 };
@@ -198,28 +196,14 @@ template <files Files>
 error offline_salvage<Files>::choose_state() {
     const std::string shelf =
         asked_.snapshots.empty() ? asked_.directory + "/snap" : asked_.snapshots;
-    std::vector<std::string> places;
-    if (auto published = published_in(files_, shelf)) places = std::move(*published);
-    for (std::string& place : places) {
-        std::optional<snapshot_manifest> state = read_whole(place);
-        passed_over_ |= !state;
-        if (!state || begin_with(std::move(state))) continue;
-        place_ = std::move(place);
+    for (snapshot_chain& links : snapshots_.emplace(files_, shelf).candidates()) {
+        if (begin_with(*links.back())) continue;
+        links_ = std::move(links);
+        found.snapshot = links_.back()->meta.id;
+        for (const snapshot_manifest* link : links_) found.snapshot_bytes += link->meta.bytes;
         return {};
     }
     return begin_with(std::nullopt);
-}
-
-template <files Files>
-std::optional<snapshot_manifest> offline_salvage<Files>::read_whole(const std::string& place) {
-    result<reader> opened = open_published(files_, place);
-    // Of a chain the whole one will do, if the log goes on from it: a delta alone is no state.
-    if (!opened || is_delta(opened->manifest())) return std::nullopt;
-    if (opened->manifest().codec == stateless_codec) return std::nullopt;  // it was a witness
-    for (read_place at; !at.ended;) {
-        if (!read_on(*opened, at, opened->manifest().chunk_bytes)) return std::nullopt;
-    }
-    return opened->manifest();
 }
 
 template <files Files>
@@ -231,7 +215,7 @@ error offline_salvage<Files>::begin_with(std::optional<snapshot_manifest> state)
     core::recovered seen = gather(log_, listing, machine);
     seen.machine_has_base = asked_.state_in_machine && !state;
     const core::start_plan plan = core::reconcile(seen);
-    if (plan.row == 4 && !passed_over_) {
+    if (plan.row == 4 && !snapshots_->has_unusable()) {
         return {errc::no_snapshot, 0, node_errors.recover_snapshot_gap, plan.last.value};
     }
     if (seen.machine_has_base) found.only_in_machine = log_.base.at.index;
@@ -241,10 +225,6 @@ error offline_salvage<Files>::begin_with(std::optional<snapshot_manifest> state)
     // An install that was not finished is ahead of its log.
     found.last = plan.action == core::start_action::reset_to_snapshot ? base_.at : log_.last;
     found.committed = std::min(std::max(log_.hard.commit_hint, base_.at.index), found.last.index);
-    state_ = std::move(state);
-    if (!state_) return {};
-    found.snapshot = state_->meta.id;
-    found.snapshot_bytes = state_->meta.bytes;
     return {};
 }
 
@@ -315,17 +295,10 @@ error offline_salvage<Files>::build(GoesOn& goes_on) {
 template <files Files>
 template <class GoesOn>
 error offline_salvage<Files>::copy_state(const std::string& draft, GoesOn& goes_on) {
-    if (!state_) return {};
-    result<reader> from = open_published(files_, place_);
-    if (!from) return from.why();
-    basic_file_snapshots<Files> store(draft + "/snap", files_);
-    if (auto ready = store.recover(found.becomes); !ready) return ready.why();
-    auto into = store.create(to_import(*state_));
-    if (!into) return into.why();
-    const auto tell = [&](u64 bytes, u64 total) {
-        return goes_on(recovery_progress{bytes, total, 0, entries()});
-    };
-    return copy_snapshot(*from, std::move(*into), tell).why();
+    if (links_.empty()) return {};
+    return snapshots_->copy(links_, draft + "/snap", found.becomes, [&](u64 bytes) {
+        return goes_on(recovery_progress{bytes, found.snapshot_bytes, 0, entries()});
+    });
 }
 
 template <files Files>
