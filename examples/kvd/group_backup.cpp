@@ -4,9 +4,7 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/exactly_once.hpp>
-#include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/read_through.hpp>
-#include <raftkit/snapshot/store/file/layout.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/timers.hpp>
 
@@ -23,12 +21,10 @@ fs::path backup_path(const options& opts, raftkit::u64 group) {
 }
 
 // Loads a snapshot, and returns why it cannot be the state of `slots`, or "".
-std::string check_keys(const options& opts, raftkit::file_snapshots::reader& snapshot,
-                       slot_range slots) {
-    if (raftkit::is_delta(snapshot.manifest())) {
-        return "the snapshot is incremental. Combine it with its base by running inspect export "
-               "and inspect import";
-    }
+std::string check_keys(const options& opts, backup_reader& snapshot, slot_range slots) {
+    if (const auto why =
+            raftkit::check_readable<raftkit::exactly_once<keyspace>>(snapshot.manifest()))
+        return to_string(why);
     raftkit::exactly_once<keyspace> machine(make_keyspace(opts));
     auto writer = machine.restore(snapshot.manifest().meta);
     if (!writer) return to_string(writer.why());
@@ -50,23 +46,19 @@ std::string check_keys(const options& opts, raftkit::file_snapshots::reader& sna
 
 }  // namespace
 
-raftkit::result<raftkit::file_snapshots::reader> open_group_backup(const options& opts,
-                                                                   raftkit::u64 group) {
-    std::vector<fs::path> stored;
-    std::error_code unreadable;  // open_published() reports it.
-    for (fs::directory_iterator each(backup_path(opts, group), unreadable), end; each != end;
-         each.increment(unreadable)) {
-        if (raftkit::snapshot_disk::published_id(each->path().filename().string()))
-            stored.push_back(each->path());
-    }
-    const fs::path path = stored.size() == 1 ? stored[0] : backup_path(opts, group);
-    return raftkit::open_published(raftkit::posix_files{}, path.string());
+raftkit::result<backup_reader> open_group_backup(const options& opts, raftkit::u64 group) {
+    std::string newest = backup_path(opts, group).string();
+    const auto stored = raftkit::published_in(raftkit::posix_files{}, newest);
+    if (stored && !stored->empty()) newest = stored->front();
+    return raftkit::snapshot_disk::open_chain(newest, [](const std::string& path) {
+        return raftkit::open_published(raftkit::posix_files{}, path);
+    });
 }
 
 std::string check_group_backups(const options& opts, raftkit::digest128& digest) {
     const std::string expected = ". With --groups " + std::to_string(opts.groups) +
                                  ", the directory needs the subdirectories 1 to " +
-                                 std::to_string(opts.groups) + ", each with one snapshot";
+                                 std::to_string(opts.groups) + ", each with that group's snapshots";
     std::error_code ignored;
     if (const fs::path extra = backup_path(opts, opts.groups + 1); fs::exists(extra, ignored))
         return extra.string() + " exists, so the backup has more groups" + expected;

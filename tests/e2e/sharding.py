@@ -471,6 +471,23 @@ def test_wrong_backup():
             assert code == 3 and reason in line, line
 
 
+def test_copied_backup():
+    """--begin-with reads incremental snapshots from copies of the groups' snapshot directories"""
+    with Sharded(1, ["--incremental-snapshots", "yes"]) as cluster:
+        node, backup = cluster.nodes[0], Path(cluster.folder, "backup")
+        keys = keys_in(1, 2)
+        for key, value in zip(keys, ("a" * 10000, "b")):
+            cluster.put(key, value)
+            wait_until(lambda: isinstance(node.ask("SNAPSHOT"), list), "snapshots")
+        node.kill()
+        assert "section changes" in inspect("show", node.data)[1]
+        for group in KEY:
+            shutil.copytree(next(Path(node.data).glob("snap/%d-*" % group)), backup / str(group))
+        node.data += "-restored"
+        node.start("--begin-with", str(backup))
+        assert [cluster.ask("GET", key) for key in keys] == [b"a" * 10000, b"b"]
+
+
 def inspect(*words):
     done = subprocess.run([os.environ["KVD_INSPECT"], *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=DEADLINE)
@@ -558,7 +575,7 @@ def test_repair():
         assert code == 3 and "group 1" in line and "--repair yes" in line, line
         node.start("--repair", "yes")
         cluster.wait_until_ready()
-        assert groups_of(node)[1]["keys"] == "4"
+        wait_until(lambda: groups_of(node)[1]["keys"] == "4", "the node to apply the fetched entries")
 
 
 def test_tls_and_users():
