@@ -4,13 +4,14 @@ them intact and continue from there."""
 import hashlib
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from sharding import Sharding  # noqa: E402
+from sharding import Sharding, groups_of  # noqa: E402
 from support import DEADLINE, SHORT, Cluster, Error, NotRun, folder, run, tests_of, wait_until  # noqa: E402
 
 
@@ -135,6 +136,13 @@ class RoutedCluster(Sharding, Cluster):
         for node in self.nodes:
             node.start()
         self.wait_until_ready()
+        # A ready follower may still lack the last entries, which local reads expect.
+        for group in [[number] for number in groups_of(self.nodes[0])] if "--groups" in self.options else [[]]:
+            wait_until(lambda: self.has_applied_all(*group), "every node to apply the whole log")
+
+    def has_applied_all(self, *group):
+        statuses = b"".join(node.ask("RAFT", *group, "STATUS") for node in self.nodes)
+        return len(set(re.findall(rb"(?:applied|last_log)_index:(\d+)", statuses))) == 1
 
 
 def compare_local_keys(node, expected):

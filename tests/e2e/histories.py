@@ -44,10 +44,10 @@ def test_leftover_host():
         wipe(founder)
         wait_until_ready(founder.start())
         leftover.start("--join", cluster_id)
-        wait_until(lambda: "in progress" not in founder.ask("RAFT", 1, "ADD", 2, address), "the level to be raised")
+        wait_until(lambda: "in progress" not in cluster.ask("RAFT", 1, "ADD", 2, address), "the level to be raised")
         for node in cluster.nodes:
             wait_for_rejection(node)
-        assert founder.ask("SET", KEY[1], "rebuilt") == "OK"
+        assert cluster.ask("SET", KEY[1], "rebuilt") == "OK"
 
 
 def test_resume_superseded():

@@ -203,6 +203,7 @@ TEST_CASE("corruption in the log affects only the group whose entry it hit") {
 
 TEST_CASE("a sole voter opens if an intact snapshot covers all of its corrupt entries") {
     hosts site(1);
+    site.use_long_election_timeouts();
     site.common.node.close_timeout = {};
     site.start(1);
     replicas<> group = site.create(1, {1});
