@@ -22,6 +22,7 @@
 #include <raftkit/node/pending.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/delta.hpp>
+#include <raftkit/snapshot/detail/chain_sections.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -69,12 +70,16 @@ struct replace_job : work_job {
         if (!tries) return;
         trial.reset();
         place = {};
+        omitted = 0;
         sum = {};
     }
     template <class Reader>
     error read_next(Reader& from) noexcept {
-        const result<chunk> read = next_chunk(from, place, piece_bytes);
+        for (; omits_tables && detail::is_table_section(from.manifest(), place.section); ++omitted)
+            ++place.section;
+        result<chunk> read = next_chunk(from, place, piece_bytes);
         if (!read) return read.why();
+        read->section -= omitted;
         bytes += read->bytes.size();
         const replacement_part part{replace_step::piece, read->end_of_section, read->end,
                                     read->section,       read->offset,         read->bytes.bytes()};
@@ -85,7 +90,9 @@ struct replace_job : work_job {
         return {};
     }
 
-    const snapshot_manifest manifest;
+    snapshot_manifest manifest;
+    bool omits_tables = false;
+    u32 omitted = 0;  // The number of omitted sections before `place`.
     Machine* machine;
     const u32 piece_bytes;
     machine_step first_step;
@@ -201,6 +208,11 @@ void state_replacer<Parts>::begin(Reader& snapshot, operation& request) {
                                parts_.options.command_bytes_max - replacement_header_bytes);
     job_ = {new job_from(snapshot, parts_.machine, piece, parts_.port()),
             [](job_t* gone) noexcept { delete static_cast<job_from*>(gone); }};
+    // Until the cluster has enabled request ids, a member may lack exactly_once, and would read the
+    // snapshot's deduplication table as part of its state. The other members ignore that table.
+    job_->omits_tables = (parts_.core->members().traits & core::trait_keyed) == 0 &&
+                         detail::has_table_section(job_->manifest);
+    if (job_->omits_tables) job_->manifest = detail::without_tables(job_->manifest);
     request_ = &request;
     term_ = {};
     proposed_ = {};

@@ -32,6 +32,14 @@ inline bool has_table_section(const snapshot_manifest& snapshot) noexcept {
             as_text(snapshot.sections[0].user_meta) == table_mark);
 }
 
+/// Returns whether section `number` is a deduplication table. Each link of a chain starts with one.
+inline bool is_table_section(const snapshot_manifest& snapshot, u32 number) noexcept {
+    const section_meta& section = snapshot.sections[number];
+    return (number == 0 || section.origin == section_origin::delta) &&
+           number + 1 < snapshot.sections.size() && section.name == table_section_name &&
+           has_table_section(snapshot);
+}
+
 inline bool has_clock_section(const snapshot_manifest& snapshot) noexcept {
     bool found = false;
     for (const section_meta& each : snapshot.sections)

@@ -29,9 +29,7 @@ struct chain_sections {
             const bool is_marked = section.origin == section_origin::delta;
             if (is_marked) wrappers.clear();
             starts_delta |= is_marked;
-            const bool is_table = (number == 0 || is_marked) && has_table_section(chain) &&
-                                  section.name == table_section_name;
-            if (is_table || section.name == core::clock_section_name) {
+            if (is_table_section(chain, number) || section.name == core::clock_section_name) {
                 wrappers.push_back(number);
                 continue;
             }
@@ -48,6 +46,21 @@ struct chain_sections {
     std::vector<u32> application;  // The numbers that the sections of `manifest` have in the chain.
     std::vector<u32> wrappers;     // The numbers of the wrappers' sections in the newest link.
 };
+
+/// Returns the manifest that `snapshot` would have if its state machine lacked exactly_once.
+inline snapshot_manifest without_tables(const snapshot_manifest& snapshot) {
+    snapshot_manifest plain = snapshot;
+    plain.sections.clear();
+    for (u32 number = 0; number < snapshot.sections.size(); ++number) {
+        if (!is_table_section(snapshot, number))
+            plain.sections.push_back(snapshot.sections[number]);
+    }
+    plain.meta.members.traits &= static_cast<u16>(~core::traits_of_exactly_once);
+    plain.meta.sections = static_cast<u32>(plain.sections.size());
+    plain.meta.bytes = bytes_of(plain.sections);
+    plain.meta.digest = digest_of(plain.sections);
+    return plain;
+}
 
 /// Reads only the application's sections of a chain.
 template <class Reader>
