@@ -1,4 +1,4 @@
-// warning: raftkit: the node ignores `durable_index` in a state machine with
+// warning: raftkit: the node ignores `durable_index` unless
 // warning: raftkit: the node ignores `capture_delta` in a state machine with
 // warning: raftkit: the node ignores `cuts_log_at_durable_index` in a state machine with
 // warning: raftkit: the node ignores `keeps_no_state` in a state machine with
@@ -52,10 +52,11 @@ struct with_types {
     using snapshot_schemas = typed::schemas<>;
     void restore(const state&);
     static u32 version_of(const int&);
+    log_id durable_index() const noexcept;
 #else
     void restore(state);
     static u32 version_of(int&);
-    log_id durable_index() const noexcept;
+    log_id durable_index() const;
     static constexpr bool cuts_log_at_durable_index = true;
     state capture_delta(const state&);
 #endif

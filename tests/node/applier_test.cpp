@@ -399,3 +399,47 @@ TEST_CASE("a reply that no operation awaits is freed before the next command of 
     CHECK_FALSE(queue.step(nullptr, {}));
     CHECK(story == "()a ()b (re:b)c B=re:b ");
 }
+
+TEST_CASE("entries that the state already contains are skipped, and no snapshot lies among them") {
+    bench b;
+    b.queue.skip_up_to({2});
+    (void)b.queue.range(b.log.command("a"), false);
+    b.queue.capture();
+    b.step();
+    CHECK(b.queue.progress().capture_failed.code == errc::cancelled);
+    CHECK(b.queue.progress().replacing);
+    const run_view second = b.log.command("b");
+    (void)b.queue.range(b.log.both(second, b.log.command("c")), false);
+    b.queue.capture();
+    b.step();
+    CHECK(story == "c capture ");
+    CHECK_FALSE(b.queue.progress().replacing);
+}
+
+TEST_CASE("no entry is skipped once the state has been restored or replaced") {
+    bench b;
+    b.queue.skip_up_to({9});
+    (void)b.queue.range(b.log.command("skipped"), false);
+    teller::writer restored;
+    SUBCASE("by a snapshot") { b.queue.commit(restored, {1}); }
+    SUBCASE("by replace_state()") {
+        std::vector<section_meta> sections(1);
+        sections[0].digest = digest128_builder().finish();
+        snapshot_meta state;
+        state.id.at = {{1}, {1}};
+        state.digest = digest_of(sections);
+        state.members.members = {{{1}, member_role::voter, member_role::none, 0, {}}};
+        std::vector<std::byte> meta;
+        encode(state, meta);
+        for (const auto step : {replace_step::begin, replace_step::piece, replace_step::commit}) {
+            const bool is_data = step == replace_step::piece;
+            std::vector<std::byte> body;
+            encode({step, is_data, is_data, 0, 0, is_data ? byte_span() : byte_span(meta)}, body);
+            (void)b.queue.range(b.log.add(entry_kind::replacement, body), false);
+        }
+    }
+    (void)b.queue.range(b.log.command("applied"), false);
+    b.step();
+    CHECK(story.find("skipped") == story.npos);
+    CHECK(story.ends_with(" applied "));
+}

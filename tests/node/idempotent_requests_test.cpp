@@ -330,3 +330,49 @@ TEST_CASE(
     CHECK(c.wait_for(request).code == errc::ok);
     CHECK(c.count(c.other) == 1302);
 }
+
+TEST_CASE("replace_state() sends no deduplication table while a member may lack exactly_once") {
+    keyed_cluster c(3), elsewhere;
+    REQUIRE_FALSE(c.status(c.lead).keyed);
+    elsewhere.enable_idempotent_requests();
+    asked<snapshot_ticket> saved;
+    elsewhere.node(1).snapshot_now(saved);
+    REQUIRE(elsewhere.wait_for(saved).code == errc::ok);
+    auto state = elsewhere.at(1).shelf.open(saved.id);
+    REQUIRE(state->manifest().sections.size() == 2);
+    const index_t before = c.status(c.lead).last;
+    asked<operation> replaced;
+    c.node(c.lead).replace_state(*state, replaced);
+    REQUIRE(c.wait_for(replaced).code == errc::ok);
+    CHECK(c.status(c.lead).last.value == before.value + 3);  // Begin, one section, and commit.
+    CHECK(c.run_until([&] { return c.count(c.other) == 1; }));
+}
+
+TEST_CASE("a restarted leader appends no request before it has applied its log") {
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    node_keyed_increment stored, plain, local, forwarded;
+    REQUIRE(c.execute_once(c.lead, stored).code == errc::ok);
+    const index_t last_stored = c.status(c.lead).last;
+    for (u64 id = 1; id <= 3; ++id) c.at(id).options.seed += 10;  // The seed chooses the session.
+    c.start_all();
+    c.run(milliseconds(10));
+    for (u64 id = 1; id <= 3; ++id) c.at(id).gate.closed = true;
+    u64 elected = 1;
+    REQUIRE(c.run_until([&] {
+        elected = 1 + elected % 3;
+        return c.status(elected).role == role_kind::leader;
+    }));
+    REQUIRE(c.status(elected).applied < last_stored);
+    const index_t last = c.status(elected).last;
+    const u64 follower = 1 + elected % 3;
+    c.at(follower).gate.open();
+    c.node(elected).propose(plain);
+    c.node(elected).propose_once(local);
+    c.node(follower).propose_once(forwarded);
+    c.run(milliseconds(300));
+    CHECK(c.status(elected).last == last);
+    for (u64 id = 1; id <= 3; ++id) c.at(id).gate.open();
+    for (auto* request : {&plain, &local, &forwarded}) CHECK(c.wait_for(*request).code == errc::ok);
+    CHECK(c.count(elected) == 5);
+}

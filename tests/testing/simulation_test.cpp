@@ -249,6 +249,23 @@ simulation_report simulate_stored_count(flaw wrong, u64 seed = 1) {
         use::view([](const stored_count& of) { return std::to_string(of.now.count); }));
 }
 
+// Gives stored_count the simple interface.
+struct simple_stored_count {
+    void apply(std::string_view, const command& entry) { store({entry.at, file.now.count + 1}); }
+    std::string snapshot() const {
+        return std::string(as_text(std::as_bytes(std::span(&file.now, 1))));
+    }
+    void restore(std::string&& saved) {
+        stored_count::state restored;
+        std::memcpy(static_cast<void*>(&restored), saved.data(), sizeof restored);
+        store(restored);
+    }
+    log_id durable_index() const noexcept { return file.durable_index(); }
+    void store(const stored_count::state& next) { stored_count::writer{&file, next}.commit(); }
+
+    stored_count file;
+};
+
 template <bool NeedsTime>
 struct dated : testing::register_map {
     static constexpr bool needs_time = NeedsTime;
@@ -454,6 +471,17 @@ TEST_CASE("a durable state machine must store its index atomically with its stat
     check_report(simulate_stored_count(flaw::none), true, {});
     check_report(simulate_stored_count(flaw::index_ahead), false,
                  {"own files", "Hint: durable_index()"});
+}
+
+TEST_CASE("a simple state machine with durable_index() applies no command twice") {
+    const auto open_file = [](simulated_host& host) {
+        return simple_stored_count{stored_count(host.files(), flaw::none)};
+    };
+    for (u64 seed = 1; seed <= 3; ++seed) {
+        check_report(simulate<simple_stored_count>(seed, flaw::none, some_key, quiet(),
+                                                   use::machine(open_file)),
+                     true, {});
+    }
 }
 
 TEST_CASE("the padding of a reply is not compared") {

@@ -194,6 +194,25 @@ log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (is_proxy<Machine> || durable_machine<Machine>) return machine.durable_index();
     return {};
 }
+class simple_image;
+// The adapter of a simple or typed state machine that has snapshot() and durable_index(). Its
+// restore() receives no log position, so the node does not treat it as a durable_machine.
+template <class Machine>
+concept adapts_stored_state = requires(const Machine& adapter) {
+    requires std::is_base_of_v<simple_image, image_of<Machine>> && !durable_machine<Machine>;
+    requires durable_machine<std::remove_cvref_t<decltype(adapter.machine())>>;
+};
+// Returns the durable_index() of a state machine with snapshot(), or {} if it has none.
+template <class Machine>
+log_id stored_position_of(const Machine& machine) noexcept {
+    if constexpr (is_proxy<Machine>) {
+        return machine.stored_position();
+    } else if constexpr (adapts_stored_state<Machine>) {
+        return machine.machine().durable_index();
+    } else {
+        return {};
+    }
+}
 // Returns the schema version of the snapshots that the state machine writes.
 template <class Machine>
 u32 schema_written_by(const Machine& machine) noexcept {

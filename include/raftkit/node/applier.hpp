@@ -72,6 +72,9 @@ public:
     void starts_at(index_t applied) noexcept {
         progress_.synced = progress_.last_command = applied_ = applied;
     }
+    /// Skips the entries up to `stored`, which the state already contains, unless the state is
+    /// restored or replaced first. Snapshots wait meanwhile. Call it before the first step.
+    void skip_up_to(index_t stored) noexcept { stored_ = stored; }
     // The operations of the range that is added next: position `index - first` of `count`.
     // `digests`: entries that ask for one are looked for.
     operation** range(const run_view& entries, bool with_operations, bool digests = false);
@@ -126,7 +129,8 @@ public:
     /// Tells the watches that have missed entries, such as a new one, about the current state. Call
     /// it on the apply thread.
     void update_watches() noexcept {
-        if (is_watched() && !half_restored_ && !failed_) listeners_->report_state(applied_);
+        if (is_watched() && !half_restored_ && !failed_ && applied_ >= stored_)
+            listeners_->report_state(applied_);
     }
     // When nothing more will be applied: reads whose index was not reached.
     void fail_waiting_reads(error how) noexcept { reads_.end_all(how); }
@@ -203,6 +207,7 @@ private:
     }
     error apply_watched(const item& next) noexcept;
     error apply_entries(const item& next) noexcept;
+    error skip_stored(run_view& entries);
     void update_timer() noexcept;
     void capture_now(const item& next) noexcept;
     void begin_restore_now(const snapshot_meta& of) noexcept;
@@ -217,7 +222,7 @@ private:
     waiting_reads reads_;
     reply_sink replies_;
     log_feed<Machine> log_;
-    index_t applied_;
+    index_t applied_, stored_;
     bool half_restored_ = false;  // an in_place_machine: nobody may look at it
     error lost_;                  // and it stays so until another restore is committed
     error failed_;
@@ -253,7 +258,7 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
         if (now - began >= slice) break;
     }
     progress_.applied = applied_;
-    progress_.replacing = log_.incoming().open();
+    progress_.replacing = log_.incoming().open() || applied_ < stored_;
     progress_.replaced = log_.incoming().at();
     progress_.gone = log_.incoming().take_gone();
     if (taken_.next_item < taken_.items.size()) return true;
@@ -285,6 +290,7 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
             next.writer->commit();
             progress_.commit_took = time() - began;
             applied_ = next.upto;
+            stored_ = {};
             progress_.last_command = applied_;
             progress_.synced = {};
             half_restored_ = false;
@@ -353,9 +359,10 @@ error applier<Machine>::apply_watched(const item& next) noexcept {
         single.entries = rest.slice(rest.first, rest.first);
         replies_.await_all();
         if (const error why = apply_entries(single)) return why;
-        if (log_.incoming().at() == rest.first) {
-            listeners_->report_state(rest.first);  // The entry has completed a replace_state().
-        } else {
+        if (log_.incoming().at() == rest.first || stored_ == rest.first) {
+            // The entry has completed a replace_state(), or is the last one that was skipped.
+            listeners_->report_state(rest.first);
+        } else if (stored_ < rest.first) {
             listeners_->report_entry(*rest.begin(), replies_.given_for(rest.first));
         }
         await_replies(next);
@@ -376,18 +383,41 @@ void applier<Machine>::update_timer() noexcept {
 
 template <class Machine>
 error applier<Machine>::apply_entries(const item& next) noexcept {
-    const auto apply = [&] {
+    const auto apply = [&]() -> error {
+        run_view rest = next.entries;
+        if (rest.first <= stored_) {
+            if (const error why = skip_stored(rest); why || rest.empty()) return why;
+        }
         if constexpr (digesting_machine<Machine>) {
             const auto compare = [&](const entry_view& asked) {
                 progress_.digests.push_back(digest_at(asked, *machine_));
             };
-            if (next.digests) return log_.apply(*machine_, next.entries, replies_, compare);
+            if (next.digests) return log_.apply(*machine_, rest, replies_, compare);
         }
-        return log_.apply(*machine_, next.entries, replies_);
+        return log_.apply(*machine_, rest, replies_);
     };
     const error why = detail::call_machine(apply, [this] { return log_.failed(); });
     if (why) detail::print_failure_message(detail::describe_failure(log_.failed(), why));
     return why;
+}
+
+// Removes the entries up to `stored_` from `entries`. A replace_state() among them is repeated,
+// because the stored position does not show whether it has completed.
+template <class Machine>
+error applier<Machine>::skip_stored(run_view& entries) {
+    log_.incoming().enters(entries.term);
+    index_t next = entries.first;
+    for (const entry_view entry : entries) {
+        if (next > stored_) break;
+        if (entry.kind == entry_kind::replacement) {
+            if (const error why = log_.apply(*machine_, entries.slice(next, next), replies_))
+                return why;
+            if (log_.incoming().at() == next) stored_ = {};
+        }
+        next = next.next();
+    }
+    entries = entries.slice(next, entries.last());
+    return {};
 }
 
 template <class Machine>
@@ -404,7 +434,7 @@ void applier<Machine>::capture_now(const item& next) noexcept {
     const replacement<Machine>& incoming = log_.incoming();
     progress_.captured = true;
     progress_.captured_at = applied_;
-    if (failed_ || half_restored_ || incoming.open()) {
+    if (failed_ || half_restored_ || incoming.open() || applied_ < stored_) {
         progress_.capture_failed =
             failed_ ? failed_
             : half_restored_

@@ -212,7 +212,7 @@ public:
     /// the queue between threads, so call it only on the event loop. It never waits for an
     /// election, even if `request.waits_for_leader` is set.
     ///
-    /// While a restarted leader replays typed commands, it holds up to 64 MiB of new ones. Further
+    /// While a restarted leader replays its log, it holds up to 64 MiB of new commands. Further
     /// commands fail with `not_started`.
     void propose(byte_span command, operation& request) noexcept;
     /// Replaces the state of the whole running cluster with a snapshot that was made elsewhere.

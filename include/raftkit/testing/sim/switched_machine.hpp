@@ -73,6 +73,7 @@ public:
     bool is_durable() const noexcept { return false; }
     bool cuts_log() const noexcept { return false; }
     log_id durable_index() const noexcept { return {}; }
+    log_id stored_position() const noexcept { return {}; }
     u32 commands_known() const noexcept {
         return machine().is_typed() ? detail::typed_registers::commands : 0;
     }

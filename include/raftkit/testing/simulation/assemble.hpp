@@ -89,8 +89,9 @@ auto make_process(member_state& member, const node_options& options, machine_che
     if (!storage_host.disk_used()) report_unchecked_syncs("Storage");
     if (!store_host.disk_used() && keeping_store<decltype(store)>)
         report_unchecked_syncs("SnapshotStore");
-    if (!other_host.disk_used() && durable_machine<adapted>)
-        report_unchecked_syncs("state machine");
+    constexpr bool stores_state =
+        durable_machine<adapted> || raftkit::detail::adapts_stored_state<adapted>;
+    if (!other_host.disk_used() && stores_state) report_unchecked_syncs("state machine");
     delayed_transport transport(make_part<role::transport>(other_host, all...), member);
     // A custom component may keep data outside the simulated disk, where a wipe would miss it, or
     // may not support a node that starts without a configuration.
@@ -102,7 +103,7 @@ auto make_process(member_state& member, const node_options& options, machine_che
                                  std::derived_from<decltype(transport),
                                                    inproc_posting_transport>)&&storage_host
             .disk_used() &&
-        (other_host.disk_used() || !durable_machine<adapted>);
+        (other_host.disk_used() || !stores_state);
     watched_policies policies(make_part<role::policies>(other_host, all...), member);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);

@@ -99,11 +99,10 @@ public:
           shared_(member.in),
           member_(&member),
           lineage_{member.id} {
-        if constexpr (durable_machine<inner>) {
-            lineage_.at = machine_.durable_index().index;
-            has_state_ = bool(lineage_.at);
-            if (has_state_) lineage_.from = lineage::kind::own_files;
-        }
+        lineage_.at = raftkit::detail::stored_position_of(machine_).index;
+        if constexpr (durable_machine<inner>) lineage_.at = machine_.durable_index().index;
+        has_state_ = bool(lineage_.at);
+        if (has_state_) lineage_.from = lineage::kind::own_files;
         member.applied = lineage_.at;
     }
 
@@ -134,6 +133,8 @@ public:
     {
         return machine_.durable_index();
     }
+    /// Returns the application's state machine, in which the node looks for durable_index().
+    const Machine& machine() const noexcept { return user_machine(); }
     void on_membership(log_id at, const configuration& now)
         requires membership_machine<inner>
     {

@@ -80,7 +80,6 @@ RAFTKIT_WARNING(timers,
 namespace unused_member {
 RAFTKIT_NEEDS_FULL(capture_delta, "no snapshot is incremental");
 RAFTKIT_NEEDS_FULL(cuts_log_at_durable_index, "each compaction needs a snapshot");
-RAFTKIT_NEEDS_FULL(durable_index, "commands are applied again after a restart");
 RAFTKIT_NEEDS_FULL(keeps_no_state, "the member is not a witness");
 RAFTKIT_NEEDS_FULL(restores_in_place, "a restore needs memory for two states");
 RAFTKIT_WARNING(on_membership,
@@ -121,6 +120,7 @@ constexpr void check_common_members() noexcept {
     warn_if<misdeclared::schema, M, (names_schema && !versioned_machine<M>)>();
     warn_if<misdeclared::commands, M, (RAFTKIT_NAMES_VERSION(M, commands) && !has_commands)>();
     warn_if<misdeclared::digest, M, (RAFTKIT_NAMES_FUNCTION(M, digest) && !digesting_machine<M>)>();
+    warn_if<misdeclared::durable_index, M, (names_durable_index<M> && !durable_machine<M>)>();
     warn_if<misdeclared::needs_time, M, RAFTKIT_IS_BAD_FLAG(M, needs_time)>();
     warn_if<misdeclared::on_membership, M,
             (RAFTKIT_NAMES_FUNCTION(M, on_membership) && !membership_machine<M>)>();
@@ -134,7 +134,6 @@ constexpr bool check_members_with_capture() noexcept {
         constexpr bool cuts =
             RAFTKIT_FLAG_IS(M, cuts_log_at_durable_index, true) && durable_machine<M>;
         check_common_members<M>();
-        warn_if<misdeclared::durable_index, M, (names_durable_index<M> && !durable_machine<M>)>();
         warn_if<misdeclared::cuts_log_at_durable_index, M,
                 (RAFTKIT_MAY_SET(M, cuts_log_at_durable_index) && !cuts)>();
         warn_if<misdeclared::restores_in_place, M, RAFTKIT_IS_BAD_FLAG(M, restores_in_place)>();
@@ -156,7 +155,6 @@ constexpr bool check_members_with_snapshot() noexcept {
         receives_membership<M> || RAFTKIT_FLAG_IS(M, receives_membership, false);
     check_common_members<M>();
     warn_if<unused_member::on_membership, M, (membership_machine<M> && !has_chosen)>();
-    warn_if<unused_member::durable_index, M, names_durable_index<M>>();
     warn_if<unused_member::capture_delta, M, RAFTKIT_NAMES_FUNCTION(M, capture_delta)>();
     warn_if<unused_member::cuts_log_at_durable_index, M,
             RAFTKIT_MAY_SET(M, cuts_log_at_durable_index)>();

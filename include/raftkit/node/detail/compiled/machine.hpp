@@ -69,6 +69,7 @@ struct machine_calls {
     // function that it calls.
     u64 (*digest)(const void*) noexcept = nullptr;
     log_id (*durable_index)(const void*) noexcept = nullptr;
+    log_id (*stored_position)(const void*) noexcept = nullptr;
     void (*on_membership)(void*, log_id, const configuration&) = nullptr;
     instant (*latest_until)(const void*) noexcept = nullptr;
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
@@ -99,6 +100,9 @@ public:
     u64 digest() const noexcept { return can_digest() ? calls_->digest(machine_) : 0; }
     bool is_durable() const noexcept { return calls_->durable_index != nullptr; }
     log_id durable_index() const noexcept { return calls_->durable_index(machine_); }
+    log_id stored_position() const noexcept {
+        return calls_->stored_position != nullptr ? calls_->stored_position(machine_) : log_id{};
+    }
     void on_membership(log_id at, const configuration& now) {
         if (calls_->on_membership != nullptr) calls_->on_membership(machine_, at, now);
     }
@@ -212,6 +216,11 @@ struct machine_table {
             calls.durable_index = [](const void* self) noexcept {
                 return of(self).durable_index();
             };
+        if constexpr (adapts_stored_state<Machine>) {
+            calls.stored_position = [](const void* self) noexcept {
+                return stored_position_of(of(self));
+            };
+        }
         if constexpr (membership_machine<Machine>) {
             calls.on_membership = [](void* self, log_id at, const configuration& now) {
                 of(self).on_membership(at, now);

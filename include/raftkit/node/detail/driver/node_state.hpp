@@ -108,7 +108,7 @@ struct node_state {
     // True while a new leader may be about to enable its typed commands or its timers. Requests
     // wait meanwhile, instead of failing or seeing a stopped clock. level_keeper sets this flag.
     bool awaits_agreement = false;
-    // True until a typed state machine has restored the snapshot and applied the log that the node
+    // True until the state machine has restored the snapshot and applied the log that the node
     // had at startup. A leader appends no command meanwhile: if this application version cannot
     // decode the stored data, its commands would prevent a rollback. recovery_tracker sets it.
     bool awaits_replay = false;

@@ -30,7 +30,7 @@ public:
         RAFTKIT_ASSERT(state_.core.has_value());
         serve_at_ = state_.core->status().commit;
         last_at_start_ = state_.core->status().last;
-        state_.awaits_replay = state_.check_command != nullptr;
+        state_.awaits_replay = snapshot || state_.core->status().applied < last_at_start_;
         awaits_state_ =
             snapshot ? bool(snapshot->id.at.index) : state_.core->status().needs_install;
         if (!snapshot) return enter(node_phase::replaying);
