@@ -13,7 +13,7 @@
 #include <raftkit/io/files.hpp>
 #include <raftkit/snapshot/chain.hpp>
 #include <raftkit/snapshot/copy.hpp>
-#include <raftkit/snapshot/store/coded/layout.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/deduplicating.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
@@ -114,7 +114,7 @@ private:
     Files files_;
     std::string directory_;
     std::vector<snapshot_manifest> readable_;  // Newest first.
-    // The number of readable snapshots that are newer than the oldest unusable one, if there is one.
+    // The number of readable snapshots that are newer than the oldest unusable one, if any.
     std::optional<std::size_t> newer_than_unusable_;
     bool is_deduplicating_ = false;
 };
