@@ -50,6 +50,17 @@ public:
                    return each.up() && each.has_joined() && counts(each.id());
                });
     }
+    /// Returns whether the witness has compacted entries that all other replicas lack on the hosts
+    /// for which `counts` holds. Those hosts cannot serve, because a witness has no state to send.
+    template <class Counts>
+    bool lacks_state_on(Counts counts) {
+        if (!plan_->witness || !seat(plan_->witness).up()) return false;
+        const index_t first = seat(plan_->witness).node().status().first;
+        return !raftkit::detail::some_of(seats_, [&](const auto& each) {
+            return each->id() != plan_->witness && each->up() && counts(each->id()) &&
+                   each->node().status().last.next() >= first;
+        });
+    }
     /// Returns whether a member's host has yet to open its replica.
     bool awaits_replica() {
         return raftkit::detail::some_of(

@@ -76,7 +76,8 @@ void host_cluster::check_progress(duration length, duration gap_max, const std::
             if (may_be_slow) group.count_slow_writes();
             if (group.served_at() >= end) continue;
             group.probe(static_cast<u32>(bytes));
-            if (!group.has_quorum_on([&](node_id id) { return is_healthy(index, id); })) {
+            const auto counts = [&](node_id id) { return is_healthy(index, id); };
+            if (!group.has_quorum_on(counts) || group.lacks_state_on(counts)) {
                 healthy_since[index] = now();
                 continue;
             }
