@@ -279,9 +279,9 @@ private:
         return best;
     }
 
-    // Returns the node that should campaign when this leader steps down for `successor`. A witness
-    // with a longer log would deny the successor its vote. That witness therefore campaigns
-    // instead, replicates its entries, and then transfers leadership.
+    // Returns the node that should campaign when this leader steps down for `successor`. A voter
+    // with a longer log would deny the successor its vote, so that voter campaigns instead. If it
+    // is a witness, it replicates its entries and then transfers leadership.
     node_id choose_candidate(const core::status& now, problem found,
                              node_id successor) const noexcept {
         node_id best = successor;
@@ -289,8 +289,7 @@ private:
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
             const index_t stored = estimate_stored(peer, found);
-            const bool better =
-                peer.id == successor ? stored >= longest : stored > longest && is_witness(peer.id);
+            const bool better = peer.id == successor ? stored >= longest : stored > longest;
             if (!better || !may_campaign(peer, found)) continue;
             best = peer.id;
             longest = stored;
