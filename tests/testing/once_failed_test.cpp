@@ -142,6 +142,12 @@ TEST_CASE("a start reports the corruption if its fallback snapshot was quarantin
     CHECK(run_or_tell(with_unlimited_links(43'008'077)).ok);
 }
 
+TEST_CASE("a start reports the corruption if a peer's request has quarantined its snapshot") {
+    swarm plan = draw_swarm(9'301'133);
+    plan.numbers.prevote = plan.numbers.check_quorum = true;
+    CHECK(run_or_tell(plan).ok);
+}
+
 TEST_CASE("an unused directory is not taken for one of an unrelated cluster") {
     // 81: a wiped founder has registered its leader. 791: a newcomer's backup is corrupt. 835: a
     // trusted founder is demoted before its first contact.

@@ -325,6 +325,7 @@ private:
         call_store(store_call::remove, id);
     }
     void quarantine_snapshot(order::quarantine_snapshot& what) {
+        if (what.found) installer.on_quarantine(*what.found);
         store_calls_.add({store_call::quarantine, what.id, {}, nullptr, std::move(what.found)});
         start_store_call();
     }

@@ -506,6 +506,11 @@ public:
         if (interrupted_ == restoring_.id) interrupted_.reset();
         shared_.actions.add(order::quarantine_snapshot{restoring_.id});
     }
+    /// Records why a snapshot is quarantined. A peer's request for chunks can reveal corruption
+    /// before the restore at startup opens that snapshot, which then fails with `not_found`.
+    void on_quarantine(const damage& found) {
+        if (at_startup_) skipped_corruption_ = found;
+    }
     bool restoring_at_startup() const noexcept { return at_startup_; }
     error startup_failure() const noexcept { return startup_failure_; }
     /// The corruption that caused startup_failure(), if any.
