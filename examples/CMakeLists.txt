@@ -38,29 +38,29 @@ target_link_libraries(shards PRIVATE raftkit::compiled_groups)
 
 # What servers have in common.
 include(serving/options.cmake)
-add_library(serving OBJECT serving/exit_messages.cpp serving/data_socket.cpp serving/snapshot_port.cpp
-    serving/client_address.cpp serving/client_limit.cpp serving/overview.cpp serving/overview_json.cpp
-    serving/overview_page.cpp ${serving_options_sources})
-foreach(part IN ITEMS channel client_auth metrics_port new_user password_checker periodic_yield protection users)
-    target_sources(serving PRIVATE serving/${part}.cpp)
-endforeach()
-foreach(part IN ITEMS http_builtin_parser http_head http_reader http_response lingering_sockets)
+add_library(serving OBJECT ${serving_options_sources})
+foreach(part IN ITEMS exit_messages clients/client_address clients/client_limit
+        http/http_builtin_parser http/http_head http/http_reader http/http_response http/lingering_sockets
+        security/channel security/client_auth security/new_user security/password_checker
+        security/periodic_yield security/protection security/users
+        snapshot_socket/data_socket snapshot_socket/snapshot_port
+        status/metrics_port status/overview status/overview_json status/overview_page)
     target_sources(serving PRIVATE serving/${part}.cpp)
 endforeach()
 target_link_libraries(serving PUBLIC raftkit::raftkit crypt)
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND)
-    target_sources(serving PRIVATE serving/certificates.cpp serving/handshakes.cpp)
+    target_sources(serving PRIVATE serving/security/certificates.cpp serving/security/handshakes.cpp)
     target_compile_definitions(serving PUBLIC SERVING_TLS)
     target_link_libraries(serving PUBLIC OpenSSL::SSL)
 else()
-    target_sources(serving PRIVATE serving/no_certificates.cpp)
+    target_sources(serving PRIVATE serving/security/no_certificates.cpp)
     message(NOTICE "raftkit: kvd and sqlited are built without TLS: it needs OpenSSL 3 (apt install libssl-dev).")
 endif()
 target_include_directories(serving PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 
 raftkit_program_of_folder(inspect inspect)
-target_sources(inspect PRIVATE serving/data_socket.cpp serving/snapshot_client.cpp)
+target_sources(inspect PRIVATE serving/snapshot_socket/data_socket.cpp serving/snapshot_socket/snapshot_client.cpp)
 raftkit_program_of_folder(kvd kvd)
 target_link_libraries(kvd PRIVATE serving)
 raftkit_program_of_folder(kvload load)
@@ -76,7 +76,7 @@ include(backup/keys.cmake)
 # A replicated SQLite, where its libraries are.
 find_package(SQLite3 3.37 QUIET)
 find_package(nlohmann_json QUIET)
-include(serving/beast.cmake)
+include(serving/http/beast.cmake)
 if(SQLite3_FOUND AND nlohmann_json_FOUND AND TARGET serving_beast)
     file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/sqlited/*.cpp")
     list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")

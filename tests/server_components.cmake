@@ -14,14 +14,15 @@ endfunction()
 raftkit_example_library(raftkit_server_components
     kvd/commands kvd/data_commands kvd/database kvd/expiry_commands kvd/help kvd/keyspace kvd/once_args
     kvd/options kvd/resp kvd/slot_map kvd/snapshot_format load/options
-    serving/client_address serving/client_auth serving/overview serving/overview_page serving/password_checker
-    serving/overview_json serving/periodic_yield serving/users
-    serving/http_builtin_parser serving/http_head serving/http_reader serving/http_response)
+    serving/clients/client_address serving/status/overview serving/status/overview_json serving/status/overview_page
+    serving/security/client_auth serving/security/password_checker serving/security/periodic_yield
+    serving/security/users
+    serving/http/http_builtin_parser serving/http/http_head serving/http/http_reader serving/http/http_response)
 include("${PROJECT_SOURCE_DIR}/examples/serving/options.cmake")
 target_sources(raftkit_server_components PRIVATE ${serving_options_sources}
     "${CMAKE_CURRENT_LIST_DIR}/kvd/no_session.cpp")
 target_link_libraries(raftkit_server_components PUBLIC crypt)
-include("${PROJECT_SOURCE_DIR}/examples/serving/beast.cmake")
+include("${PROJECT_SOURCE_DIR}/examples/serving/http/beast.cmake")
 if(TARGET serving_beast)
     target_link_libraries(raftkit_server_components PUBLIC serving_beast)
 endif()

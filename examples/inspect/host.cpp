@@ -13,7 +13,7 @@
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 #include <raftkit/storage/wal/wal.hpp>
-#include <serving/size_text.hpp>
+#include <serving/status/size_text.hpp>
 
 #include "host_log.hpp"
 #include "log_state.hpp"

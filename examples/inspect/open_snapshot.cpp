@@ -11,7 +11,7 @@
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/store/deduplicating.hpp>
 
-#include <serving/snapshot_client.hpp>
+#include <serving/snapshot_socket/snapshot_client.hpp>
 
 #include "archive.hpp"
 #include "commands.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include <serving/size_text.hpp>
+#include <serving/status/size_text.hpp>
 
 #include "log_state.hpp"
 

@@ -1,7 +1,7 @@
 #include "addresses.hpp"
 
-#include <serving/client_address.hpp>
-#include <serving/client_advice.hpp>
+#include <serving/clients/client_address.hpp>
+#include <serving/clients/client_advice.hpp>
 
 #include "session.hpp"
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
-#include <serving/channel.hpp>
-#include <serving/overview.hpp>
-#include <serving/readiness.hpp>
+#include <serving/security/channel.hpp>
+#include <serving/status/overview.hpp>
+#include <serving/status/readiness.hpp>
 
 #include "options.hpp"
 #include "raft_group.hpp"

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include <raftkit/base/error.hpp>
-#include <serving/role.hpp>
+#include <serving/security/role.hpp>
 
 #include "resp.hpp"
 

@@ -1,6 +1,6 @@
 #include "group_status.hpp"
 
-#include <serving/client_advice.hpp>
+#include <serving/clients/client_advice.hpp>
 
 namespace kvd {
 

@@ -2,8 +2,8 @@
 // Describes all groups of a server with --groups, for /readyz, the status page and the log.
 
 #include <raftkit/server_tools.hpp>
-#include <serving/overview.hpp>
-#include <serving/readiness.hpp>
+#include <serving/status/overview.hpp>
+#include <serving/status/readiness.hpp>
 
 #include "server.hpp"
 

@@ -2,8 +2,8 @@
 // page. A connection that has sent an HTTP request never returns to the Redis protocol, so a web
 // page cannot send commands in the body of a request.
 
-#include <serving/overview_page.hpp>
-#include <serving/status_endpoints.hpp>
+#include <serving/status/overview_page.hpp>
+#include <serving/status/status_endpoints.hpp>
 
 #include "session.hpp"
 

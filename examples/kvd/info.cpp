@@ -8,7 +8,7 @@
 
 #include <raftkit/config.hpp>
 #include <raftkit/io/clock.hpp>
-#include <serving/data_directory.hpp>
+#include <serving/config/data_directory.hpp>
 
 #include "members.hpp"
 #include "server.hpp"

@@ -9,8 +9,8 @@
 
 #include <raftkit/node/status.hpp>
 #include <raftkit/port/operation.hpp>
-#include <serving/cluster_view.hpp>
-#include <serving/snapshot_sends.hpp>
+#include <serving/status/cluster_view.hpp>
+#include <serving/status/snapshot_sends.hpp>
 
 #include "keyspace.hpp"
 #include "slot_map.hpp"

@@ -6,9 +6,9 @@
 
 #include <raftkit/io/thread.hpp>
 #include <raftkit/storage/shared/offline.hpp>
-#include <serving/data_directory.hpp>
-#include <serving/frontend.hpp>
-#include <serving/library_options.hpp>
+#include <serving/clients/frontend.hpp>
+#include <serving/config/data_directory.hpp>
+#include <serving/config/library_options.hpp>
 #include <serving/member_changes.hpp>
 
 #include "session.hpp"

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include <raftkit/io/clock.hpp>
-#include <serving/client_auth.hpp>
-#include <serving/commit_history.hpp>
-#include <serving/write_window.hpp>
+#include <serving/clients/write_window.hpp>
+#include <serving/security/client_auth.hpp>
+#include <serving/status/commit_history.hpp>
 
 #include "backend.hpp"
 #include "growth.hpp"

@@ -12,11 +12,11 @@
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/port/operation.hpp>
-#include <serving/channel.hpp>
-#include <serving/client_auth.hpp>
-#include <serving/client_sockets.hpp>
-#include <serving/http_reader.hpp>
-#include <serving/http_response.hpp>
+#include <serving/clients/client_sockets.hpp>
+#include <serving/http/http_reader.hpp>
+#include <serving/http/http_response.hpp>
+#include <serving/security/channel.hpp>
+#include <serving/security/client_auth.hpp>
 
 #include "addresses.hpp"
 #include "commands.hpp"

@@ -12,11 +12,11 @@
 #include <raftkit/policy/observe/tee.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
-#include <serving/client_advice.hpp>
+#include <serving/clients/client_advice.hpp>
+#include <serving/clients/frontend.hpp>
+#include <serving/config/data_directory.hpp>
+#include <serving/config/library_options.hpp>
 #include <serving/corruption_location.hpp>
-#include <serving/data_directory.hpp>
-#include <serving/frontend.hpp>
-#include <serving/library_options.hpp>
 #include <serving/member_changes.hpp>
 #include <serving/snapshot_trigger.hpp>
 

@@ -6,7 +6,7 @@
 #include <raftkit/io/socket.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include <serving/help_text.hpp>
+#include <serving/config/help_text.hpp>
 
 namespace kvload {
 

@@ -17,19 +17,19 @@
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 
-#include "client_address.hpp"
-#include "client_advice.hpp"
-#include "cluster_view.hpp"
-#include "frontend.hpp"
-#include "library_options.hpp"
+#include "clients/client_address.hpp"
+#include "clients/client_advice.hpp"
+#include "clients/frontend.hpp"
+#include "config/library_options.hpp"
 #include "member_changes.hpp"
 #include "options.hpp"
-#include "overview.hpp"
-#include "readiness.hpp"
-#include "server_log.hpp"
-#include "snapshot_port.hpp"
-#include "snapshot_sends.hpp"
+#include "snapshot_socket/snapshot_port.hpp"
 #include "snapshot_trigger.hpp"
+#include "status/cluster_view.hpp"
+#include "status/overview.hpp"
+#include "status/readiness.hpp"
+#include "status/server_log.hpp"
+#include "status/snapshot_sends.hpp"
 
 namespace serving {
 

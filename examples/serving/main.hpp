@@ -12,9 +12,9 @@
 #include <raftkit/io/clock.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "data_directory.hpp"
-#include "new_user.hpp"
+#include "config/data_directory.hpp"
 #include "options.hpp"
+#include "security/new_user.hpp"
 #include "signals.hpp"
 
 namespace serving {

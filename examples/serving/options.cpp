@@ -9,11 +9,11 @@
 #include <raftkit/io/socket.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "browser_rules.hpp"
-#include "config_file.hpp"
-#include "help_text.hpp"
-#include "library_options.hpp"
-#include "pasted_text.hpp"
+#include "config/config_file.hpp"
+#include "config/help_text.hpp"
+#include "config/library_options.hpp"
+#include "config/pasted_text.hpp"
+#include "security/browser_rules.hpp"
 
 namespace serving {
 

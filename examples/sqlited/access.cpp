@@ -1,6 +1,6 @@
 #include "access.hpp"
 
-#include <serving/overview_page.hpp>
+#include <serving/status/overview_page.hpp>
 
 #include "requests.hpp"
 

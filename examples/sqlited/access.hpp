@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include <serving/browser_rules.hpp>
-#include <serving/client_auth.hpp>
+#include <serving/security/browser_rules.hpp>
+#include <serving/security/client_auth.hpp>
 
 #include "session.hpp"
 

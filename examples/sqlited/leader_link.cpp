@@ -5,8 +5,8 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
-#include <serving/client_address.hpp>
-#include <serving/client_sockets.hpp>
+#include <serving/clients/client_address.hpp>
+#include <serving/clients/client_sockets.hpp>
 
 namespace sqlited {
 

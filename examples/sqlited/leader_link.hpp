@@ -15,9 +15,9 @@
 #include <string>
 #include <vector>
 
-#include <serving/certificates.hpp>
-#include <serving/http_reader.hpp>
-#include <serving/users.hpp>
+#include <serving/http/http_reader.hpp>
+#include <serving/security/certificates.hpp>
+#include <serving/security/users.hpp>
 
 namespace sqlited {
 

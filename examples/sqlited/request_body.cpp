@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include <nlohmann/json.hpp>
-#include <serving/pasted_text.hpp>
+#include <serving/config/pasted_text.hpp>
 
 #include "json_text.hpp"
 #include "statements.hpp"

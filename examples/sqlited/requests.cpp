@@ -10,7 +10,7 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <serving/member_changes.hpp>
-#include <serving/overview_page.hpp>
+#include <serving/status/overview_page.hpp>
 
 #include "admission.hpp"
 #include "error_responses.hpp"

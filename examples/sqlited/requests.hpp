@@ -2,7 +2,7 @@
 // What each path does; docs/servers/sqlited.md lists them.
 
 #include <nlohmann/json_fwd.hpp>
-#include <serving/role.hpp>
+#include <serving/security/role.hpp>
 
 #include "session.hpp"
 

@@ -6,9 +6,9 @@
 #include <optional>
 #include <thread>
 
-#include <serving/browser_rules.hpp>
 #include <serving/host.hpp>
 #include <serving/member_changes.hpp>
+#include <serving/security/browser_rules.hpp>
 
 #include "forwarder.hpp"
 #include "session.hpp"

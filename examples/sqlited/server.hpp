@@ -16,11 +16,11 @@
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
 #include <raftkit/snapshot/store/file.hpp>
-#include <serving/channel.hpp>
-#include <serving/client_auth.hpp>
-#include <serving/overview.hpp>
-#include <serving/readiness.hpp>
-#include <serving/write_window.hpp>
+#include <serving/clients/write_window.hpp>
+#include <serving/security/channel.hpp>
+#include <serving/security/client_auth.hpp>
+#include <serving/status/overview.hpp>
+#include <serving/status/readiness.hpp>
 
 #include "database.hpp"
 #include "host_checksums.hpp"

@@ -4,8 +4,8 @@
 #include <limits>
 
 #include <raftkit/server_tools.hpp>
-#include <serving/client_sockets.hpp>
-#include <serving/http_response.hpp>
+#include <serving/clients/client_sockets.hpp>
+#include <serving/http/http_response.hpp>
 
 #include "access.hpp"
 #include "requests.hpp"

@@ -13,9 +13,9 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/poller.hpp>
-#include <serving/channel.hpp>
-#include <serving/client_auth.hpp>
-#include <serving/http_reader.hpp>
+#include <serving/http/http_reader.hpp>
+#include <serving/security/channel.hpp>
+#include <serving/security/client_auth.hpp>
 
 #include "server.hpp"
 

@@ -1,6 +1,6 @@
 #include "to_leader.hpp"
 
-#include <serving/client_advice.hpp>
+#include <serving/clients/client_advice.hpp>
 
 #include "error_responses.hpp"
 #include "forwarder.hpp"

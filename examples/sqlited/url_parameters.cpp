@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include <serving/pasted_text.hpp>
+#include <serving/config/pasted_text.hpp>
 
 namespace sqlited {
 

@@ -59,7 +59,7 @@ def library_metrics() -> Iterator[tuple[Row, list[str]]]:
 
 
 def server_metrics() -> Iterator[Row]:
-    body = first_match(r"protection::metrics\((.*?)\n\}", source("examples/serving/protection.cpp"))
+    body = first_match(r"protection::metrics\((.*?)\n\}", source("examples/serving/security/protection.cpp"))
     for entry in re.split(r'\bbegin\((?=")', body)[1:]:
         name, kind, help_text = (literal[1:-1] for literal in re.findall(STRING, entry)[:3])
         yield [f"`raftkit_{name}`", kind, code_spans(re.findall(r'label\("(\w+)"', entry)), help_text]
@@ -105,7 +105,7 @@ def values_of(name: str, text: str) -> set[str]:
 
 
 def overview_fields() -> Iterator[str]:
-    body = first_match(r"void write_node\((.*)", source("examples/serving/overview_json.cpp"))
+    body = first_match(r"void write_node\((.*)", source("examples/serving/status/overview_json.cpp"))
     path: list[str] = []
     for call, name, array in re.findall(r"""\.(open|close|add|add_string)\((?:"(\w+)")?(, '\[')?""", body):
         if call == "open":

@@ -38,7 +38,7 @@ def main():
     for folder in programs:
         if folder.name == "reasons":  # Each file there is a separate program.
             continue
-        found = clashes({path.name: path.read_text(encoding="utf-8") for path in folder.glob("*.?pp")})
+        found = clashes({path.name: path.read_text(encoding="utf-8") for path in folder.rglob("*.?pp")})
         for message in found:
             print(f"examples/{folder.name}: {message}")
         failed += bool(found)

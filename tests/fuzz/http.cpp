@@ -2,8 +2,8 @@
 // a time. The rest is read as requests by both parsers, and as responses.
 #include "fuzz.hpp"
 
+#include <serving/http/http_response.hpp>
 #include <serving/http_messages.hpp>
-#include <serving/http_response.hpp>
 
 namespace {
 

@@ -3,7 +3,7 @@
 #include "fuzz.hpp"
 
 #include <kvd/resp.hpp>
-#include <serving/users.hpp>
+#include <serving/security/users.hpp>
 
 namespace {
 

@@ -11,7 +11,7 @@
 #include <kvd/options.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/storage/identity.hpp>
-#include <serving/library_options.hpp>
+#include <serving/config/library_options.hpp>
 
 namespace {
 

@@ -55,7 +55,7 @@ PRECOMPILED = ("-DRAFTKIT_COMPILED",)  # In precompiled mode, a call of open() i
 # A file belongs to the first group that matches it.
 GROUPS = [
     Group("library", r"include/|tests/node/compiled_parts/part\.cpp", (*PRECOMPILED, "-DRAFTKIT_IMPL=")),
-    Group("examples without TLS", r"examples/serving/no_certificates", ("-USERVING_TLS",)),
+    Group("examples without TLS", r"examples/serving/security/no_certificates", ("-USERVING_TLS",)),
     Group("servers", r"examples/(kvd|serving|sqlited)/", PRECOMPILED),
     Group("examples and benchmarks", r"examples/|bench/", PRECOMPILED),
     Group("tests in precompiled mode",

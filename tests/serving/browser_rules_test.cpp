@@ -1,7 +1,7 @@
 // Checks that cross-origin browser requests, and only those, are rejected. This file has the unit
 // tests, and tests/e2e/sqlited.py tests the same rules over HTTP.
 
-#include <serving/browser_rules.hpp>
+#include <serving/security/browser_rules.hpp>
 
 #include <doctest/doctest.h>
 

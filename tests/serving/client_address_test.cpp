@@ -1,6 +1,6 @@
 // The client addresses that members announce to each other.
 
-#include <serving/client_address.hpp>
+#include <serving/clients/client_address.hpp>
 
 #include <doctest/doctest.h>
 

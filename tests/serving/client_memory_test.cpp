@@ -1,4 +1,4 @@
-#include <serving/client_memory.hpp>
+#include <serving/clients/client_memory.hpp>
 
 #include <doctest/doctest.h>
 

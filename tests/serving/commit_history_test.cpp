@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include <serving/commit_history.hpp>
+#include <serving/status/commit_history.hpp>
 
 using namespace raftkit;
 

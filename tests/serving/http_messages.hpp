@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include <serving/http_reader.hpp>
+#include <serving/http/http_reader.hpp>
 
 namespace http_test {
 

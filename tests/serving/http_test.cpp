@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include <serving/http_response.hpp>
+#include <serving/http/http_response.hpp>
 
 #include "http_messages.hpp"
 

@@ -1,6 +1,6 @@
 // Tests of the users file, of password checks off the event loop, and of the limits on
 // unauthenticated connections.
-#include <serving/client_auth.hpp>
+#include <serving/security/client_auth.hpp>
 
 #include <doctest/doctest.h>
 

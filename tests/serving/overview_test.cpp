@@ -1,15 +1,15 @@
 // Tests of a node's status overview in HTML and JSON, including the escaping of untrusted text.
 
-#include <serving/overview.hpp>
+#include <serving/status/overview.hpp>
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include <serving/cluster_view.hpp>
-#include <serving/overview_page.hpp>
-#include <serving/recent_warnings.hpp>
-#include <serving/server_log.hpp>
+#include <serving/status/cluster_view.hpp>
+#include <serving/status/overview_page.hpp>
+#include <serving/status/recent_warnings.hpp>
+#include <serving/status/server_log.hpp>
 #include <support/stderr_capture.hpp>
 
 using namespace serving;

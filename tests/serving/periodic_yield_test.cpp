@@ -1,6 +1,6 @@
 // Tests of periodic_yield, which interrupts a long computation so that other threads can run, at a
 // bounded cost.
-#include <serving/periodic_yield.hpp>
+#include <serving/security/periodic_yield.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <serving/write_window.hpp>
+#include <serving/clients/write_window.hpp>
 
 namespace {
 

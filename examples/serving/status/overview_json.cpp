@@ -7,8 +7,9 @@
 #include <raftkit/config.hpp>
 #include <raftkit/server_tools.hpp>
 
+#include <serving/config/pasted_text.hpp>
+
 #include "overview.hpp"
-#include "pasted_text.hpp"
 
 namespace serving {
 

@@ -4,8 +4,8 @@
 
 #include <raftkit/io/socket.hpp>
 
-#include "options.hpp"
-#include "pasted_text.hpp"
+#include <serving/config/pasted_text.hpp>
+#include <serving/options.hpp>
 
 namespace serving {
 

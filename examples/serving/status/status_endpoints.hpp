@@ -1,7 +1,8 @@
 #pragma once
 // The HTTP responses that kvd's client port and the --metrics port have in common.
 
-#include "http_response.hpp"
+#include <serving/http/http_response.hpp>
+
 #include "readiness.hpp"
 
 namespace serving {

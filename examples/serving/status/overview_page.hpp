@@ -5,7 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "browser_rules.hpp"
+#include <serving/security/browser_rules.hpp>
+
 #include "overview.hpp"
 
 namespace serving {

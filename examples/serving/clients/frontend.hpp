@@ -32,19 +32,20 @@
 #include <raftkit/policy/observe/log_lines.hpp>
 #include <raftkit/server_tools.hpp>
 
+#include <serving/exit_messages.hpp>
+#include <serving/http/lingering_sockets.hpp>
+#include <serving/options.hpp>
+#include <serving/security/protection.hpp>
+#include <serving/service_manager.hpp>
+#include <serving/signals.hpp>
+#include <serving/status/metrics_port.hpp>
+#include <serving/status/readiness.hpp>
+#include <serving/status/recent_warnings.hpp>
+
 #include "client_address.hpp"
 #include "client_limit.hpp"
 #include "client_memory.hpp"
 #include "client_sockets.hpp"
-#include "exit_messages.hpp"
-#include "lingering_sockets.hpp"
-#include "metrics_port.hpp"
-#include "options.hpp"
-#include "protection.hpp"
-#include "readiness.hpp"
-#include "recent_warnings.hpp"
-#include "service_manager.hpp"
-#include "signals.hpp"
 
 namespace serving {
 

@@ -10,7 +10,7 @@
 #include <raftkit/base/instant.hpp>
 #include <raftkit/io/socket.hpp>
 
-#include "loop_handle.hpp"
+#include <serving/loop_handle.hpp>
 
 namespace serving {
 

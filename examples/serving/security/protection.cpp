@@ -5,7 +5,7 @@
 #include <raftkit/io/clock.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "signals.hpp"
+#include <serving/signals.hpp>
 
 namespace serving {
 

@@ -15,7 +15,8 @@
 
 #include <raftkit/io/timer.hpp>
 
-#include "background_worker.hpp"
+#include <serving/background_worker.hpp>
+
 #include "failed_logins.hpp"
 #include "users.hpp"
 

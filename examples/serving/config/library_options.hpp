@@ -6,7 +6,7 @@
 #include <raftkit/storage/wal/options.hpp>
 #include <raftkit/transport/tcp_options.hpp>
 
-#include "options.hpp"
+#include <serving/options.hpp>
 
 namespace serving {
 

@@ -12,10 +12,11 @@
 #include <raftkit/io/timer.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "background_worker.hpp"
+#include <serving/background_worker.hpp>
+#include <serving/status/overview.hpp>
+
 #include "certificates.hpp"
 #include "client_auth.hpp"
-#include "overview.hpp"
 
 namespace serving {
 

@@ -9,9 +9,10 @@
 #include <raftkit/base/instant.hpp>
 #include <raftkit/io/socket.hpp>
 
-#include "http_reader.hpp"
-#include "lingering_sockets.hpp"
-#include "loop_handle.hpp"
+#include <serving/http/http_reader.hpp>
+#include <serving/http/lingering_sockets.hpp>
+#include <serving/loop_handle.hpp>
+
 #include "status_endpoints.hpp"
 
 namespace serving {

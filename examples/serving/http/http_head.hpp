@@ -9,7 +9,8 @@
 
 #include <raftkit/server_tools.hpp>
 
-#include "browser_rules.hpp"
+#include <serving/security/browser_rules.hpp>
+
 #include "http_syntax.hpp"
 
 namespace serving::http {

@@ -8,8 +8,9 @@
 
 #include <raftkit/io/timer.hpp>
 
+#include <serving/loop_handle.hpp>
+
 #include "channel.hpp"
-#include "loop_handle.hpp"
 #include "tls.hpp"
 #include "unauthenticated_slots.hpp"
 

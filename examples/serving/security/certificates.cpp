@@ -6,7 +6,8 @@
 
 #include <raftkit/server_tools.hpp>
 
-#include "client_address.hpp"
+#include <serving/clients/client_address.hpp>
+
 #include "handshakes.hpp"
 
 namespace serving {

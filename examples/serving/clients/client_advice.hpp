@@ -5,7 +5,7 @@
 
 #include <raftkit/server_tools.hpp>
 
-#include "options.hpp"
+#include <serving/options.hpp>
 
 namespace serving {
 

@@ -8,7 +8,7 @@
 
 #include <raftkit/io/socket.hpp>
 
-#include "options.hpp"
+#include <serving/options.hpp>
 
 namespace serving {
 

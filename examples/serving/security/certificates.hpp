@@ -9,9 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include <serving/loop_handle.hpp>
+#include <serving/options.hpp>
+
 #include "channel.hpp"
-#include "loop_handle.hpp"
-#include "options.hpp"
 #include "tls.hpp"
 #include "unauthenticated_slots.hpp"
 

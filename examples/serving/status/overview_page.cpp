@@ -5,8 +5,9 @@
 #include <raftkit/io/clock.hpp>
 #include <raftkit/server_tools.hpp>
 
-#include "member_changes.hpp"
-#include "pasted_text.hpp"
+#include <serving/config/pasted_text.hpp>
+#include <serving/member_changes.hpp>
+
 #include "size_text.hpp"
 
 namespace serving {
