@@ -5,8 +5,8 @@
 
 auto open_words(const raftkit::open_options& options) {
 #ifdef FIXED  // The lint run checks this variant.
-    return raftkit::open<words>(options);
+    return raftkit::open<word_list>(options);
 #else
-    return raftkit::open<words>(options.with(raftkit::memory_snapshots()));
+    return raftkit::open<word_list>(options.with(raftkit::memory_snapshots()));
 #endif
 }

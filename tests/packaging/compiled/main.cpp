@@ -21,9 +21,9 @@ int main(int, char** arguments) {
     options.addresses = {{{1}, "127.0.0.1:0"}};
     options.log = false;  // the test compares the program's entire output
     add_watch(options);
-    auto node = raftkit::open<words>(options);
+    auto node = raftkit::open<word_list>(options);
     if (!node) return std::fputs(node.why().where, stderr), 1;
-    const std::string in_use = describe(raftkit::open<words>(options).why());
+    const std::string in_use = describe(raftkit::open<word_list>(options).why());
     if (in_use.find("/data") == std::string::npos) return std::fputs(in_use.c_str(), stderr), 1;
     const auto reply = node->call("word", raftkit::seconds(20));
     if (!reply || count_of(*node) != reply->size()) return 1;

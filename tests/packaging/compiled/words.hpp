@@ -3,7 +3,7 @@
 #include <raftkit/node/hosting/events.hpp>
 #include <raftkit/open.hpp>
 
-struct words {
+struct word_list {
     std::string all;
     std::string apply(std::string_view word) { return all += word; }
     std::string snapshot() const { return all; }
@@ -12,7 +12,7 @@ struct words {
 
 // Defined in another translation unit. The program links only if both translation units see the
 // same types.
-[[gnu::visibility("default")]] std::size_t count_of(raftkit::replicated<words>& node);
+[[gnu::visibility("default")]] std::size_t count_of(raftkit::replicated<word_list>& node);
 
 // With CMake, these functions are in a shared library that has its own hidden copy of raftkit.
 [[gnu::visibility("default")]] void add_watch(raftkit::open_options& options);
