@@ -14,6 +14,11 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace detail::binary_format {
+template <u32 Version, class T>
+inline constexpr u32 added_in<typed::added<Version, T>> = Version;
+}  // namespace detail::binary_format
+
 namespace typed {
 
 /// Serializes plain structs, numbers, strings and the standard containers. Equal values give equal

@@ -15,7 +15,7 @@
 
 #include <raftkit/base/detail/warning.hpp>
 #include <raftkit/base/instant.hpp>
-#include <raftkit/typed/added.hpp>
+#include <raftkit/base/ordinal.hpp>
 #include <raftkit/typed/detail/fields.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -40,11 +40,10 @@ inline constexpr bool is_instance = false;
 template <class... Argument, template <class...> class Template>
 inline constexpr bool is_instance<Template<Argument...>, Template> = true;
 
-/// The version of a typed::added field, and 0 for any other type.
+/// The version of a typed::added field, and 0 for any other type. binary.hpp specializes it, so
+/// that the encoder and the decoder do not declare the namespace `typed`.
 template <class T>
 inline constexpr u32 added_in = 0;
-template <u32 Version, class T>
-inline constexpr u32 added_in<typed::added<Version, T>> = Version;
 
 template <class T>
 inline constexpr bool is_fixed_array = std::is_bounded_array_v<T>;

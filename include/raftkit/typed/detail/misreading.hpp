@@ -7,7 +7,7 @@
 #include <type_traits>
 #include <variant>
 
-#include <raftkit/typed/detail/binary_types.hpp>
+#include <raftkit/typed/binary.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
