@@ -32,12 +32,22 @@ struct request : proposal {
 
 class network_cluster {
 public:
+    static swarm plan() {
+        swarm made;
+        made.seed = 1;
+        made.disk_max = microseconds(500);
+        return made;
+    }
+
     // Starts the nodes on a fast network, and waits for a leader.
     explicit network_cluster(void (*adjust)(node_options&) = nullptr)
-        : world_(plan(), voters_upto(3), false) {
+        : network_cluster(plan(), 1U << 20, adjust) {}
+    network_cluster(const swarm& features, u64 segment_bytes,
+                    void (*adjust)(node_options&) = nullptr)
+        : world_(features, voters_upto(3), false) {
         for (const node_id id : all) {
             seat_plan node;
-            node.numbers.segment_bytes = 1U << 20;
+            node.numbers.segment_bytes = segment_bytes;
             node.options.bootstrap = voters_upto(3);
             node.options.snapshot_free_min = 0;
             if (adjust != nullptr) adjust(node.options);
@@ -109,12 +119,6 @@ public:
     const std::deque<request>& requests() const { return requests_; }
 
 private:
-    static swarm plan() {
-        swarm made;
-        made.seed = 1;
-        made.disk_max = microseconds(500);
-        return made;
-    }
     request& new_request(node_id at, duration timeout) {
         request& made = requests_.emplace_back();
         made.time = &world_.time;

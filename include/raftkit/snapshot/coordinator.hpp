@@ -318,6 +318,8 @@ public:
     log_id saving() const noexcept { return saving_.at; }
     /// Whether no save is running and no request is waiting.
     bool quiet() const noexcept { return phase_ == save_phase::idle && waiting_.empty(); }
+    /// Whether a capture at the applied index has found nothing that a stored snapshot lacks.
+    bool has_nothing_new() const noexcept { return applied_ && applied_ == nothing_new_at_; }
     const kept_snapshots& kept() const noexcept { return kept_; }
     const save_counts& counts() const noexcept { return counts_; }
     /// The index of the newest stored snapshot, or 0 if there is none.

@@ -193,6 +193,7 @@ public:
                               shared_.actions);
         }
         scheduler.advance();
+        if (scheduler.reserve().take_measurement_request()) call_store(store_call::measure);
         execute_actions();
         if (parts_.options.resources != nullptr) release_quota_if_stalled();
     }
@@ -341,7 +342,8 @@ private:
         store_outcome& outcome = store_calls_.finished();
         if (outcome.asked.found) report_corruption(outcome);
         if (outcome.asked.what == store_call::measure) {
-            if (!outcome.status) parts_.notify(disk_measured{outcome.free_bytes});
+            const auto free = outcome.status ? std::nullopt : std::optional(outcome.free_bytes);
+            if (!scheduler.reserve().measured(free) && free) parts_.notify(disk_measured{*free});
         } else if (outcome.asked.what == store_call::open) {
             parts_.complete(*outcome.asked.ticket, outcome.status);
         } else if (outcome.asked.what == store_call::remove) {
@@ -374,7 +376,7 @@ private:
             parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
     }
 
-    // Free disk space is measured only if the observer handles the `disk_measured` event.
+    // Free disk space is measured periodically only if the observer handles the `disk_measured` event.
     bool measures_disk() const noexcept {
         return measured_store<store> && observes_event<disk_measured>(parts_.policies.observer) &&
                !shared_.closing();

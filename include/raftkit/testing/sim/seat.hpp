@@ -234,8 +234,6 @@ inline void sim_seat::start() {
     wal_options log;
     log.directory = "log";
     log.segment_bytes = numbers.segment_bytes;
-    // A log that fills its disk leaves the space of one segment, in which a snapshot must fit.
-    if (in_->plan.disk_bytes != 0) log.segment_bytes = std::max<u64>(log.segment_bytes, 128U << 10);
     log.seed = dice_.next() | 1;
     // Each life may write in the other way than the one before.
     const bool direct = (log.seed & 2) != 0 && !in_->plan.as_before;

@@ -39,6 +39,7 @@ public:
     }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
     bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
+        if (snapshot_needs_space()) return false;
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
         return true;
     }
@@ -76,8 +77,9 @@ public:
     /// Returns the size of the smallest proposal that was rejected for lack of space, or 0.
     u64 missing_bytes() const noexcept { return missing_bytes_; }
     /// Returns true if an entry was rejected recently, and the log has found no space since then.
+    /// Also returns true while the next snapshot needs the remaining space.
     bool lacks_space() const noexcept {
-        return state_.now < rejected_at_ + node_readiness::lag_max;
+        return state_.now < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
     }
     /// Returns true if this follower has rejected an AppendEntries in the last heartbeat interval.
     bool rejects_leaders_entries() const noexcept { return state_.now < full_until_; }
@@ -127,6 +129,10 @@ public:
     }
 
 private:
+    bool snapshot_needs_space() const noexcept {
+        return snapshots_ && snapshots_->scheduler.needs_remaining_space();
+    }
+
     // Returns true if the storage has a budget, and `bytes` more bytes fit if it is ignored.
     bool fits_on_disk([[maybe_unused]] u64 bytes) const noexcept {
         if constexpr (need::storage_ready_despite_budget<Storage>)

@@ -110,7 +110,7 @@ public:
     u64 newest_bytes = 0;   ///< The size of the snapshot that was last saved, restored or listed.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
-    /// A shared log needs the next snapshot to shrink, or the snapshot replaces corrupt entries.
+    /// The log needs the next snapshot to shrink, or the snapshot replaces corrupt entries.
     bool save_is_urgent = false;
     /// Whether the next advance() must consult the trigger policy and the compaction policy,
     /// respectively.

@@ -14,6 +14,7 @@
 
 #include <raftkit/node/detail/apply/durable_marks.hpp>
 #include <raftkit/node/detail/snapshots/install.hpp>
+#include <raftkit/node/detail/snapshots/reserve.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/compaction/keep.hpp>
 
@@ -26,7 +27,7 @@ class snapshot_scheduler {
 public:
     snapshot_scheduler(Parts& parts, snapshot_context<Parts>& shared,
                        const snapshot_shipper<Parts>& shipper) noexcept
-        : parts_(parts), shared_(shared), shipper_(shipper) {}
+        : parts_(parts), shared_(shared), shipper_(shipper), reserve_(parts, shared) {}
 
     // ---- Events ----
 
@@ -46,6 +47,9 @@ public:
         if (on && uses_marks()) set_mark();
     }
     bool serving() const noexcept { return serving_; }
+    snapshot_reserve<Parts>& reserve() noexcept { return reserve_; }
+    /// Returns true if the log must reject entries, because the next snapshot needs the space.
+    bool needs_remaining_space() const noexcept { return reserve_.is_reached(); }
 
     /// Records the result of a step of the applier.
     void applied(const typename snapshot_context<Parts>::apply_progress& step_result) {
@@ -95,6 +99,8 @@ public:
     /// Consults the policies whose inputs have changed or whose wake_at() time has come.
     void advance() {
         if (serving_) wake_policies();
+        if (reserve_.update(save_can_shrink_log()))
+            shared_.check_trigger = shared_.check_compaction = true;
         if (std::exchange(shared_.check_trigger, false)) save_if_due();
         if (std::exchange(shared_.check_compaction, false)) compact_log({.policy = true});
     }
@@ -124,7 +130,8 @@ public:
         const bool replaces_entries =
             shared_.saves.newest() < corrupt_upto_ && corrupt_upto_ <= parts_.core->applied();
         shared_.needs_repair_save |= replaces_entries;
-        shared_.save_is_urgent = replaces_entries || shrinking_needs_save();
+        shared_.save_is_urgent =
+            replaces_entries || shrinking_needs_save() || reserve_.needs_save();
         if (uses_marks()) return mark_if_due();
         if (!shared_.saves.asks_trigger(parts_.now)) return;
         const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);
@@ -134,6 +141,7 @@ public:
         if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
         if (cause == nullptr && log_is_full() && save_frees_space()) cause = "log full";
         if (cause == nullptr && shrinking_needs_save()) cause = "log full";
+        if (cause == nullptr && reserve_.needs_save()) cause = "log full";
         if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
         if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
     }
@@ -286,7 +294,11 @@ private:
     // Whether the largest rejected append would still be rejected.
     bool log_is_full() noexcept {
         if (rejected_bytes_ != 0 && shared_.log_has_space(rejected_bytes_)) rejected_bytes_ = 0;
-        return rejected_bytes_ != 0;
+        return rejected_bytes_ != 0 || reserve_.is_reached();
+    }
+    bool save_can_shrink_log() const noexcept {
+        return serving_ && !shared_.closing() && !uses_marks() && !shared_.saves.replacing() &&
+               !compaction::keeps_for_ever(parts_.policies.compaction);
     }
     bool must_free_space() noexcept {
         if (is_shrinking()) return true;
@@ -358,6 +370,7 @@ private:
     Parts& parts_;
     snapshot_context<Parts>& shared_;
     const snapshot_shipper<Parts>& shipper_;
+    snapshot_reserve<Parts> reserve_;
     bool serving_ = false;
     instant serving_since_{};
     u64 rejected_bytes_ = 0;  // The size of the largest append that did not fit, or 0 once it fits.

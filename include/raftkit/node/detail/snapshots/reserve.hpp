@@ -1,0 +1,137 @@
+#pragma once
+// Keeps the log out of the disk space that the next snapshot needs. Only a snapshot lets the node
+// compact its log, so a log that used that space could never shrink again.
+//
+//   reserve = 9/8 of the newest snapshot + the entries after it
+//
+//   free space < reserve + those entries again    the node saves a snapshot
+//   free space < reserve                          the node also rejects entries, and compacts fully
+//
+// The reserve is an estimate, and the next snapshot may be much smaller. The log may therefore
+// always grow by an eighth of the newest snapshot's size.
+//
+// Invariant: no further entry is needed to end the rejections, because a follower counts only
+// committed entries and a snapshot can cover those. Event loop only.
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include <raftkit/concepts/storage.hpp>
+#include <raftkit/node/detail/snapshots/context.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Returns true if a store with `free` bytes may be on the log's disk. Components do not identify
+/// their disks, so two disks are told apart by their free space. The tolerance covers the segment
+/// that the log leaves free, and writes since the measurement.
+bool may_share_disk(u64 free, const auto& context) noexcept {
+    constexpr u64 tolerance = u64{1} << 30;
+    return !context.log_has_space(free + tolerance) &&
+           (free <= tolerance || context.log_has_space(free - tolerance));
+}
+
+template <class Parts>
+class snapshot_reserve {
+public:
+    snapshot_reserve(Parts& parts, const snapshot_context<Parts>& shared) noexcept
+        : parts_(parts), shared_(shared) {}
+
+    /// Compares the free space with the reserve, if either may have changed. `applies` is false if
+    /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
+    bool update(bool applies) noexcept {
+        if (!is_supported || !applies) {
+            is_low_ = is_reached_ = false;
+            return false;
+        }
+        const u64 written = parts_.appended_bytes + parts_.appended_entries * padding_bytes_max;
+        const index_t newest = shared_.saves.newest();
+        if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
+        compare();
+        newest_ = newest;
+        check_at_ = parts_.now + parts_.options.heartbeat_interval;
+        check_at_bytes_ = written + std::max<u64>(wanted_bytes_ / 16, 16U << 10);
+        return needs_save();
+    }
+    /// Returns true, once, if the caller must pass the store's free space to measured().
+    bool take_measurement_request() noexcept {
+        if (measurement_ != measurement::wanted) return false;
+        measurement_ = measurement::running;
+        return true;
+    }
+    /// Receives the store's free space, or nothing if the measurement has failed. Returns true if
+    /// this object had requested a measurement.
+    bool measured(std::optional<u64> free) noexcept {
+        if (measurement_ != measurement::running) return false;
+        measurement_ = measurement::none;
+        const bool competes = free && *free / 2 < wanted_bytes_ && may_share_disk(*free, shared_);
+        if (std::exchange(competes_, competes) != competes) check_at_ = {};
+        return true;
+    }
+
+    bool needs_save() const noexcept { return is_low_ && competes_.value_or(false); }
+    /// Returns true if the log must reject entries. A running save may delay the measurement of the
+    /// store, so it is protected meanwhile.
+    bool is_reached() const noexcept {
+        return is_reached_ && competes_.value_or(shared_.saves.phase() == save_phase::saving);
+    }
+
+private:
+    enum class measurement : u8 { none, wanted, running };
+
+    // The shared log of a host has a budget instead.
+    static constexpr bool is_supported =
+        measured_store<typename Parts::store_type> &&
+        need::storage_ready_for<typename Parts::storage_type> &&
+        !need::storage_ready_despite_budget<typename Parts::storage_type>;
+    static constexpr u64 padding_bytes_max = 512;  // A commit is padded to a whole sector.
+
+    void compare() noexcept {
+        const core::status& log = parts_.core->status();
+        const index_t covered = std::min(shared_.saves.newest(), log.commit);
+        const u64 growth = shared_.cost.replay_bytes(covered) + unapplied_bytes(log);
+        const u64 padding = (log.commit.value - covered.value) * padding_bytes_max;
+        u64 stored = 0, saved = 0;
+        if (const snapshot_move* save = shared_.progress.find(bulk_use::save)) saved = save->bytes;
+        if (const kept_snapshots::entry* newest = shared_.saves.kept().newest()) {
+            const u64 plain = std::max<u64>(newest->manifest.meta.bytes, 1);
+            stored = shared_.stored_bytes(newest->manifest);
+            if (stored == 0) stored = plain;
+            // The progress of a save counts the bytes before compression.
+            if (stored < plain) saved = static_cast<u64>(detail_u128{saved} * stored / plain);
+        }
+        const u64 reserve = stored + stored / 8 + growth;
+        wanted_bytes_ = reserve + growth;
+        const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
+        is_low_ =
+            may_shrink && growth + padding > stored / 8 && !shared_.log_has_space(wanted_bytes_);
+        is_reached_ = is_low_ && !shared_.log_has_space(reserve - std::min(reserve, saved));
+        if (!is_low_) competes_.reset();
+        if (is_low_ && measurement_ == measurement::none) measurement_ = measurement::wanted;
+    }
+
+    // A leader's uncommitted entries count twice. If a later leader overwrites them, the log needs
+    // space for the new entries before a compaction can free the old ones.
+    u64 unapplied_bytes(const core::status& log) const noexcept {
+        if (log.role == role_kind::leader) return 2 * log.uncommitted_bytes;
+        const u64 average = parts_.appended_bytes / std::max<u64>(parts_.appended_entries, 1);
+        const index_t from = std::max(log.applied, shared_.saves.newest());
+        return average * (log.commit.value - std::min(from, log.commit).value);
+    }
+
+    Parts& parts_;
+    const snapshot_context<Parts>& shared_;
+    u64 wanted_bytes_ = 0;  // The free space below which a snapshot is due.
+    bool is_low_ = false, is_reached_ = false;
+    // Whether the store is short of the same space as the log. Empty until it has been measured.
+    std::optional<bool> competes_;
+    measurement measurement_ = measurement::none;
+    // The next comparison is due at this time, at this log position, or after another snapshot.
+    instant check_at_{};
+    u64 check_at_bytes_ = 0;
+    index_t newest_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,84 @@
+// Nodes whose log and snapshots share a finite disk, with a state that is larger than a segment.
+
+#include <doctest/doctest.h>
+
+#include <support/network_cluster.hpp>
+
+using namespace network_tests;
+
+namespace {
+
+constexpr u32 state_bytes = 200'000;
+
+// Returns a plan for disks of `disk_bytes`. No trigger policy requests snapshots.
+swarm finite_disks(u64 disk_bytes) {
+    swarm plan = network_cluster::plan();
+    plan.disk_bytes = disk_bytes;
+    plan.image_weight = state_bytes;
+    return plan;
+}
+
+bool write_succeeds(network_cluster& nodes) {
+    REQUIRE(nodes.run_until([&] { return bool(nodes.leader()); }));
+    // A simulated disk releases the space of deleted files only when its journal is committed.
+    for (const node_id id : nodes.all) nodes.seat(id).disk().commit_journal();
+    const bool succeeded = nodes.succeeds(nodes.write(nodes.leader(), 7000));
+    nodes.run(milliseconds(20));
+    return succeeded;
+}
+
+}  // namespace
+
+TEST_CASE("a log leaves space for a snapshot that is larger than a segment") {
+    network_cluster nodes(finite_disks(5 * state_bytes), 16U << 10);
+    for (int count = 0; count < 300; ++count)
+        REQUIRE(nodes.run_until([&] { return write_succeeds(nodes); }, seconds(2)));
+    for (const node_id id : nodes.all) {
+        CHECK(nodes.status(id).snapshots_failed == 0);
+        CHECK(nodes.status(id).snapshots_saved < 60);
+    }
+}
+
+TEST_CASE("a node whose disk cannot hold its snapshots is not ready until the disk is enlarged") {
+    network_cluster nodes(finite_disks(3 * state_bytes), 16U << 10);
+    for (int count = 0; count < 300; ++count) write_succeeds(nodes);
+    CHECK_FALSE(write_succeeds(nodes));
+    CHECK(nodes.requests().back().result.detail == u64(errc::no_space));
+    nodes.run(seconds(15));  // A load balancer sends no writes to a node that is not ready.
+    for (const node_id id : nodes.all) {
+        CHECK(nodes.status(id).health == node_health::state::no_space);
+        CHECK_FALSE(nodes.status(id).ready());
+        nodes.seat(id).disk().set_capacity(5 * state_bytes);
+    }
+    CHECK(nodes.run_until([&] { return write_succeeds(nodes); }));
+    CHECK(nodes.run_until([&] { return nodes.status(nodes.leader()).ready(); }));
+}
+
+TEST_CASE("a leader without a quorum leaves space for the entries that overwrite its own") {
+    network_cluster nodes(finite_disks(5 * state_bytes), 16U << 10);
+    const node_id first = nodes.leader();
+    for (const u64 which : {0U, 1U})
+        nodes.seat(nodes.other_than(first, which)).kill(death::process, seconds(1));
+    for (int count = 0; count < 200; ++count) {
+        nodes.write(first, 7000);
+        nodes.run(milliseconds(2));
+    }
+    nodes.seat(first).kill(death::process, seconds(6));
+    for (int count = 0; count < 10; ++count) REQUIRE(write_succeeds(nodes));
+    REQUIRE(nodes.run_until([&] { return nodes.seat(first).up(); }));
+    const index_t last = nodes.status(nodes.leader()).last;
+    CHECK(nodes.run_until([&] { return nodes.status(first).applied >= last; }));
+}
+
+TEST_CASE("a snapshot store with much more or less free space than the log is on another disk") {
+    constexpr u64 gibibyte = u64{1} << 30;
+    struct disk_of_log {
+        u64 free = 0;
+        bool log_has_space(u64 bytes) const { return bytes + (64U << 20) <= free; }
+    };
+    using raftkit::detail::may_share_disk;
+    CHECK(may_share_disk(0, disk_of_log{0}));
+    CHECK(may_share_disk(50 * gibibyte, disk_of_log{50 * gibibyte}));
+    CHECK_FALSE(may_share_disk(52 * gibibyte, disk_of_log{50 * gibibyte}));
+    CHECK_FALSE(may_share_disk(48 * gibibyte, disk_of_log{50 * gibibyte}));
+}
