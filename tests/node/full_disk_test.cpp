@@ -166,6 +166,28 @@ TEST_CASE("a log that is kept for ever is kept on a full disk, too") {
     CHECK(c.status(1).first == index_t{1});
 }
 
+TEST_CASE(
+    "a follower without space for an install compacts its log and retries within the back-off") {
+    cluster c(3, [](node_options& options) { options.snapshot_backoff_max = seconds(2); });
+    c.start_all();
+    const u64 leader = c.elect();
+    for (u32 i = 0; i < 10; ++i) REQUIRE(c.set(1, i).code == errc::ok);
+    c.run(milliseconds(300));
+    const u64 small = c.follower();
+    const index_t stored = c.status(small).last;
+    c.crash(small);
+    for (u32 i = 0; i < 120; ++i) REQUIRE(c.set(i, i).code == errc::ok);
+    asked<snapshot_ticket> ticket;
+    c.node(leader).snapshot_now(ticket);
+    REQUIRE(c.run_until([&] { return ticket.ok(); }));
+    c.run(milliseconds(50));
+    c.at(small).shelf = memory_snapshots(c.status(leader).snapshot_bytes - 1);
+    REQUIRE(c.start(small).why().code == errc::ok);
+    c.run(seconds(60));
+    CHECK(c.status(small).first >= stored);
+    CHECK(c.at(small).heard.failed >= 15);
+}
+
 TEST_CASE("a snapshot that does not fit is told on both sides, and tried more and more seldom") {
     cluster c(3);
     c.start_all();

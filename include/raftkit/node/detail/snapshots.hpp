@@ -282,7 +282,7 @@ private:
             [this](order::settle_snapshot& it) { call_store(store_call::settle, it.id); },
             [this](order::quarantine_snapshot& it) { quarantine_snapshot(it); },
             [this](order::forget_staged&) { call_store(store_call::forget); },
-            [this](order::report_accept_failed& it) { installer.answer_offer(it); },
+            [this](order::report_accept_failed& it) { report_failed_install(it); },
             [this](order::report_ship_ended& it) { shipper.transfer_failed(it.to, it.id, it.why); },
             [this](order::finish_ticket& it) { finish_request(*it.ticket, it.status); },
             [this](order::save_failed& it) { report_failed_save(it.why, it.cause); },
@@ -312,6 +312,14 @@ private:
         // can remove it.
         store_calls_.add({store_call::open, request.id, {}, &request});
         start_store_call();
+    }
+
+    // The leader's snapshot may be larger than this node's reserve, and fit only in the space of
+    // the log. In a host, the shared log decides which groups shrink.
+    void report_failed_install(const order::report_accept_failed& failure) {
+        installer.answer_offer(failure);
+        if (failure.why.code == errc::no_space && parts_.options.resources == nullptr)
+            scheduler.log_over_budget();
     }
 
     void report_failed_save(error why, const char* cause) {

@@ -454,8 +454,8 @@ public:
         }
         if (cause.code == errc::no_space) {
             const duration shortest = parts_.options.snapshot_backoff_min;
-            full_disk_pause_ =
-                std::clamp(full_disk_pause_ * 2, shortest, std::max(shortest, seconds(30)));
+            const duration longest = std::min(parts_.options.snapshot_backoff_max, seconds(30));
+            full_disk_pause_ = std::max(shortest, std::min(full_disk_pause_ * 2, longest));
             accept_offers_at_ = parts_.now + full_disk_pause_;
         }
         parts_.core->accept_failed(id, status);
