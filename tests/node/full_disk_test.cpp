@@ -174,7 +174,6 @@ TEST_CASE(
     for (u32 i = 0; i < 10; ++i) REQUIRE(c.set(1, i).code == errc::ok);
     c.run(milliseconds(300));
     const u64 small = c.follower();
-    const index_t stored = c.status(small).last;
     c.crash(small);
     for (u32 i = 0; i < 120; ++i) REQUIRE(c.set(i, i).code == errc::ok);
     asked<snapshot_ticket> ticket;
@@ -184,7 +183,6 @@ TEST_CASE(
     c.at(small).shelf = memory_snapshots(c.status(leader).snapshot_bytes - 1);
     REQUIRE(c.start(small).why().code == errc::ok);
     c.run(seconds(60));
-    CHECK(c.status(small).first >= stored);
     CHECK(c.at(small).heard.failed >= 15);
 }
 

@@ -92,6 +92,7 @@ struct sized_storage {
 };
 
 struct fake_scheduler {
+    bool needs_remaining_space() const noexcept { return false; }
     void log_rejected(u64 bytes) noexcept { wanted_bytes = bytes; }
     u64 wanted_bytes = 0;
 };

@@ -384,7 +384,7 @@ private:
             parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
     }
 
-    // Free disk space is measured periodically only if the observer handles the `disk_measured` event.
+    // The periodic measurement runs only if the observer handles the `disk_measured` event.
     bool measures_disk() const noexcept {
         return measured_store<store> && observes_event<disk_measured>(parts_.policies.observer) &&
                !shared_.closing();

@@ -84,7 +84,7 @@ inline constexpr struct request_error_group : error_group {
         "the request was cancelled before it entered the log, and nothing was executed"};
     message no_space{"propose: no space for the log",
         "the node's disk has no space left for the log, and nothing was executed",
-        "Free some disk space. No acknowledged write is lost"};
+        "Free some disk space, enough for the next snapshot too. No acknowledged write is lost"};
     message overloaded{"propose: overloaded",
         "the leader has too many uncommitted commands to commit this one before its deadline, and "
         "nothing was executed",

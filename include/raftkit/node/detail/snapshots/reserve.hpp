@@ -71,6 +71,9 @@ public:
     }
 
     bool needs_save() const noexcept { return is_low_ && competes_.value_or(false); }
+    /// Returns true if a shortage has forced a save, and later saves would still violate
+    /// `snapshot_free_min`. Failing them would only postpone them until the next shortage.
+    bool is_disk_small() const noexcept { return is_disk_small_ || needs_save(); }
     /// Returns true if the log must reject entries. A running save may delay the measurement of the
     /// store, so it is protected meanwhile.
     bool is_reached() const noexcept {
@@ -107,6 +110,8 @@ private:
         is_low_ =
             may_shrink && growth + padding > stored / 8 && !shared_.log_has_space(wanted_bytes_);
         is_reached_ = is_low_ && !shared_.log_has_space(reserve - std::min(reserve, saved));
+        const u64 free_min = std::min(parts_.options.snapshot_free_min, u64{1} << 60);
+        is_disk_small_ = is_disk_small() && !shared_.log_has_space(reserve + free_min);
         if (!is_low_) competes_.reset();
         if (is_low_ && measurement_ == measurement::none) measurement_ = measurement::wanted;
     }
@@ -123,7 +128,7 @@ private:
     Parts& parts_;
     const snapshot_context<Parts>& shared_;
     u64 wanted_bytes_ = 0;  // The free space below which a snapshot is due.
-    bool is_low_ = false, is_reached_ = false;
+    bool is_low_ = false, is_reached_ = false, is_disk_small_ = false;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> competes_;
     measurement measurement_ = measurement::none;

@@ -70,7 +70,7 @@ public:
         rejected_bytes_ = std::max(rejected_bytes_, bytes);
         shared_.check_trigger = shared_.check_compaction = true;
     }
-    /// Records that a shared log asks this group to discard its applied entries. The log repeats
+    /// Records that a shared log or an install needs the space of applied entries. The log repeats
     /// the request until it has shrunk, so at most one request per second is followed. A group
     /// whose log rejects entries does not wait, because that would limit it to one batch a second.
     void log_over_budget() noexcept {
@@ -78,13 +78,8 @@ public:
         shrink_is_deferred_ = parts_.now < next_shrink_at_ && !must_shrink_at_once();
         if (shrink_is_deferred_) return;
         next_shrink_at_ = parts_.now + seconds(1);
-        // An urgent save may use more of the disk than the one that failed. If it fails too, other
-        // groups may soon free the space that it needs.
-        const duration wait =
-            is_shrinking() ? parts_.options.snapshot_backoff_min * 10 : duration{};
-        shared_.saves.retry_for_space_by(parts_.now + wait);
+        request_urgent_save(is_shrinking());
         if (!is_shrinking()) shrink_upto_ = parts_.core->applied();
-        shared_.check_trigger = shared_.check_compaction = true;
     }
     /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
     /// entry, after saving a snapshot if none covers it.
@@ -99,8 +94,7 @@ public:
     /// Consults the policies whose inputs have changed or whose wake_at() time has come.
     void advance() {
         if (serving_) wake_policies();
-        if (reserve_.update(save_can_shrink_log()))
-            shared_.check_trigger = shared_.check_compaction = true;
+        if (reserve_.update(save_can_shrink_log())) request_urgent_save(shared_.save_is_urgent);
         if (std::exchange(shared_.check_trigger, false)) save_if_due();
         if (std::exchange(shared_.check_compaction, false)) compact_log({.policy = true});
     }
@@ -131,7 +125,7 @@ public:
             shared_.saves.newest() < corrupt_upto_ && corrupt_upto_ <= parts_.core->applied();
         shared_.needs_repair_save |= replaces_entries;
         shared_.save_is_urgent =
-            replaces_entries || shrinking_needs_save() || reserve_.needs_save();
+            replaces_entries || shrinking_needs_save() || reserve_.is_disk_small();
         if (uses_marks()) return mark_if_due();
         if (!shared_.saves.asks_trigger(parts_.now)) return;
         const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);
@@ -291,10 +285,17 @@ private:
 
     // ---- A full log ----
 
-    // Whether the largest rejected append would still be rejected.
+    // Whether the largest rejected append would still be rejected, or the reserve is reached.
     bool log_is_full() noexcept {
         if (rejected_bytes_ != 0 && shared_.log_has_space(rejected_bytes_)) rejected_bytes_ = 0;
         return rejected_bytes_ != 0 || reserve_.is_reached();
+    }
+    // An urgent save may use more of the disk than the one that failed. If it fails too, a
+    // compaction or another group may soon free the space that it needs.
+    void request_urgent_save(bool is_repeated) noexcept {
+        const duration wait = is_repeated ? parts_.options.snapshot_backoff_min * 10 : duration{};
+        shared_.saves.retry_for_space_by(parts_.now + wait);
+        shared_.check_trigger = shared_.check_compaction = true;
     }
     bool save_can_shrink_log() const noexcept {
         return serving_ && !shared_.closing() && !uses_marks() && !shared_.saves.replacing() &&
