@@ -54,8 +54,8 @@ public:
         if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
         return detail::handle_of<Machine>(detail::open_group(loop_, options, machine));
     }
-    /// Opens a group with the options, policies and snapshot store that group_options::with()
-    /// returned. A custom store needs <raftkit/groups_custom.hpp>.
+    /// Opens a group with the options, policies, preset and snapshot store that
+    /// group_options::with() returned. A custom store needs <raftkit/groups_custom.hpp>.
     template <class Machine, class... Chosen>
     result<replicated<Machine>> open(detail::group_options_with<Chosen...> with,
                                      Machine machine = {}) {

@@ -1,14 +1,15 @@
 #pragma once
 // Hosts and groups with custom components:
 //
-//   auto first = tcp_streams::open_host(options, tls::peers(keys, "host-{id}.orders"));
-//   auto second = open_host(options, my_storage());
+//   auto first = open_host(options.with(tls::peers(keys, "host-{id}.orders")));
+//   auto second = open_host(options.with(my_storage()));
 //   auto group = host->open<word_set>(group_options(17).with(incremental_snapshots{}));
 //
 // In precompiled mode, a custom Storage or Stream does not affect how groups are compiled. The
 // translation unit that opens a group with a custom SnapshotStore compiles that group's whole node.
 
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include <raftkit/groups.hpp>
@@ -17,43 +18,55 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
-/// Starts a host as open_host(options) does, but keeps the logs of all groups in `log`, which must
-/// not be open. The host cannot salvage such a log if it is corrupt. The snapshots are still stored
-/// in `options.directory`.
-template <storage Storage>
-result<group_host> open_host(const host_options& options, Storage log) {
-    return detail::start_host(std::make_shared<drive::shared_loop>(
-        options, hosting::make_log(options, std::move(log)), detail::owned<hosting::router>()));
-}
-
 namespace detail {
 
-template <class Setup>
-owned<hosting::router> make_stream_router(const host_options& options, Setup& setup) {
-    using transport = tcp_streams::basic_tcp_transport<typename Setup::stream_type>;
-    return hosting::make_router(options,
-                                transport(hosting::tcp_options_of(options), std::move(setup)));
-}
+template <class Components>
+struct host_options_with {
+    host_options options;
+    Components components;
+};
 
 }  // namespace detail
 
-namespace tcp_streams {
-
-/// Starts a host as raftkit::open_host() does, but its connections pass through the stream layer
-/// that `setup` configures. For TLS, `setup` is a tls::peers object. The layer authenticates hosts,
-/// and each host is trusted for all groups. Also fails with `invalid_option` if `setup` is invalid.
-template <class Setup>
-result<group_host> open_host(const host_options& options, Setup setup) {
-    return detail::start_host(std::make_shared<drive::shared_loop>(
-        options, detail::owned<hosting::shared_log>(), detail::make_stream_router(options, setup)));
+/// Starts a host as open_host(options) does, with the arguments of host_options::with().
+///
+/// A Storage keeps the logs of all groups, and must not be open. The host cannot salvage it if it
+/// is corrupt. The snapshots are still stored in the data directory. A TLS setup authenticates
+/// hosts, and each host is trusted for all groups. An invalid setup fails with `invalid_option`.
+template <class Components>
+result<group_host> open_host(detail::host_options_with<Components> chosen) {
+    const host_options& options = chosen.options;
+    Components& custom = chosen.components;
+    detail::owned<hosting::shared_log> log;
+    if constexpr (!std::is_same_v<decltype(custom.storage), detail::default_component>)
+        log = hosting::make_log(options, std::move(custom.storage));
+    detail::owned<hosting::router> router;
+    if constexpr (!std::is_same_v<decltype(custom.network), detail::default_component>) {
+        router = hosting::make_router(
+            options, detail::select_transport(custom.network, hosting::tcp_options_of(options)));
+    }
+    return detail::start_host(
+        std::make_shared<drive::shared_loop>(options, std::move(log), std::move(router)));
 }
 
-/// Starts a host over a stream layer, and keeps the logs of all groups in `log`.
+/// Calls open_host(options.with(log)).
+template <storage Storage>
+result<group_host> open_host(const host_options& options, Storage log) {
+    return raftkit::open_host(options.with(std::move(log)));
+}
+
+namespace tcp_streams {
+
+/// Calls raftkit::open_host(options.with(setup)).
+template <class Setup>
+result<group_host> open_host(const host_options& options, Setup setup) {
+    return raftkit::open_host(options.with(std::move(setup)));
+}
+
+/// Calls raftkit::open_host(options.with(setup, log)).
 template <class Setup, storage Storage>
 result<group_host> open_host(const host_options& options, Setup setup, Storage log) {
-    return detail::start_host(
-        std::make_shared<drive::shared_loop>(options, hosting::make_log(options, std::move(log)),
-                                             detail::make_stream_router(options, setup)));
+    return raftkit::open_host(options.with(std::move(setup), std::move(log)));
 }
 
 }  // namespace tcp_streams

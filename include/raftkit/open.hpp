@@ -52,7 +52,7 @@ template <class Machine, class Policies>
 result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies);
 
 // Opens a host whose node is compiled in the calling translation unit. Defined in impl/host.hpp.
-template <class Transport, class Machine>
+template <class Machine>
 struct typed_host;
 
 template <class Machine>
@@ -86,7 +86,7 @@ result<replicated<Machine>> open(open_options options, Machine machine = {},
 template <class Machine, int = 0, class Policies, class Components>
 result<replicated<Machine>> open(detail::options_with<Policies, Components> chosen,
                                  Machine machine = {}) {
-    using typed_host = detail::typed_host<tcp_transport, Machine>;
+    using typed_host = detail::typed_host<Machine>;
     if constexpr (std::is_same_v<Components, detail::open_components<>>) {
         return detail::handle_of<Machine>(
             detail::open_single_node(chosen.options, machine, chosen.policies));
@@ -96,8 +96,8 @@ result<replicated<Machine>> open(detail::options_with<Policies, Components> chos
     } else {
         static_assert(
             sizeof(Machine) == 0,
-            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with a custom Storage "
-            "or SnapshotStore needs #include <raftkit/open_custom.hpp>");
+            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with TLS or a custom "
+            "Storage, Transport or SnapshotStore needs #include <raftkit/open_custom.hpp>");
         return error{errc::invalid_option};
     }
 }

@@ -1,8 +1,8 @@
 #pragma once
-// open() with incremental snapshots, a custom Storage or a custom SnapshotStore:
+// open() with incremental snapshots, TLS, or a custom Storage, Transport or SnapshotStore:
 //
 //   auto first = open<word_set>(options.with(incremental_snapshots{}));
-//   auto second = open<words>(options.with(my_storage(), my_store()));
+//   auto second = open<words>(options.with(my_storage(), my_transport(), my_store()));
 //
 // The translation unit that makes such a call compiles the whole node, even in precompiled mode. In
 // header-only mode, only incremental_snapshots needs this header.

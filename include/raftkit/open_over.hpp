@@ -1,9 +1,6 @@
 #pragma once
-// open() with a stream layer, such as TLS, between the node and its sockets:
-//
-//   auto node = tcp_streams::open<words>(options, tls::peers(keys, "node-{id}.orders"));
-//
-// The calling translation unit compiles the whole node, even in precompiled mode.
+// An alternative spelling of open(options.with(setup)), where `setup` configures a stream layer
+// such as TLS. The calling translation unit compiles the whole node, even in precompiled mode.
 
 #include <utility>
 
@@ -23,10 +20,10 @@ namespace tcp_streams {
 template <class Machine, class Policies = default_policies, class Setup>
 result<replicated<Machine>> open(open_options options, Setup setup, Machine machine = {},
                                  Policies policies = {}) {
-    using transport = basic_tcp_transport<typename Setup::stream_type>;
-    detail::open_components<> defaults;
+    detail::open_components<detail::default_component, detail::default_component, Setup> components{
+        {}, {}, std::move(setup)};
     return detail::handle_of<Machine>(
-        detail::typed_host<transport, Machine>::open(options, machine, policies, defaults, setup));
+        detail::typed_host<Machine>::open(options, machine, policies, components));
 }
 
 /// Starts a node over a stream layer, with the options, policies and components that
@@ -34,9 +31,10 @@ result<replicated<Machine>> open(open_options options, Setup setup, Machine mach
 template <class Machine, class Policies, class Components, class Setup>
 result<replicated<Machine>> open(detail::options_with<Policies, Components> chosen, Setup setup,
                                  Machine machine = {}) {
-    using transport = basic_tcp_transport<typename Setup::stream_type>;
-    return detail::handle_of<Machine>(detail::typed_host<transport, Machine>::open(
-        chosen.options, machine, chosen.policies, chosen.components, setup));
+    auto& [log, store, network] = chosen.components;
+    auto components = detail::take_components(log, store, network, setup);
+    return detail::handle_of<Machine>(
+        detail::typed_host<Machine>::open(chosen.options, machine, chosen.policies, components));
 }
 
 }  // namespace tcp_streams

@@ -9,6 +9,8 @@
 #include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
+#include <raftkit/node/detail/startup/node_setup.hpp>
+#include <raftkit/node/open_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -57,6 +59,13 @@ using detail::is_annotation;
 using detail::history_key;
 /// `history_in(value)` returns the history id in the `peer_book` entry for `history_key`.
 using detail::history_in;
+
+/// `derive_tcp_options(options)` returns the tcp_options that open() uses for an open_options.
+using detail::derive_tcp_options;
+/// `import_backup(node, directory)` implements open_options::begin_with for a `node<>` that is not
+/// open yet, and blocks. The result has the members `failure`, `imported` and `backup_opened`. If
+/// `backup_opened` is false, a failure concerns the node instead of the backup.
+using detail::import_backup;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;

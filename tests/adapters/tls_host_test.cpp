@@ -24,8 +24,8 @@ TEST_CASE("hosts replicate their groups over TLS, and reject a host of another a
     const auto open_with = [&](u64 id, const certificate& issuer) {
         const tls::credentials keys = keys_of(
             in.put("node" + std::to_string(id), issue({name_of_node(id)}, &issuer), ours.pem()));
-        return tcp_streams::open_host(site.options(id).observe(rejections),
-                                      tls::peers(keys, "node-{id}.orders"));
+        return open_host(
+            site.options(id).observe(rejections).with(tls::peers(keys, "node-{id}.orders")));
     };
     CHECK(tcp_streams::open_host(site.options(1), tls::peers({}, "node-{id}.orders")).why().code ==
           errc::invalid_option);

@@ -28,13 +28,19 @@ TEST_CASE("nodes created by open() communicate over TLS") {
     const auto open_node = [&](u64 id, const tls::credentials& keys) {
         auto options = open_options().self(id).data_in(in.path(std::to_string(id)));
         options.member(1, ports[0].address()).member(2, ports[1].address()).log = false;
-        return tcp_streams::open<counter>(options, tls::peers(keys, "node-{id}.orders"));
+        const tls::peers peers(keys, "node-{id}.orders");
+        return id == 1 ? open<counter>(options.with(peers))
+                       : tcp_streams::open<counter>(options, peers);
     };
     const auto keys = [&](u64 id) {
         return keys_of(
             in.put("node" + std::to_string(id), issue({name_of_node(id)}, &ca), ca.pem()));
     };
     CHECK(open_node(1, {}).why().code == errc::invalid_option);
+    const auto chosen =
+        open_options().self(1).data_in(in.path("3")).member(1, ports[0].address()).with();
+    CHECK(tcp_streams::open<counter>(chosen, tls::peers({}, "node-{id}.orders")).why().code ==
+          errc::invalid_option);
     auto one = open_node(1, keys(1)), two = open_node(2, keys(2));
     REQUIRE((one && two));
     CHECK(testing_support::eventually([&] { return bool(one->status().commit); }));

@@ -21,8 +21,8 @@ COMPLETE = ("open.hpp", "open_over.hpp", "node/open_options.hpp", "node/replicat
             "node/node.hpp", "node/drive/impl/loop.hpp", "node/drive/impl/manual.hpp", "port/operation.hpp",
             "node/waited.hpp", "node/clocks.hpp", "snapshot/opened_snapshot.hpp", "node/recover_offline.hpp",
             "node/restore_to.hpp", "groups.hpp", "groups_custom.hpp", "node/hosting/options.hpp")
-PARTIAL = ("base/error.hpp", "base/error_text.hpp", "base/instant.hpp", "core/types.hpp", "port/damage.hpp",
-           "port/request_key.hpp", "io/clock.hpp", "io/watcher.hpp", "concepts/observer.hpp",
+PARTIAL = ("admin.hpp", "base/error.hpp", "base/error_text.hpp", "base/instant.hpp", "core/types.hpp",
+           "port/damage.hpp", "port/request_key.hpp", "io/clock.hpp", "io/watcher.hpp", "concepts/observer.hpp",
            "snapshot/store/file/published.hpp")
 # The public members of this internal base class belong to `replicated`.
 BASES = {"detail::node_handle": "replicated"}

@@ -11,6 +11,7 @@
 #include <raftkit/storage/memory_storage.hpp>
 
 #include <groups/support/hosts.hpp>
+#include <support/admin_checks.hpp>
 #include <support/stderr_capture.hpp>
 
 namespace failures_tests {
@@ -291,8 +292,11 @@ TEST_CASE("a failed sync stops all groups and the host, and does not flood the l
     for (u64 id = 1; id <= 100; ++id) groups.push_back(site.create(id, {1}));
     for (replicas<>& group : groups) group.add("word");
 
+    std::future<error> cause = testing_support::stop_of(groups[1][1]);
     fails = true;
     CHECK_FALSE(groups[0][1].execute("lost", hang_timeout));
+    CHECK(cause.get().code == errc::io);
+    CHECK(testing_support::stop_of(groups[1][1]).get().code == errc::io);
     REQUIRE(eventually([&] { return events.stop_cause == errc::io; }));
     for (replicas<>& group : groups) CHECK(group[1].status().stop_cause.code == errc::io);
     CHECK(host.failure().code == errc::io);

@@ -1,6 +1,7 @@
 // Runs hosts in header-only mode. The other tests in this folder use precompiled mode.
 
 #include <groups/support/hosts.hpp>
+#include <support/admin_checks.hpp>
 
 using namespace group_tests;
 
@@ -14,4 +15,11 @@ TEST_CASE("three hosts replicate several groups in header-only mode") {
         CHECK(first.applies(host, "one"));
         CHECK(second.applies(host, "two"));
     }
+}
+
+TEST_CASE("a group can be administered in header-only mode") {
+    hosts site(1);
+    site.use_long_election_timeouts();
+    site.start(1);
+    testing_support::check_administration(site.create(1, {1})[1], site.directory(9));
 }

@@ -15,6 +15,7 @@
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
 #include <node/support/loop_cluster.hpp>
+#include <support/admin_checks.hpp>
 #include <support/stderr_capture.hpp>
 
 using namespace node_tests;
@@ -475,4 +476,12 @@ TEST_CASE("open() enlarges the default send buffer for large commands, but not a
     chosen.buffer_bytes_max = 20u << 20;
     asked.transport = &chosen;
     CHECK(std::string_view(open<words>(asked).why().where) == "tcp_options.buffer_bytes_max");
+}
+
+TEST_CASE("a node with the default components and policies can be administered") {
+    const directory files;
+    open_options options = alone(files.path + "/data");
+    use_long_election_timeouts(options.node);
+    replicated<words> node = open<words>(options).value();
+    testing_support::check_administration(node, files.path + "/export");
 }

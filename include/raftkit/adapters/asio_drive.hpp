@@ -1,6 +1,6 @@
 #pragma once
 // Runs a node in an application's asio::io_context. The node gets its own strand, so any number of
-// threads may run the context. See docs/guides/threading.md. Define RAFTKIT_BOOST_ASIO to use
+// threads may run the context. See docs/reference/assembling.md. Define RAFTKIT_BOOST_ASIO to use
 // Boost.Asio.
 //
 // asio_drive follows the rules of node/drive/manual.hpp. It polls the node at startup, when the

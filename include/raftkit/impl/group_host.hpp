@@ -11,24 +11,15 @@
 #include <raftkit/groups.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
-#include <raftkit/snapshot/store/file_published.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-inline duration group_stop_timeout(const node_options& options) noexcept {
-    return options.close_timeout + options.election_timeout_min;
-}
-
 RAFTKIT_INLINE result<hosting::group_parts> prepare_group(drive::shared_loop& loop,
                                                           const group_options& options) {
     if (loop.here()) return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
     return loop.prepare(options);
-}
-
-RAFTKIT_INLINE result<file_snapshots::reader> open_initial_snapshot(const std::string& directory) {
-    return open_published(posix_files{}, directory);
 }
 
 RAFTKIT_INLINE hosted_group::~hosted_group() = default;
@@ -42,7 +33,7 @@ RAFTKIT_INLINE result<void> hosted_group::start(const initial_watch& watcher) {
 }
 
 RAFTKIT_INLINE void hosted_group::set_stop_timeout(const node_options& options) noexcept {
-    stop_timeout_.store(group_stop_timeout(options));
+    stop_timeout_.store(stop_timeout_of(options));
 }
 
 RAFTKIT_INLINE void hosted_group::stop() noexcept {
@@ -129,7 +120,7 @@ RAFTKIT_INLINE group_host::~group_host() {
     if (!process_.is_current()) {
         std::construct_at(&loop_);
     } else if (loop_->here() || detail::job_scope::is_active()) {
-        loop_->stop(detail::group_stop_timeout(node_defaults()));
+        loop_->stop(detail::stop_timeout_of(node_defaults()));
         auto* const moved = new group_host(std::move(loop_));
         detail::destroy_in_background([moved] { delete moved; });
     } else {
@@ -169,7 +160,7 @@ RAFTKIT_INLINE error group_host::failure() const noexcept { return loop_->failur
 
 RAFTKIT_INLINE void group_host::stop() noexcept {
     if (!process_.is_current()) return;
-    loop_->stop(detail::group_stop_timeout(node_defaults()));
+    loop_->stop(detail::stop_timeout_of(node_defaults()));
     loop_->join();
 }
 

@@ -11,10 +11,11 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
+#include <raftkit/node/detail/handle/admin_calls.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
+#include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/open.hpp>
-#include <raftkit/snapshot/detail/backup.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/snapshot/store/metadata.hpp>
 #include <raftkit/storage/identity.hpp>
@@ -23,39 +24,10 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-inline wal_options wal_options_of(const open_options& options) {
-    wal_options merged;
-    if (options.storage != nullptr) merged = *options.storage;
-    merged.directory = options.directory;
-    return merged;
-}
-inline tcp_options tcp_options_of(const open_options& options) {
-    tcp_options merged;
-    if (options.transport != nullptr) merged = *options.transport;
-    merged.listen = options.listen;
-    merged.addresses = options.addresses;
-    merged.message_bytes_max = options.node.message_bytes_max;
-    merged.command_bytes_max = options.node.command_bytes_max;
-    if (merged.buffer_bytes_max == tcp_options{}.buffer_bytes_max)
-        merged.buffer_bytes_max =
-            std::max(merged.buffer_bytes_max, 2 * u64{merged.body_bytes_max()});
-    return merged;
-}
-
 template <class Storage>
-auto make_storage(Storage& chosen, const open_options& options) {
+auto select_storage(Storage& chosen, const open_options& options) {
     if constexpr (std::is_same_v<Storage, default_component>) {
-        return wal(wal_options_of(options));
-    } else {
-        return std::move(chosen);
-    }
-}
-template <class Store>
-auto make_store(Store& chosen, const open_options& options) {
-    if constexpr (std::is_same_v<Store, default_component>) {
-        return file_snapshots(options.directory + "/snap");
-    } else if constexpr (store_wrapper<Store>) {
-        return chosen.wrap(file_snapshots(options.directory + "/snap"));
+        return wal(derive_wal_options(options));
     } else {
         return std::move(chosen);
     }
@@ -74,43 +46,33 @@ error create_data_directory(Files files, const std::string& path) {
 template <class Node, class Loop = drive::loop<Node>>
 class host : public host_base {
 public:
-    // Moves from `options.node` and from the other arguments. `setup` holds the settings of the
-    // transport's stream layer, such as TLS credentials, if that layer needs any.
-    template <class Machine, class Policies, class Components, class... Setup>
-    host(open_options& options, Machine& state, Policies& policies, Components& components,
-         Setup&... setup)
+    // Moves from `options.node` and from the other arguments.
+    template <class Machine, class Policies, class Components>
+    host(open_options& options, Machine& state, Policies& policies, Components& components)
         : host_base{&table},
           stop_timeout_(stop_timeout_of(options.node)),
-          node_(std::move(options.node), detail::make_storage(components.storage, options),
-                typename Node::transport_type(tcp_options_of(options), std::move(setup)...),
+          node_(std::move(options.node), detail::select_storage(components.storage, options),
+                detail::select_transport(components.network, derive_tcp_options(options)),
                 typename Node::machine_type(std::move(state)),
-                typename Node::store_type(detail::make_store(components.store, options)),
+                typename Node::store_type(detail::select_store(
+                    components.store, file_snapshots(options.directory + "/snap"))),
                 std::move(policies)) {
         inbox = &node_.inbox();
+        node = &node_;
     }
 
-    Node& node() noexcept { return node_; }
+    Node& typed() noexcept { return node_; }
 
     // Opens the node and starts the thread of its event loop. If the node starts for the first
     // time, its progress in bootstrapping or joining a cluster is written to `log`, unless `log` is
-    // null. `ignores_deltas` means that an incremental state machine has the default store.
-    result<void> start(const open_options& options, presets::log_lines* log, bool ignores_deltas) {
-        if (!options.begin_with.empty()) {
-            if constexpr (keeping_store<typename Node::store_type>) {
-                backup_source<file_snapshots::reader> backup{
-                    options.begin_with,
-                    [](const std::string& path) { return open_published(posix_files{}, path); }};
-                // If the import fails, opening the node below fails with the same error.
-                const result<bool> imported = node_.bootstrap_if_new(backup);
-                begin_with_ignored = imported && !*imported;
-            } else {
-                return error{errc::invalid_option, 0, option_errors.begin_with_needs_store};
-            }
-        }
-        if (result<void> opened = loop_.open(); !opened) {
+    // null. `warning` is the result of store_warning().
+    result<void> start(const open_options& options, presets::log_lines* log, const char* warning) {
+        const import_outcome backup = detail::import_backup(node_, options.begin_with);
+        begin_with_ignored = !options.begin_with.empty() && !backup.imported;
+        if (const error why = backup.failure ? backup.failure : loop_.open().why()) {
             if (options.found != nullptr && node_.found() != nullptr)
                 *options.found = *node_.found();
-            return opened;
+            return why;
         }
         node_.publish_status();
         first_start_.to = log;
@@ -118,20 +80,12 @@ public:
             loop_.on_turn_end(&log_first_start, this);
         if (const initial_watch& watcher = options.watcher; watcher.attach != nullptr)
             watcher.attach(*this, watcher.callback.get());
-        if (ignores_deltas && log != nullptr) {
-            log->line(
-                "the state machine has capture_delta(), but this node saves only full snapshots. "
-                "To save incremental snapshots, include <raftkit/open_custom.hpp> and pass "
-                "options.with(raftkit::incremental_snapshots{}) to open()");
-        }
+        if (warning != nullptr && log != nullptr) log->line("%s", warning);
         return loop_.start();
     }
 
 private:
     static host& of(host_base& base) noexcept { return static_cast<host&>(base); }
-    static duration stop_timeout_of(const node_options& options) noexcept {
-        return options.close_timeout + options.election_timeout_min;
-    }
 
     // Logs why a new node is still waiting to bootstrap or join a cluster. It runs after each
     // event-loop iteration, and unregisters itself when the wait is over.
@@ -174,27 +128,34 @@ private:
     Loop loop_{node_};
 };
 
-template <class Transport, class Machine>
+// The node of open(options) in header-only mode. Its type follows from that of the handle.
+template <class Adapted>
+using default_node = node<wal, tcp_transport, Adapted, open_store<Adapted>, logged_policies>;
+
+template <class Node>
+#if defined(RAFTKIT_COMPILED)
+concept is_default_node = false;
+#else
+concept is_default_node = std::is_same_v<Node, default_node<typename Node::machine_type>>;
+#endif
+
+template <class Machine>
 struct typed_host {
     using adapted = adapted_machine<Machine>;
 
-    template <class Components, class... Setup>
+    template <class Components>
     static result<host_base*> open(open_options& options, Machine& machine,
-                                   default_policies& policies, Components& components,
-                                   Setup&... setup) {
+                                   default_policies& policies, Components& components) {
         logged_policies logged = add_log(options.node.who.self, options.log, policies);
-        return open(options, machine, logged, components, setup...);
+        return open(options, machine, logged, components);
     }
 
-    template <class Policies, class Storage, class Store, class... Setup>
+    template <class Policies, class Storage, class Store, class Network>
         requires(!std::is_same_v<Policies, default_policies>)
     static result<host_base*> open(open_options& options, Machine& machine, Policies& policies,
-                                   open_components<Storage, Store>& components, Setup&... setup) {
+                                   open_components<Storage, Store, Network>& components) {
         static_assert(diagnose_open<Policies>::checked);
-        static_assert(
-            !store_wrapper<Store> || incremental_machine<adapted>,
-            "raftkit: incremental_snapshots needs a state machine with capture_delta(); see "
-            "docs/guides/snapshot-stores.md");
+        constexpr const char* warning = store_warning<adapted, Store>();
         if (const error why = options.watcher.check_type<Machine>()) return why;
         if (const error why = list_members(options)) return why;
         constexpr bool default_store = std::is_same_v<Store, default_component>;
@@ -203,15 +164,18 @@ struct typed_host {
             if (const error why = create_data_directory(posix_files{}, options.directory))
                 return why;
         }
-        using storage_type = decltype(detail::make_storage(components.storage, options));
-        using store_type = decltype(detail::make_store(components.store, options));
+        using storage_type = decltype(detail::select_storage(components.storage, options));
+        using transport_type = decltype(detail::select_transport(components.network, {}));
+        using store_type = decltype(detail::select_store(components.store, file_snapshots("")));
         using node_type =
-            node<storage_type, Transport, adapted, open_store<adapted, store_type>, Policies>;
-        auto opened = make_owned<host<node_type>>(options, machine, policies, components, setup...);
-        opened->machine = &opened->node().machine();
+            node<storage_type, transport_type, adapted, open_store<adapted, store_type>, Policies>;
+        auto opened = make_owned<host<node_type>>(options, machine, policies, components);
+        opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;
-        const result<void> started = opened->start(options, added_log(opened->node().policies()),
-                                                   default_store && incremental_machine<adapted>);
+        opened->has_custom_transport = std::is_same_v<transport_type, Network>;
+        if constexpr (!is_default_node<node_type>) opened->admin = &admin_calls_of<node_type>;
+        const result<void> started =
+            opened->start(options, added_log(opened->typed().policies()), warning);
         if (!started) return started.why();
         return opened.release();
     }
@@ -221,7 +185,7 @@ struct typed_host {
 template <class Machine, class Policies>
 result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies) {
     open_components<> defaults;
-    return typed_host<tcp_transport, Machine>::open(options, machine, policies, defaults);
+    return typed_host<Machine>::open(options, machine, policies, defaults);
 }
 #endif
 

@@ -8,9 +8,10 @@
 #include <utility>
 
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
+#include <raftkit/node/detail/handle/admin_calls.hpp>
+#include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/open.hpp>
-#include <raftkit/snapshot/detail/backup.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -19,12 +20,14 @@ namespace detail {
 // Owns one node, and shares ownership of its host's loop, so that the handle can outlive the host.
 class hosted_group : public host_base {
 public:
-    // Takes ownership of `node`, which must have been created with `new`.
+    // Takes ownership of `created`, which must have been created with `new`.
     template <class Node>
-    hosted_group(const std::shared_ptr<drive::shared_loop>& loop, Node* node)
-        : hosted_group(loop, node->options(), erased_ptr(node), *node) {
-        inbox = &node->inbox();
-        machine = &node->machine();
+    hosted_group(const std::shared_ptr<drive::shared_loop>& loop, Node* created)
+        : hosted_group(loop, created->options(), erased_ptr(created), *created) {
+        node = created;
+        admin = &admin_calls_of<Node>;
+        inbox = &created->inbox();
+        machine = &created->machine();
         deduplicates = keyed_machine<typename Node::machine_type>;
         reconfigure_node_ = [](void* typed, const node_options& next) noexcept {
             return static_cast<Node*>(typed)->reconfigure(next);
@@ -39,11 +42,11 @@ public:
 private:
     template <class Node>
     hosted_group(const std::shared_ptr<drive::shared_loop>& loop, const node_options& options,
-                 erased_ptr owner, Node& node)
+                 erased_ptr owner, Node& typed)
         : host_base{&table()},
           loop_(loop),
           who_(options.who),
-          hosted_(node),
+          hosted_(typed),
           node_(std::move(owner)) {
         set_stop_timeout(options);
     }
@@ -65,12 +68,12 @@ private:
 
 // Calls loop.prepare(options), unless the caller is on the event loop.
 result<hosting::group_parts> prepare_group(drive::shared_loop& loop, const group_options& options);
-// Opens the snapshot that group_options::begin_with names.
-result<file_snapshots::reader> open_initial_snapshot(const std::string& directory);
 
 // Passes each event of a group to its host and to the application's observer.
 template <class Observer>
 struct observer_and_host {
+    static constexpr bool wraps_application_observer = true;
+
     template <class Event>
         requires hears<hosting::group_observer, Event> || hears<Observer, Event>
     void on(const Event& event) noexcept {
@@ -96,60 +99,85 @@ auto take_group_policy(Chosen& argument, const hosting::group_parts& parts) {
     }
 }
 
-// Returns the snapshot store that the arguments of group_options::with() select.
-template <class... Chosen>
-auto take_group_store(file_snapshots& files, Chosen&... chosen) {
-    static_assert(((component_kind_of<Chosen>() != component_kind::storage) && ...),
-                  "raftkit: all groups of a host share one Storage, so pass it to open_host() from "
-                  "<raftkit/groups_custom.hpp> instead of group_options::with()");
-    auto store = detail::take_component<component_kind::store>(chosen...);
-    if constexpr (std::is_same_v<decltype(store), default_component>) {
-        return std::move(files);
-    } else if constexpr (store_wrapper<decltype(store)>) {
-        return store.wrap(std::move(files));
+// Moves out the policy `name` of a preset, unless the preset lacks it or only inherits it from
+// default_policies. The group then keeps the one that it shares with its host.
+#define RAFTKIT_DECLARED_POLICY(name)                                                          \
+    [&]<class From>(From& from) {                                                              \
+        if constexpr (                                                                         \
+            !requires { from.name; } || requires { detail::inherited_policy(&From::name); }) { \
+            return not_a_policy{};                                                             \
+        } else {                                                                               \
+            return detail::take_preset_policy<decltype(from.name)>(from.name, parts);          \
+        }                                                                                      \
+    }(preset)
+
+template <class Policy>
+void inherited_policy(Policy default_policies::*);
+
+template <class Declared>
+auto take_preset_policy(Declared& policy, const hosting::group_parts& parts) {
+    static_assert(!std::is_reference_v<Declared>,
+                  "raftkit: a group takes the policies out of its preset, so they cannot be "
+                  "references; for a borrowed observer, use lent<Observer>");
+    return detail::take_group_policy(policy, parts);
+}
+
+// Returns the policies that the other arguments of group_options::with() override.
+template <class Preset>
+auto base_group_policies([[maybe_unused]] Preset& preset, const hosting::group_parts& parts) {
+    if constexpr (std::is_same_v<Preset, default_component>) {
+        return parts.policies;
     } else {
-        return store;
+        static_assert(diagnose_open<Preset>::checked && diagnose_policies<Preset>::checked);
+        return detail::override_policies(
+            parts.policies,
+            detail::take_preset_policy<decltype(preset.trigger)>(preset.trigger, parts),
+            detail::take_preset_policy<decltype(preset.compaction)>(preset.compaction, parts),
+            detail::take_preset_policy<decltype(preset.retention)>(preset.retention, parts),
+            detail::take_preset_policy<decltype(preset.conflict)>(preset.conflict, parts),
+            detail::take_preset_policy<decltype(preset.corruption)>(preset.corruption, parts),
+            RAFTKIT_DECLARED_POLICY(throttle), RAFTKIT_DECLARED_POLICY(work_on),
+            RAFTKIT_DECLARED_POLICY(observer), RAFTKIT_DECLARED_POLICY(quota),
+            RAFTKIT_DECLARED_POLICY(archive));
     }
 }
+#undef RAFTKIT_DECLARED_POLICY
 
 template <class Machine, class... Chosen>
 result<host_base*> open_group(const std::shared_ptr<drive::shared_loop>& loop,
-                              const group_options& options, Machine& machine, Chosen&... chosen) {
+                              group_options options, Machine& machine, Chosen&... chosen) {
     using adapted = adapted_machine<Machine>;
-    static_assert(incremental_machine<adapted> || !(store_wrapper<Chosen> || ...),
-                  "raftkit: incremental_snapshots needs a state machine with capture_delta(); see "
-                  "docs/guides/snapshot-stores.md");
+    auto preset = detail::take_argument<argument_kind::preset>(chosen...);
+    auto chosen_store = detail::take_argument<argument_kind::store>(chosen...);
+    constexpr const char* warning = store_warning<adapted, decltype(chosen_store)>();
     if (const error why = options.watcher.check_type<Machine>()) return why;
+    if constexpr (has_argument<argument_kind::preset, Chosen...>) {
+        if (!options.node) options.node = loop->node_defaults();
+        set_preset_options<decltype(preset)>(*options.node);
+    }
     result<hosting::group_parts> parts = detail::prepare_group(*loop, options);
     if (!parts) return parts.why();
 
-    auto policies =
-        detail::override_policies(parts->policies, detail::take_group_policy(chosen, *parts)...);
+    auto policies = detail::override_policies(detail::base_group_policies(preset, *parts),
+                                              detail::take_group_policy(chosen, *parts)...);
     static_assert(diagnose_loop<decltype(policies)>::checked);
-    using store =
-        open_store<adapted, decltype(detail::take_group_store(parts->snapshots, chosen...))>;
+    auto snapshots = detail::select_store(chosen_store, std::move(parts->snapshots));
+    using store = open_store<adapted, decltype(snapshots)>;
     using node_type =
         node<hosting::group_log, hosting::group_transport, adapted, store, decltype(policies)>;
-    auto* const created = new node_type(
-        std::move(parts->options), std::move(parts->log), std::move(parts->transport),
-        adapted(std::move(machine)), store(detail::take_group_store(parts->snapshots, chosen...)),
-        std::move(policies));
+    auto* const created = new node_type(std::move(parts->options), std::move(parts->log),
+                                        std::move(parts->transport), adapted(std::move(machine)),
+                                        store(std::move(snapshots)), std::move(policies));
     owned<hosted_group> group(new hosted_group(loop, created));
 
     // A replica that has joined after a removal has no bootstrap configuration, and imports
     // nothing.
-    group->begin_with_ignored = !options.begin_with.empty();
-    if (!options.begin_with.empty() && created->options().bootstrap) {
-        if constexpr (keeping_store<store>) {
-            const result<bool> imported = created->bootstrap_if_new(
-                backup_source<file_snapshots::reader>{options.begin_with, &open_initial_snapshot});
-            if (!imported) return imported.why();
-            group->begin_with_ignored = !*imported;
-        } else {
-            return error{errc::invalid_option, 0, option_errors.begin_with_needs_store};
-        }
-    }
+    import_outcome backup;
+    if (created->options().bootstrap) backup = detail::import_backup(*created, options.begin_with);
+    if (backup.failure) return backup.failure;
+    group->begin_with_ignored = !options.begin_with.empty() && !backup.imported;
     if (const error why = group->start(options.watcher).why()) return why;
+    if (warning != nullptr) parts->policies.observer.warn(warning);
     return group.release();
 }
 

@@ -2,11 +2,13 @@
 // open() in precompiled mode. The caller's translation unit erases the types of the state machine
 // and the policies, and passes them to impl.cpp, which creates the host.
 
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
 #include <raftkit/node/compiled/policies.hpp>
 #include <raftkit/node/detail/compiled/machine.hpp>
+#include <raftkit/node/detail/handle/admin_calls.hpp>
 #include <raftkit/open.hpp>
 #if RAFTKIT_BODIES
 #include <raftkit/impl/host.hpp>
@@ -20,19 +22,21 @@ namespace detail {
 struct erased_machine {
     erased_ptr object;
     const machine_calls* calls;
-    bool incremental;
+    const char* warning;  // The result of store_warning().
 };
 struct erased_policies {
     erased_ptr object;
     const policy_calls* calls;
     // The logger inside the policies' observer, or null if there is none.
     presets::log_lines* log;
+    void* (*find)(void* object, std::string_view type) noexcept;
 };
 
 template <class Policies>
 erased_policies erase_policies(Policies& policies) {
     auto* const object = new Policies(std::move(policies));
-    return {erased_ptr(object), &policy_calls_of<Policies>, added_log(*object)};
+    return {erased_ptr(object), &policy_calls_of<Policies>, added_log(*object),
+            &find_policy_in<Policies>};
 }
 
 result<host_base*> open_erased(open_options& options, erased_machine machine,
@@ -48,7 +52,7 @@ result<host_base*> open_single_node(open_options& options, Machine& machine, Pol
     if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::checked);
     if (const error why = options.watcher.check_type<Machine>()) return why;
     erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>,
-                          incremental_machine<adapted>};
+                          store_warning<adapted, default_component>()};
     if constexpr (std::is_same_v<Policies, default_policies>) {
         return open_erased(options, std::move(erased), policies);
     } else {
@@ -62,7 +66,6 @@ result<host_base*> open_single_node(open_options& options, Machine& machine, Pol
 // An erased_node that owns its state machine and its policies.
 class owning_node : machine_holder<erased_machine>, public erased_node {
 public:
-    using transport_type = tcp_transport;
     using machine_type = erased_machine;
     using store_type = file_snapshots;
 
@@ -72,25 +75,30 @@ public:
           erased_node(std::move(options), std::move(log), std::move(transport),
                       {held_machine.object.get(), *held_machine.calls}, std::move(snapshots),
                       {policies.object.get(), *policies.calls}),
-          policies_(std::move(policies.object)) {}
+          policies_(std::move(policies)) {}
+
+    void* find_policy(std::string_view type) noexcept {
+        return policies_.find(policies_.object.get(), type);
+    }
 
 private:
     // Destroyed first, so that the executors join their threads while the node still exists.
-    erased_ptr policies_;
+    erased_policies policies_;
 };
 
 RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
                                               erased_policies policies) {
     void* const object = machine.object.get();
     const bool deduplicates = machine.calls->latest_until != nullptr;
-    const bool incremental = machine.incremental;
+    const char* const warning = machine.warning;
     presets::log_lines* const log = policies.log;
     open_components<> defaults;
     if (const error why = list_members(options)) return why;
     auto opened = make_owned<host<owning_node, erased_loop>>(options, machine, policies, defaults);
     opened->machine = object;
     opened->deduplicates = deduplicates;
-    if (const error why = opened->start(options, log, incremental).why()) return why;
+    opened->admin = &admin_calls_of<owning_node>;
+    if (const error why = opened->start(options, log, warning).why()) return why;
     return opened.release();
 }
 RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,

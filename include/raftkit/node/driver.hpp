@@ -74,6 +74,7 @@ public:
         flush_transport();
         if (log_.tick()) flush_disk();
         if (parts_.closing) advance_close();
+        if (stopped()) parts_.listeners.report_stop(parts_.failure);
         if constexpr (types::peers::has_extensions) {
             if (parts_.transport_open)
                 peers_.announce(duties_.can_lead(), duties_.is_stalled(), duties_.agreed(),

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <raftkit/node/detail/handle/initial_watch.hpp>
+#include <raftkit/node/detail/startup/with_arguments.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 #include <raftkit/policy/with.hpp>
@@ -42,8 +43,9 @@ struct open_options {
     /// If not null, receives the file and the location of the corruption that made open() fail.
     damage* found = nullptr;
     /// Whether the node logs problems and the progress of its first start to standard error. This
-    /// option has no effect if you supply an observer or a custom policy struct. If your observer
-    /// is or contains a presets::log_lines, that logger receives the lines about the first start.
+    /// option has no effect if you supply an observer, or pass a policy struct directly to open().
+    /// If your observer is or contains a presets::log_lines, that logger receives the lines about
+    /// the first start.
     bool log = true;
     /// The options of the write-ahead log, or null for the defaults. They are read while open()
     /// runs. Their directory is ignored in favor of open_options::directory.
@@ -77,10 +79,13 @@ struct open_options {
         watcher = detail::subscriber<Machine, Callback>::watch_from_start(std::move(callback));
         return *this;
     }
-    /// Returns a value for open() that combines a copy of these options with the given policies and
-    /// components. Each argument replaces the default of its kind: a policy (policy/with.hpp), the
-    /// Storage or the SnapshotStore. The node still logs to standard error unless one argument is
-    /// an observer. In precompiled mode, a component needs <raftkit/open_custom.hpp>.
+    /// Returns a value for open() that combines a copy of these options with policies, a Storage, a
+    /// SnapshotStore, a Transport or a TLS setup, and a preset, in any order. Each argument
+    /// replaces the default of its kind. A preset, or any other struct of policies, provides the
+    /// policies that no other argument replaces, and its set() is applied to the copy of `node`.
+    ///
+    /// The node still logs to standard error unless an argument is or has an observer. In
+    /// precompiled mode, a component or a TLS setup needs <raftkit/open_custom.hpp>.
     template <class... Policy>
     [[nodiscard]] auto with(Policy... each) const;
 };
@@ -132,57 +137,18 @@ presets::log_lines* added_log(Policies& policies) noexcept {
     }
 }
 
-// An argument of with() that builds the snapshot store around the default one.
-template <class T>
-concept store_wrapper = requires { requires T::wraps_default_store; };
-
-enum class component_kind : u8 { none, storage, store };
-
-// A single characteristic member is enough to classify a component, so that an incomplete component
-// still gets a compiler error that names its missing members.
-template <class T>
-constexpr component_kind component_kind_of() noexcept {
-    if (policy_kinds<T>() != 0) return component_kind::none;
-    if (
-        requires { &T::persist; } || requires { &T::compact; })
-        return component_kind::storage;
-    if (
-        store_wrapper<T> || requires { typename T::writer; } || requires { &T::recover; })
-        return component_kind::store;
-    return component_kind::none;
-}
-
-// Stands for the write-ahead log, or for the file snapshot store.
-struct default_component {};
-
-template <class Storage = default_component, class Store = default_component>
-struct open_components {
-    Storage storage;
-    Store store;
-};
-
-// Moves out the argument of with() that is a component of kind `Kind`, if there is one.
-template <component_kind Kind>
-default_component take_component() noexcept {
-    return {};
-}
-template <component_kind Kind, class First, class... More>
-auto take_component(First& first, More&... more) {
-    if constexpr (component_kind_of<First>() == Kind) {
-        static_assert(((component_kind_of<More>() != Kind) && ...),
-                      "raftkit: with() accepts only one Storage and one SnapshotStore; for "
-                      "incremental snapshots in a custom store, pass chained<Store>");
-        return std::move(first);
+// Returns the policies that the arguments of with() override: those of `preset` or the defaults,
+// with the logger unless the preset has an observer.
+template <class Preset>
+auto base_policies(const open_options& options, [[maybe_unused]] Preset& preset) {
+    default_policies defaults;
+    logged_policies logged = add_log(options.node.who.self, options.log, defaults);
+    if constexpr (std::is_same_v<Preset, default_component>) {
+        return logged;
+    } else if constexpr (std::is_same_v<decltype(preset.observer), null_observer>) {
+        return detail::override_policies(std::move(preset), std::move(logged.observer));
     } else {
-        return detail::take_component<Kind>(more...);
-    }
-}
-template <class T>
-auto take_policy(T& argument) {
-    if constexpr (component_kind_of<T>() == component_kind::none) {
-        return std::move(argument);
-    } else {
-        return not_a_policy{};
+        return std::move(preset);
     }
 }
 
@@ -197,16 +163,15 @@ struct options_with {
 
 template <class... Policy>
 auto open_options::with(Policy... each) const {
-    default_policies defaults;
-    auto chosen = detail::override_policies(detail::add_log(node.who.self, log, defaults),
+    auto preset = detail::take_argument<detail::argument_kind::preset>(each...);
+    auto chosen = detail::override_policies(detail::base_policies(*this, preset),
                                             detail::take_policy(each)...);
     presets::log_lines* const lines = detail::added_log(chosen);
     if (lines != nullptr && !lines->id) lines->id = node.who.self;
-    auto log_storage = detail::take_component<detail::component_kind::storage>(each...);
-    auto store = detail::take_component<detail::component_kind::store>(each...);
-    using components = detail::open_components<decltype(log_storage), decltype(store)>;
-    return detail::options_with<decltype(chosen), components>{
-        *this, std::move(chosen), {std::move(log_storage), std::move(store)}};
+    detail::options_with<decltype(chosen), decltype(detail::take_components(each...))> combined{
+        *this, std::move(chosen), detail::take_components(each...)};
+    detail::set_preset_options<decltype(preset)>(combined.options.node);
+    return combined;
 }
 
 RAFTKIT_NAMESPACE_END

@@ -307,7 +307,55 @@ public:
         return detail::subscriber<Machine, Callback>::watch_leadership(*host_, std::move(callback));
     }
 
+    // The following functions require <raftkit/admin.hpp>. They are thread-safe. Those without
+    // `done` block, so they fail with `invalid_option` on the event loop.
+
+    /// Saves a snapshot as snapshot() does, and returns its reader as a result<pinned_snapshot>.
+    /// Also fails with `not_found` if the node has applied nothing or its store keeps no snapshots.
+    /// Requires <raftkit/admin.hpp>.
+    auto open_snapshot(auto timeout) { return admin_functions::open_snapshot(*host_, timeout); }
+    /// Starts open_snapshot(), and passes its result to `done`.
+    template <class Done>
+    void open_snapshot(detail::any_duration timeout, Done done) {
+        admin_functions::open_snapshot(*host_, timeout, done);
+    }
+    /// Calls open_snapshot(), and then copies the snapshot into the new or empty `directory`, on
+    /// the calling thread. Returns the path of the durable copy, for `begin_with` or open_backup().
+    /// The copy is neither compressed nor encrypted. Requires <raftkit/admin.hpp>.
+    result<std::string> export_snapshot(const std::string& directory, auto timeout) {
+        return admin_functions::export_snapshot(*host_, directory, timeout);
+    }
+    /// Replaces the state of the whole cluster with the snapshot that `reader` reads, and waits
+    /// until this node has the new state. Requires <raftkit/admin.hpp>.
+    ///
+    /// Fails with `not_leader` on a follower. After `outcome_unknown`, the replacement may still
+    /// take effect. After any other error, no member will apply it.
+    template <class Reader>
+    result<void> replace_state(Reader reader, detail::any_duration timeout) {
+        return admin_functions::replace_state(*host_, reader, timeout);
+    }
+    /// Starts replace_state(), and passes its result to `done`.
+    template <class Reader, class Done>
+    void replace_state(Reader reader, detail::any_duration timeout, Done done) {
+        admin_functions::replace_state(*host_, reader, timeout, done);
+    }
+    /// Calls `edit(Policy&)` on the event loop to change this node's policy of type `Policy`. The
+    /// change is neither replicated nor stored. Requires <raftkit/admin.hpp>.
+    ///
+    /// Fails with `invalid_option`, and changes nothing, if the node has no such policy or the new
+    /// settings are invalid.
+    template <class Policy, class Edit>
+    result<void> update_policy(Edit edit, detail::any_duration timeout) {
+        return admin_functions::template update_policy<Policy>(*host_, edit, timeout);
+    }
+    /// Starts update_policy(), and passes its result to `done`.
+    template <class Policy, class Edit, class Done>
+    void update_policy(Edit edit, detail::any_duration timeout, Done done) {
+        admin_functions::template update_policy<Policy>(*host_, edit, timeout, done);
+    }
+
 private:
+    using admin_functions = detail::administration<Machine>;
     using borrowed_text = detail::text_codec<reply>;
     using copied_text = detail::text_codec<reply, std::string>;
     template <class Command>

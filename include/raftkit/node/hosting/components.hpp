@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/hosting/options.hpp>
 #include <raftkit/storage/shared/log.hpp>
 #include <raftkit/transport/shared/router.hpp>
@@ -17,8 +18,7 @@ namespace hosting {
 
 /// Returns the options of the write-ahead log inside the host's log.
 inline wal_options wal_options_of(const host_options& options) {
-    wal_options merged = options.storage != nullptr ? *options.storage : wal_options{};
-    merged.directory = options.directory;
+    wal_options merged = detail::derive_wal_options(options);
     merged.sync_inline_max = {};  // A sync on the event loop would stall every group.
     return merged;
 }
@@ -33,18 +33,10 @@ inline shared_log_options log_options_of(const host_options& options) noexcept {
 
 /// Returns the options of the TCP transport that carries the host's connections.
 inline tcp_options tcp_options_of(const host_options& options) {
-    tcp_options merged = options.transport != nullptr ? *options.transport : tcp_options{};
-    merged.listen = options.listen;
-    merged.addresses = options.addresses;
-    merged.message_bytes_max = options.node.message_bytes_max;
-    merged.command_bytes_max = options.node.command_bytes_max;
     // Each of the two lanes needs space for the largest frame, behind the bytes that flow control
     // lets the groups queue. Groups that have not used their turn may queue as much again.
-    const u64 lane_bytes = 2 * (u64{merged.body_bytes_max()} + router_options{}.unsent_bytes_max +
-                                options.node.inflight_bytes_max);
-    if (merged.buffer_bytes_max == tcp_options{}.buffer_bytes_max)
-        merged.buffer_bytes_max = std::max(merged.buffer_bytes_max, 2 * lane_bytes);
-    return merged;
+    const u64 queued = u64{router_options{}.unsent_bytes_max} + options.node.inflight_bytes_max;
+    return detail::derive_tcp_options(options, {.frames = 4, .queued_bytes = queued});
 }
 
 /// Returns the options of the host's router.

@@ -56,6 +56,13 @@ public:
         raftkit::tell(lines_, event);
         end_group_lines();
     }
+    /// Logs a problem of `group`.
+    void log_for_group(u64 group, const char* text) noexcept {
+        const std::lock_guard hold(mutex_);
+        begin_group_lines(group);
+        lines_.line("%s", text);
+        end_group_lines();
+    }
     /// Logs a problem of the host.
     void log(const std::string& text) noexcept {
         const std::lock_guard hold(mutex_);

@@ -26,6 +26,13 @@ node_options node_defaults();
 
 }  // namespace hosting
 
+namespace detail {
+template <class Components>
+struct host_options_with;  // Defined in groups_custom.hpp.
+template <class... Chosen>
+struct group_options_with;
+}  // namespace detail
+
 /// The options of open_host(), which validates them. This is a plain value, so one object must not
 /// be modified by several threads at once.
 struct host_options {
@@ -78,12 +85,20 @@ struct host_options {
         observer = hosting::host_observer(listener);
         return *this;
     }
+    /// Returns a value for open_host() that combines a copy of these options with a TLS setup, a
+    /// Storage for the logs of all groups, or both. Requires <raftkit/groups_custom.hpp>.
+    template <class... Chosen>
+    [[nodiscard]] auto with(Chosen... each) const {
+        static_assert(((detail::resembles_storage<Chosen> || detail::stream_setup<Chosen>)&&...),
+                      "raftkit: host_options::with() accepts only a TLS setup and a Storage; pass "
+                      "policies, presets and snapshot stores to group_options::with()");
+        using combined = detail::host_options_with<decltype(detail::take_components(each...))>;
+        static_assert(
+            requires { sizeof(combined); },
+            "raftkit: host_options::with() needs #include <raftkit/groups_custom.hpp>");
+        return combined{*this, detail::take_components(each...)};
+    }
 };
-
-namespace detail {
-template <class... Chosen>
-struct group_options_with;
-}
 
 /// The options of group_host::open(), which validates them. Without members() or join(), the
 /// options reopen a group that the host already stores.
@@ -119,10 +134,15 @@ struct group_options {
         return *this;
     }
     /// Returns a value for group_host::open() that combines a copy of these options with the given
-    /// policies and, optionally, one SnapshotStore. Each argument replaces the default of its kind,
-    /// except that an observer receives the group's events in addition to the host.
+    /// policies, preset and SnapshotStore, as open_options::with() does. An observer receives the
+    /// group's events in addition to the host. A preset replaces the host's throttle and snapshot
+    /// threads only if it declares those members itself.
     template <class... Chosen>
     [[nodiscard]] detail::group_options_with<Chosen...> with(Chosen... each) const {
+        static_assert(!detail::has_argument<detail::argument_kind::storage, Chosen...> &&
+                          !detail::has_argument<detail::argument_kind::network, Chosen...>,
+                      "raftkit: all groups of a host share one Storage and one transport, so pass "
+                      "a Storage or a TLS setup to host_options::with() instead");
         return {*this, std::tuple<Chosen...>(std::move(each)...)};
     }
 };

@@ -153,7 +153,8 @@ RAFTKIT_INLINE error edit_member_call::edit_configuration() {
         if (known == nullptr)
             return {errc::invalid_change, 0, membership_errors.no_such_learner, id_.value};
         core::set_role(next, id_, member_role::voter);
-    } else if (!may_be_address(address_) || address_.ends_with(":0")) {
+    } else if (!attempts.host().has_custom_transport &&
+               (!may_be_address(address_) || address_.ends_with(":0"))) {
         return about({errc::invalid_change, 0, membership_errors.bad_address}, address_);
     } else if (known == nullptr) {
         next.members.push_back({id_, member_role::learner, member_role::none, 0, address_});
@@ -184,13 +185,12 @@ struct wait_for_leader_call : basic_call<operation> {
     }
 };
 
-struct snapshot_call : basic_call<snapshot_ticket> {
-    snapshot_call() noexcept : basic_call(kind::snapshot) {}
-    result<snapshot_id> outcome(error why, byte_span) const noexcept {
-        if (why) return why;
-        return id;
-    }
-};
+RAFTKIT_INLINE snapshot_call::snapshot_call() noexcept : basic_call(kind::snapshot) {}
+
+RAFTKIT_INLINE result<snapshot_id> snapshot_call::outcome(error why, byte_span) const noexcept {
+    if (why) return why;
+    return id;
+}
 
 RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration timeout) {
     return run_blocking<command_call<text_codec<std::string>>>(*host_, timeout, command);

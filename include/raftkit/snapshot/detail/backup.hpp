@@ -56,9 +56,13 @@ result<chain_reader<Reader>> open_chain(const std::string& directory, Open open)
 template <class Reader>
 struct backup_source {
     /// Opens the backup for a precompiled node, whose store has nothing to decode.
-    auto operator()() const { return detail::open_chain(directory, open_stored); }
+    auto operator()() const {
+        was_opened = true;
+        return detail::open_chain(directory, open_stored);
+    }
     template <class Store>
     auto open_backup_for(Store& store) const {
+        was_opened = true;
         return detail::open_chain(directory, [&](const std::string& path) {
             return detail::decode_backup(store, open_stored(path), path);
         });
@@ -66,6 +70,7 @@ struct backup_source {
 
     std::string directory;
     result<Reader> (*open_stored)(const std::string& directory);
+    mutable bool was_opened = false;
 };
 
 }  // namespace detail

@@ -1,5 +1,5 @@
 #pragma once
-// The errors of typed commands, replicated timers and watches.
+// The errors of typed commands, replicated timers, watches and admin.hpp.
 
 #include <raftkit/base/detail/errors/definition.hpp>
 
@@ -56,6 +56,18 @@ inline constexpr struct service_error_group : error_group {
     message watcher_type{"watch: another state machine type",
         "open_options::watch() was called for a different state machine type than open()",
         "Give both the same template argument, including exactly_once"};
+    message export_directory{"export_snapshot: the directory is not empty",
+        "can't export a snapshot into [@|the directory], because it is not empty",
+        "Name a new or empty directory"};
+    message no_snapshot{"open_snapshot: no snapshot",
+        "this node has no snapshot to open, because it has not applied any entry",
+        "Retry when the cluster has elected a leader"};
+    message no_snapshot_store{"open_snapshot: the store keeps no snapshots",
+        "this node has no snapshot to open, because its snapshot store keeps none",
+        "Open the node with a store that keeps snapshots"};
+    message policy_type{"update_policy: no such policy",
+        "update_policy() names a type that is not among this node's adjustable policies",
+        "Name the exact type that was passed to with(), or that of the default policy"};
 } service_errors;
 // clang-format on
 

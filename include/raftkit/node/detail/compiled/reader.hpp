@@ -1,6 +1,7 @@
 #pragma once
 // A type-erased proxy for a snapshot reader of any store. In precompiled mode, it lets impl.cpp
-// read the snapshot that the user passes to bootstrap_from() or replace_state().
+// read the snapshot that the user passes to bootstrap_from() or replace_state(). The handle of
+// open() uses it in both modes.
 
 #include <utility>
 
@@ -24,9 +25,12 @@ public:
         : reader_(reader), calls_(&table), owner_(std::move(owner)) {}
 
     const snapshot_manifest& manifest() const noexcept { return calls_->manifest(reader_); }
-    // This function is defined in impl/machine.hpp, so that only impl.cpp instantiates
-    // result<chunk> for it.
-    result<chunk> read(u32 section, u64 offset, u32 bytes_max);
+    // This function is a template so that only its callers instantiate result<chunk>.
+    template <class Calls = calls>
+    auto read(u32 section, u64 offset, u32 bytes_max) {
+        const Calls& table = *calls_;
+        return table.read(reader_, section, offset, bytes_max);
+    }
 
 private:
     void* reader_;

@@ -15,11 +15,13 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 /// An operation that stays in progress until it is cancelled or the node is destroyed. A watch sets
-/// `on_entry` and `on_skipped`, and a leadership listener sets `on_leadership`.
+/// `on_entry` and `on_skipped`, and a leadership listener sets `on_leadership`. A listener that
+/// sets `on_stop` receives one call of that function instead of `finish`.
 struct listener : operation {
     void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay) noexcept = nullptr;
     void (*on_skipped)(listener&, index_t first, index_t last, bool replay) noexcept = nullptr;
     void (*on_leadership)(listener&, bool gained, term_t) noexcept = nullptr;
+    void (*on_stop)(listener&, error cause) noexcept = nullptr;
     index_t seen;  // The last index that was reported to a watch.
 };
 
@@ -28,10 +30,16 @@ public:
     listener_list() = default;
     listener_list(listener_list&&) = delete;
     ~listener_list() {
+        report_stop({});
         for (listener* each : all_) each->finish(*each, {errc::stopped}, {});
     }
 
     void add(listener& added) noexcept {
+        if (added.on_stop != nullptr) {
+            added.next = stop_listeners_;
+            stop_listeners_ = &added;
+            return;
+        }
         remove_cancelled();
         all_.push_back(&added);
         has_watches_ |= added.on_entry != nullptr;
@@ -76,6 +84,14 @@ public:
         term_led_ = {};
     }
 
+    void report_stop(error cause) noexcept {
+        while (stop_listeners_ != nullptr) {
+            auto& first = static_cast<listener&>(*stop_listeners_);
+            stop_listeners_ = first.next;
+            first.on_stop(first, cause);
+        }
+    }
+
 private:
     void report_leadership(bool gained, term_t term) noexcept {
         for (listener* each : all_) {
@@ -84,6 +100,7 @@ private:
     }
 
     lean_vector<listener*> all_;
+    operation* stop_listeners_ = nullptr;
     bool has_watches_ = false;
     log_id recovered_;
     term_t term_led_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/detail/handle/call_forms.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -186,6 +187,40 @@ struct replace_member_call : basic_call<member_care::replacement> {
 };
 struct transfer_call : basic_call<leadership_transfer> {
     explicit transfer_call(node_id target) noexcept;
+};
+struct snapshot_call : basic_call<snapshot_ticket> {
+    snapshot_call() noexcept;
+    result<snapshot_id> outcome(error why, byte_span) const noexcept;
+};
+
+// Passes the cause of the node's stop to `Done`, and then deletes itself.
+template <class Done>
+struct stop_listener : listener {
+    stop_listener(host_base& observed, Done&& callback)
+        : host(&observed), done(std::move(callback)) {
+        on_stop = [](listener& self, error cause) noexcept {
+            static_cast<stop_listener&>(self).done(cause);
+            delete &static_cast<stop_listener&>(self);
+        };
+        // The operation finishes only if the node had stopped before it was submitted.
+        finish = [](operation& rejected, error, byte_span) noexcept {
+            auto& self = static_cast<stop_listener&>(rejected);
+            const error cause = self.host->status().stop_cause;
+            self.on_stop(self, cause.code == errc::stopped ? error{} : cause);
+        };
+    }
+
+    host_base* host;
+    Done done;
+};
+
+// admin.hpp defines the specialization that is used. This primary template only reports that the
+// header was not included.
+template <class Machine>
+struct administration {
+    static_assert(sizeof(Machine) == 0,
+                  "raftkit: open_snapshot(), export_snapshot(), replace_state() and "
+                  "update_policy() need #include <raftkit/admin.hpp>");
 };
 
 enum class member_edit : u8 { add, promote, remove };

@@ -13,6 +13,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+struct admin_calls;
 struct host_base;
 // The functions that depend on the concrete node type. They operate on the `host`, the object that
 // owns a node and its event loop. impl/host.hpp defines them.
@@ -42,6 +43,10 @@ struct host_base {
     const void* machine = nullptr;  // Points to an adapted_machine<Machine>.
     bool deduplicates = false;      // The state machine is wrapped in exactly_once.
     bool begin_with_ignored = false;
+    bool has_custom_transport = false;  // Its addresses need not have the form "host:port".
+    void* node = nullptr;
+    // Null for a default_node, whose table only the users of admin.hpp compile.
+    const admin_calls* admin = nullptr;
     // True if wait_until_current() has timed out, and has not seen the node current since.
     std::atomic<bool> gave_up_waiting{false};
     owning_process process{};

@@ -251,6 +251,28 @@ public:
     auto async_transfer(node_id to, any_duration timeout, Scheduler* resume_on = nullptr) {
         return make_awaitable<transfer_call>(*host_, timeout, resume_on, to);
     }
+    /// Starts snapshot(), and passes its result to `done`.
+    template <class Done>
+    void snapshot(any_duration timeout, Done done) {
+        run_with_callback<snapshot_call>(*host_, timeout, done);
+    }
+    /// Returns an awaitable that yields the result of snapshot().
+    template <class Scheduler = void>
+    auto async_snapshot(any_duration timeout, Scheduler* resume_on = nullptr) {
+        return make_awaitable<snapshot_call>(*host_, timeout, resume_on);
+    }
+
+    /// Calls `done(error)` exactly once, when the node has stopped. The error is the failure that
+    /// stopped the node, and is empty after stop() or the destruction of the handle.
+    ///
+    /// Thread-safe, and does not block. `done` runs on the event loop, or on the calling thread if
+    /// the node has already stopped. It must not block or throw.
+    template <class Done>
+    void on_stop(Done done) {
+        static_assert(std::invocable<Done&, error&>,
+                      "raftkit: the callback of on_stop() must accept a raftkit::error");
+        host_->submit(*new stop_listener<Done>(*host_, std::move(done)), operation::kind::listen);
+    }
 
 protected:
     host_base* host_;

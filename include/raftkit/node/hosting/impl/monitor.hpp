@@ -131,6 +131,9 @@ RAFTKIT_INLINE void monitor::write_metrics(std::string& text, const host_reading
     }
 }
 
+RAFTKIT_INLINE void group_observer::warn(const char* text) noexcept {
+    host_->log_for_group(group_, text);
+}
 RAFTKIT_INLINE void group_observer::on(const role_changed& event) noexcept {
     host_->on_group_event(group_, event);
 }

@@ -1,9 +1,8 @@
 #pragma once
-// The functions of the proxies for images, readers and writers. They are defined here so that, in
+// The functions of the proxies for images and writers. They are defined here so that, in
 // precompiled mode, only impl.cpp instantiates their return types.
 
 #include <raftkit/node/detail/compiled/machine.hpp>
-#include <raftkit/node/detail/compiled/reader.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -19,9 +18,6 @@ RAFTKIT_INLINE std::optional<log_id> image_proxy::at() const noexcept {
     return calls_->at(image_.get());
 }
 
-RAFTKIT_INLINE result<chunk> reader_proxy::read(u32 section, u64 offset, u32 bytes_max) {
-    return calls_->read(reader_, section, offset, bytes_max);
-}
 RAFTKIT_INLINE image_proxy make_image_proxy(simple_image&& image) {
     return make_image_proxy<simple_image>(std::move(image));
 }

@@ -1,0 +1,108 @@
+#pragma once
+// The steps that set up a node. open() uses them in both compilation modes, and so do hosts. A
+// server with its own event loop reaches them through server_tools.hpp.
+//
+//   options ─▶ derive_wal_options(), derive_tcp_options() ─▶ select_transport(), select_store()
+//           ─▶ construct the node ─▶ import_backup() ─▶ open the node
+
+#include <algorithm>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include <raftkit/base/detail/errors/options.hpp>
+#include <raftkit/node/detail/startup/with_arguments.hpp>
+#include <raftkit/snapshot/detail/backup.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/storage/wal/options.hpp>
+#include <raftkit/transport/tcp_transport.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// `Options` is open_options or host_options.
+template <class Options>
+wal_options derive_wal_options(const Options& options) {
+    wal_options merged = options.storage != nullptr ? *options.storage : wal_options{};
+    merged.directory = options.directory;
+    return merged;
+}
+
+// A connection's buffer must hold `frames` of the largest size, each after `queued_bytes`.
+struct buffer_demand {
+    u64 frames = 2;
+    u64 queued_bytes = 0;
+};
+// `Options` is open_options or host_options. A buffer size that the application has set is kept.
+template <class Options>
+tcp_options derive_tcp_options(const Options& options, buffer_demand demand = {}) {
+    tcp_options merged = options.transport != nullptr ? *options.transport : tcp_options{};
+    merged.listen = options.listen;
+    merged.addresses = options.addresses;
+    merged.message_bytes_max = options.node.message_bytes_max;
+    merged.command_bytes_max = options.node.command_bytes_max;
+    const u64 needed = demand.frames * (merged.body_bytes_max() + demand.queued_bytes);
+    if (merged.buffer_bytes_max == tcp_options{}.buffer_bytes_max)
+        merged.buffer_bytes_max = std::max(merged.buffer_bytes_max, needed);
+    return merged;
+}
+
+template <class Network>
+auto select_transport([[maybe_unused]] Network& chosen, [[maybe_unused]] tcp_options&& tcp) {
+    if constexpr (std::is_same_v<Network, default_component>) {
+        return tcp_transport(std::move(tcp));
+    } else if constexpr (stream_setup<Network>) {
+        return tcp_streams::basic_tcp_transport<typename Network::stream_type>(std::move(tcp),
+                                                                               std::move(chosen));
+    } else {
+        return std::move(chosen);
+    }
+}
+
+template <class Store>
+auto select_store([[maybe_unused]] Store& chosen, [[maybe_unused]] file_snapshots&& files) {
+    if constexpr (std::is_same_v<Store, default_component>) {
+        return std::move(files);
+    } else if constexpr (store_wrapper<Store>) {
+        return chosen.wrap(std::move(files));
+    } else {
+        return std::move(chosen);
+    }
+}
+
+// Returns how long stop() lets a node transfer leadership and save its final snapshot.
+inline duration stop_timeout_of(const node_options& options) noexcept {
+    return options.close_timeout + options.election_timeout_min;
+}
+
+// Opens the snapshot in `directory`, without the snapshots that it builds on.
+result<file_snapshots::reader> open_stored_snapshot(const std::string& directory);
+
+struct import_outcome {
+    error failure;
+    bool imported = false;
+    bool backup_opened = false;  // If false, `failure` does not concern the backup.
+};
+
+// Implements `begin_with` for a node that is not open yet. A delta is joined with its bases, and is
+// rejected if one is missing. Does nothing if `directory` is empty or the node has a state.
+template <class Node>
+import_outcome import_backup([[maybe_unused]] Node& node, const std::string& directory) {
+    if (directory.empty()) return {};
+    if constexpr (keeping_store<typename Node::store_type>) {
+        backup_source<file_snapshots::reader> backup{directory, &open_stored_snapshot};
+        const result<bool> imported = node.bootstrap_if_new(backup);
+        return {imported.why(), imported && *imported, backup.was_opened};
+    } else {
+        return {{errc::invalid_option, 0, option_errors.begin_with_needs_store}};
+    }
+}
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/node/impl/node_setup.hpp>
+#endif
