@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include <raftkit/admin.hpp>
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/snapshot/read_through.hpp>
@@ -21,7 +22,7 @@ fs::path backup_path(const options& opts, raftkit::u64 group) {
 }
 
 // Loads a snapshot, and returns why it cannot be the state of `slots`, or "".
-std::string check_keys(const options& opts, backup_reader& snapshot, slot_range slots) {
+std::string check_keys(const options& opts, raftkit::pinned_snapshot& snapshot, slot_range slots) {
     if (const auto why =
             raftkit::check_readable<raftkit::exactly_once<keyspace>>(snapshot.manifest()))
         return to_string(why);
@@ -46,13 +47,10 @@ std::string check_keys(const options& opts, backup_reader& snapshot, slot_range 
 
 }  // namespace
 
-raftkit::result<backup_reader> open_group_backup(const options& opts, raftkit::u64 group) {
-    std::string newest = backup_path(opts, group).string();
-    const auto stored = raftkit::published_in(raftkit::posix_files{}, newest);
-    if (stored && !stored->empty()) newest = stored->front();
-    return raftkit::snapshot_disk::open_chain(newest, [](const std::string& path) {
-        return raftkit::open_published(raftkit::posix_files{}, path);
-    });
+std::string group_backup_directory(const options& opts, raftkit::u64 group) {
+    const std::string path = backup_path(opts, group).string();
+    const auto stored = raftkit::published_in(raftkit::posix_files{}, path);
+    return stored && !stored->empty() ? stored->front() : path;
 }
 
 std::string check_group_backups(const options& opts, raftkit::digest128& digest) {
@@ -65,7 +63,7 @@ std::string check_group_backups(const options& opts, raftkit::digest128& digest)
     raftkit::digest128_builder all;
     for (raftkit::u64 group = 1; group <= opts.groups; ++group) {
         const std::string path = backup_path(opts, group).string();
-        auto snapshot = open_group_backup(opts, group);
+        auto snapshot = raftkit::open_backup(group_backup_directory(opts, group));
         if (!snapshot) return path + ": " + to_string(snapshot.why()) + expected;
         const std::string why = check_keys(opts, *snapshot, slot_map(opts.groups).slots_of(group));
         if (!why.empty()) return path + ": " + why;

@@ -4,18 +4,15 @@
 
 #include <string>
 
-#include <raftkit/snapshot/store/file.hpp>
-#include <raftkit/snapshot/store/file_published.hpp>
+#include <raftkit/snapshot/manifest.hpp>
 
 #include "options.hpp"
 
 namespace kvd {
 
-using backup_reader = raftkit::snapshot_disk::chain_reader<raftkit::file_snapshots::reader>;
-
-/// Opens the snapshot of `group`. Its subdirectory may be the snapshot itself, or a snapshot store,
-/// whose newest snapshot is then read together with its bases.
-raftkit::result<backup_reader> open_group_backup(const options& opts, raftkit::u64 group);
+/// Returns the directory of the snapshot of `group`. The group's subdirectory may be the snapshot
+/// itself, or a snapshot store, whose newest snapshot is then used.
+std::string group_backup_directory(const options& opts, raftkit::u64 group);
 
 /// Reads all snapshots, and checks that each contains only keys of its own group. Returns an error
 /// message or "". On success, `digest` identifies the contents of all snapshots.

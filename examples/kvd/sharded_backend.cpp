@@ -10,6 +10,7 @@
 #include <raftkit/node/hosting/components.hpp>
 #include <raftkit/node/typed.hpp>
 #include <raftkit/policy/observe/tee.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
 #include <serving/clients/client_advice.hpp>
@@ -292,9 +293,10 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
     opened.group.number = number;
     opened.group.slots = server_->slots().slots_of(number);
     if (!opts.begin_with.empty()) {
-        const auto begun =
-            opened.node.bootstrap_if_new([&] { return open_group_backup(opts, number); });
-        if (!begun) return serving::say_not_begun(program_, opts.begin_with, begun.why());
+        const raftkit::error failure =
+            raftkit::server_tools::import_backup(opened.node, group_backup_directory(opts, number))
+                .failure;
+        if (failure) return serving::say_not_begun(program_, opts.begin_with, failure);
     }
     // A closed node is no longer polled, so sessions must stop sending it requests at once.
     opened.hosted.on_closed(

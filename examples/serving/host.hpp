@@ -153,21 +153,10 @@ typename Node::policies_type host<Node, Server, Session>::with_options(
 template <class Node, class Server, class Session>
 int host<Node, Server, Session>::open() {
     if (const int refused = this->prepare(); refused != 0) return refused;
-    bool begins = false;
-    if (!options_->begin_with.empty()) {
-        bool read = false;
-        const auto begun = node.bootstrap_if_new([&] {
-            read = true;
-            return raftkit::snapshot_disk::open_chain(
-                options_->begin_with, [](const std::string& path) {
-                    return raftkit::open_published(raftkit::posix_files{}, path);
-                });
-        });
-        if (!begun && read) {
-            return say_not_begun(program_, options_->begin_with, begun.why());
-        }
-        begins = begun && *begun;  // what the directory was refused for is said by open() again
-    }
+    const auto backup = raftkit::server_tools::import_backup(node, options_->begin_with);
+    // If the data directory caused the failure, opening the node reports it again.
+    if (backup.failure && backup.backup_opened)
+        return say_not_begun(program_, options_->begin_with, backup.failure);
     if (raftkit::result<void> done = loop.open(); !done) {
         if (node.found() == nullptr) return say_not_opened(program_, *options_, done.why());
         // What it was refused for may only be the consequence of a file that was found before.
@@ -175,7 +164,7 @@ int host<Node, Server, Session>::open() {
         return say_damaged(program_, file.empty() ? options_->data : file, first_damage_.offset,
                            node.found()->where);
     }
-    if (!begins) tell_ignored();
+    if (!backup.imported) tell_ignored();
     const int refused = this->start(
         loop, lines(), [this] { return metrics(); }, [this] { return readiness(); });
     if (refused != 0) return refused;

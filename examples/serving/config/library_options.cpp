@@ -4,6 +4,7 @@
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/identity.hpp>
 
 namespace serving {
@@ -74,13 +75,11 @@ raftkit::wal_options make_wal_options(const options& opts) {
 }
 
 raftkit::tcp_options make_tcp_options(const options& opts, const raftkit::node_options& node) {
-    raftkit::tcp_options out;
+    raftkit::open_options out;
+    out.node = node;
     out.listen = opts.listen.empty() ? opts.cluster.at(opts.id) : opts.listen;
     for (const auto& [id, address] : opts.cluster) out.addresses.emplace_back(id, address);
-    out.message_bytes_max = node.message_bytes_max;
-    out.command_bytes_max = node.command_bytes_max;
-    out.buffer_bytes_max = std::max(out.buffer_bytes_max, 2 * raftkit::u64{out.body_bytes_max()});
-    return out;
+    return raftkit::server_tools::derive_tcp_options(out);
 }
 
 }  // namespace serving
