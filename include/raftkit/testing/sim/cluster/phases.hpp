@@ -131,9 +131,13 @@ inline void cluster::heal() {
     look_at_requests([this](const char* what, const auto& all) { check_answered(what, all); });
     for (auto& each : seats_) {
         // A log that was busy keeps some for a while, and removes hundreds one by one.
+        // Timers and elections may still write to it, so the wait is repeated until it is idle.
+        index_t last;
+        u32 busy_waits = 0;
         for (std::size_t left = ~std::size_t{0}; world_.ok() && each->up();) {
             const std::size_t before = std::exchange(left, each->spares_too_many());
-            if (left == 0 || left >= before) break;
+            const index_t last_before = std::exchange(last, each->node().status().last);
+            if (left == 0 || (left >= before && (last == last_before || ++busy_waits > 5))) break;
             run_until(world_.time.now() + wal_disk::recycling_lasts + seconds(1));
         }
         if (world_.ok()) each->check_shelf();
