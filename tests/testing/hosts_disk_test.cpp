@@ -87,21 +87,43 @@ TEST_CASE("a group compacts after each command while a closed group holds the wh
     hosts.run_for(seconds(1));
     REQUIRE(hosts.host(host_1).running().log.counters().live_bytes > 4 * command_bytes);
 
-    // Each command is larger than the log that a snapshot would discard.
     for (u32 round = 0; round < 20; ++round) {
-        hosts.first().probe(command_bytes + 100 * round);
+        hosts.first().probe(command_bytes);
         hosts.run_for(milliseconds(110));
     }
-    CHECK(hosts.first().state().clients.writes >= 10);
+    CHECK(hosts.first().state().clients.writes >= 14);
 }
 
 TEST_CASE("an idle group follows a request to compact that it has deferred") {
     hosts_plan plan = with_small_segments(1, 1);
     plan.log.live_bytes_max = command_bytes;
+    // A group that is idle is otherwise polled about once per election timeout.
+    plan.common.numbers.election_timeout_min = milliseconds(1700);
+    plan.groups[0].features.numbers = plan.common.numbers;
     running_hosts hosts(plan);
-    REQUIRE(hosts.write(2, 1) == 2);
-    hosts.run_for(milliseconds(800));
-    CHECK(hosts.host(host_1).running().log.counters().live_bytes < command_bytes);
+    const auto live_bytes = [&] { return hosts.host(host_1).running().log.counters().live_bytes; };
+    // The rounds differ in their offset from the node's other timers.
+    for (int round = 0; round < 5; ++round) {
+        REQUIRE(hosts.write(2, 1) == 2);
+        REQUIRE(live_bytes() > command_bytes);
+        hosts.run_for(milliseconds(650));
+        CHECK(live_bytes() < command_bytes);
+        hosts.run_for(milliseconds(2150));
+    }
+}
+
+TEST_CASE("a leader completes a replace_state that is larger than the log's budget") {
+    hosts_plan plan = with_small_segments(1, 1);
+    plan.log.live_bytes_max = command_bytes;
+    plan.groups[0].features.image_weight = 200'000;
+    plan.common.numbers.command_bytes_max = 2 * command_bytes;
+    plan.groups[0].features.numbers = plan.common.numbers;
+    running_hosts hosts(plan);
+    hosts.first().perform(
+        fault::replace_state{.whom = {0, true}, .state = 1, .patience = seconds(5)});
+    hosts.run_for(seconds(2));
+    REQUIRE(hosts.failure() == "");
+    CHECK(hosts.first().seat(host_1).node().status().applied.value > 12);
 }
 
 }  // namespace hosts_disk_test

@@ -101,7 +101,33 @@ TEST_CASE_FIXTURE(finite_host,
     stalled = 1;
     while (append(groups[0])) REQUIRE(last_of(groups[0]) * entry_bytes < disk_bytes / 5);
     check_writes_continue(segment_bytes);
-    CHECK(largest_file_bytes() == segment_bytes);
+    const auto counted = host->log.counters();
+    CHECK(counted.copied_bytes < counted.reclaim_reads * segment_bytes / 3);
+}
+
+TEST_CASE_FIXTURE(finite_host, "a copy that is larger than a segment gets the space of a spare") {
+    wait(10);
+    stalled = 1;
+    groups[0].append(1, 1, 25, 7, entry_bytes);
+    wait(10);
+    groups[1].append(1, 1, 12, 7, entry_bytes);
+    wait(10);
+    disk.set_capacity(disk.used_bytes() + segment_bytes * 3 / 2);
+    groups[1].log.compact(base_at(12, 1));
+    wait(30);
+    CHECK(host->log.counters().copied_bytes > 25 * entry_bytes);
+    CHECK(append(groups[1]));
+}
+
+TEST_CASE_FIXTURE(finite_host,
+                  "small batches fit although one group holds two thirds of the capacity") {
+    stalled = 1;
+    for (u64 index = 1; index <= 96; index += 12) {
+        groups[0].append(index, 1, 12, 7, entry_bytes);
+        wait(2);
+    }
+    CHECK(groups[1].log.ready_for(6 * entry_bytes));
+    CHECK_FALSE(groups[0].log.ready_for(entry_bytes));
 }
 
 TEST_CASE_FIXTURE(finite_host, "reclaim can copy the largest batch that the log accepts") {

@@ -63,12 +63,14 @@ public:
         surplus_.push_back({number, file_kind::spare});
         resting_ = false;
     }
-    // Queues all but `kept` spares for removal.
+    // Queues all but `kept` spares for removal. No spare is prepared in the following second, so
+    // that the caller can use the space.
     void release_spares(u32 kept) noexcept {
         const std::lock_guard hold(guard_);
         for (; ready_.size() > kept; ready_.pop_back()) {
             surplus_.push_back({ready_.back(), file_kind::spare});
             resting_ = false;
+            released_ = true;
         }
         ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
     }
@@ -138,7 +140,7 @@ private:
     std::vector<u64> ready_;
     detail::lean_vector<doomed> surplus_;
     u64 next_ = 1;
-    bool recycling_ = false, renewed_ = false;
+    bool recycling_ = false, renewed_ = false, released_ = false;
     bool resting_ = false;  // a fill has failed, and nothing has changed since
     std::atomic<u32> ready_count_{0};
     std::atomic<u64> failed_attempts_{0};
@@ -236,6 +238,7 @@ instant segment_preparer<Files>::fill_or_shrink(instant now) noexcept {
     bool wants_spare = false, has_surplus = false;
     {
         const std::lock_guard hold(guard_);
+        if (std::exchange(released_, false)) fill_due_ = now + seconds(1);
         wants_spare = lacks_spare();
         has_surplus = !surplus_.empty();
         resting_ = !has_surplus && fill_due_ - now > shrink_interval;

@@ -23,9 +23,11 @@ public:
         const extent_table& extents = log_->contents.extents;
         const u64 live = extents.live_bytes();
         if (exceeds_share(group)) return false;
-        // A group may exceed its share by one batch, but the batches of many groups add up.
+        // A group may exceed its share by one batch, but the batches of many groups add up. Small
+        // batches have a higher limit, so that large ones cannot lock the other groups out.
         const u64 capacity = space_->capacity();
-        if (live > capacity / 2 && live + bytes > capacity / 3 * 2 &&
+        const u64 ceiling = bytes <= capacity / 8 ? capacity / 6 * 5 : capacity / 3 * 2;
+        if (live > capacity / 2 && live + bytes > ceiling &&
             group.index.live_bytes() + bytes > equal_share())
             return false;
         if (reclaim_->needs_remaining_space()) return false;
@@ -39,7 +41,11 @@ public:
     // Returns whether reclaim can still free space after a batch of `bytes`. This also applies to
     // the entries that bypass admits().
     bool leaves_space_for_reclaim(u64 bytes) const noexcept {
-        return bytes <= space_->batch_bytes_max(log_->contents.extents.live_bytes()) &&
+        const extent_table& extents = log_->contents.extents;
+        if (bytes > space_->segment_bytes() &&
+            extents.bytes() + bytes > space_->reclaimable_capacity())
+            return false;
+        return bytes <= space_->batch_bytes_max(extents.live_bytes()) &&
                (!reclaim_->needs_remaining_space() || reclaim_->is_blocked());
     }
 

@@ -52,7 +52,8 @@ public:
     }
     // Returns whether copies of `bytes` fit. Unlike entries, they may use the wal's last spare, but
     // they leave a part of the free space to snapshots. `commit_bytes` of them go into the next
-    // commit, which may need a new file. Queries the file system.
+    // commit, which may need a new file and then gets the space of all spares but one. Queries the
+    // file system.
     bool fits_copies(u64 bytes, u64 commit_bytes) noexcept {
         const std::optional<disk_space> space = inner_->space();
         if (!space) return true;
@@ -60,7 +61,10 @@ public:
         const bool needs_file = exceeds_segment(commit_bytes) || commit_bytes > space->prepared;
         const u64 file_bytes =
             commit_bytes + log_->writer.pending_bytes() + 4 * wal_disk::page_bytes;
-        if (needs_file && file_bytes > space->free) return false;
+        if (needs_file && file_bytes > space->free) {
+            inner_->release_spares(1);
+            return false;
+        }
         return bytes + std::min(space->free, segment_bytes_) / 2 <= unused_bytes(*space);
     }
 

@@ -81,9 +81,12 @@ inline void host_cluster::check_idle_hosts() {
     run_for(seconds(1));
     if (world_.time.steps() - steps > steps_per_group_max * groups_.size())
         world_.fail("I-11 a host is in a busy loop although its groups are idle");
+    const lasting_plan& lasting = world_.plan.lasting;
+    const duration last_slow_write =
+        lasting.what == lasting_fault::slow_disk ? lasting.delay : duration{};
     for (const auto& each : hosts_) {
-        // A group may have compacted its log just now.
-        if (each->has_unreclaimed_log()) run_for(check_interval);
+        // A group may have compacted its log just now, or a slow write may still be in progress.
+        if (each->has_unreclaimed_log()) run_for(check_interval + last_slow_write);
         each->check_idle_disk();
     }
 }
