@@ -168,21 +168,30 @@ TEST_CASE("a log that is kept for ever is kept on a full disk, too") {
 
 TEST_CASE(
     "a follower without space for an install compacts its log and retries within the back-off") {
-    cluster c(3, [](node_options& options) { options.snapshot_backoff_max = seconds(2); });
+    cluster c(3, [](node_options& options) {
+        options.snapshot_backoff_max = seconds(2);
+        options.snapshot_free_min = 0;
+    });
     c.start_all();
     const u64 leader = c.elect();
-    for (u32 i = 0; i < 10; ++i) REQUIRE(c.set(1, i).code == errc::ok);
     c.run(milliseconds(300));
     const u64 small = c.follower();
     c.crash(small);
+    c.at(small).shelf = memory_snapshots(1000);
+    REQUIRE(c.start(small).why().code == errc::ok);
+    for (u32 i = 0; i < 10; ++i) REQUIRE(c.set(1, i).code == errc::ok);
+    const index_t applied = c.status(leader).applied;
+    REQUIRE(c.run_until([&] { return c.status(small).applied == applied; }));
+    c.cut_off(small);
     for (u32 i = 0; i < 120; ++i) REQUIRE(c.set(i, i).code == errc::ok);
     asked<snapshot_ticket> ticket;
     c.node(leader).snapshot_now(ticket);
     REQUIRE(c.run_until([&] { return ticket.ok(); }));
     c.run(milliseconds(50));
-    c.at(small).shelf = memory_snapshots(c.status(leader).snapshot_bytes - 1);
-    REQUIRE(c.start(small).why().code == errc::ok);
+    CHECK(c.status(small).first.value == 1);
+    c.cut_off(small, false);
     c.run(seconds(60));
+    CHECK(c.status(small).first.value == applied.value + 1);
     CHECK(c.at(small).heard.failed >= 15);
 }
 
