@@ -70,6 +70,20 @@ TEST_CASE("a full follower removes the entries of an AppendEntries but keeps the
     CHECK(trimmed->term == request.term);
 }
 
+TEST_CASE("a full follower does not trim corrupt entries, and the core rejects them") {
+    admission_fixture node;
+    block_pool pool;
+    const run entries = entries_of(pool, 1, 4, 1);
+    const run_view view = entries.view();
+    view.owner->bytes()[view.offset + 7] = std::byte{0x40};  // Adds 1 GiB to the first length.
+    const append_request request = append_of(1, {}, view, 0);
+    node.storage.free_bytes = 0;
+    CHECK_FALSE(node.admission.trim_if_full(request));
+    node.receive(2, request);
+    CHECK(node.core->rejected() == 1);
+    CHECK_FALSE(node.core->status().last);
+}
+
 TEST_CASE("after a rejection for space, a follower accepts only entries that continue its log") {
     admission_fixture node;
     block_pool pool;

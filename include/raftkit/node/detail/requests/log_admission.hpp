@@ -8,6 +8,7 @@
 #include <raftkit/base/detail/errors/hosts.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
+#include <raftkit/core/run.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/readiness.hpp>
 #include <raftkit/snapshot/replacement.hpp>
@@ -96,6 +97,7 @@ public:
 
     /// Returns nothing if the entries of an AppendEntries fit. Otherwise returns the request to
     /// pass to the core instead, which lacks some or all of them but still counts as a heartbeat.
+    /// Also returns nothing if the entries are corrupt, because the core then rejects them.
     std::optional<append_request> trim_if_full(const append_request& request) noexcept {
         if (request.entries.bytes == 0) return std::nullopt;
         const bool was_full = state_.now < full_until_;
@@ -110,6 +112,9 @@ public:
             forget_shortage();
             return std::nullopt;
         }
+        // Trimming follows the lengths in the records, which no checksum has verified yet.
+        const run_view& all = request.entries;
+        if (!check_run(all.span(), all.first, all.term, all.count).sound) return std::nullopt;
         // An AppendEntries that follows rejected entries must not fail the log consistency check,
         // so its `previous` is cleared. Otherwise the leader would resend all of its entries at
         // once, again and again for as long as the disk is full.
