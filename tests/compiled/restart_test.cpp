@@ -40,6 +40,12 @@ struct stored_typed_notes : stored_notes {
         return stored_notes::apply(more.text, entry);
     }
 };
+struct notes_with_corrupt_snapshots : stored_notes {
+    stored_text snapshot() const { return *stored; }
+    void restore(stored_text&& saved) const { *stored = std::move(saved); }
+    static result<void> write(const stored_text&, byte_sink&) { return {}; }
+    static result<stored_text> read(byte_source&) { return error{errc::corrupt}; }
+};
 
 struct knows_one_command : copied_notes {
     result<void> apply(const command& entry, reply_sink&) const {
@@ -58,7 +64,7 @@ open_options without_final_snapshot(const group& members) {
 }  // namespace
 
 TEST_CASE_TEMPLATE("a state machine with snapshot() resumes after its durable_index()", Machine,
-                   stored_notes, stored_typed_notes) {
+                   stored_notes, stored_typed_notes, notes_with_corrupt_snapshots) {
     const group first(1), second(1);
     stored_text stored;
     Machine machine;

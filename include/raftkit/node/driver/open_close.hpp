@@ -92,8 +92,9 @@ void driver<Parts>::start_core() noexcept {
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
     // A position that is not in the log comes from another cluster, and must not skip commands.
+    // A restore cancels the skip, but a corrupt snapshot may lead to a replay of the whole log.
     const log_id stored = detail::stored_position_of(parts_.machine);
-    if (!to_restore && stored.index > applied && stored.index <= parts_.core->status().last &&
+    if (stored.index > applied && stored.index <= parts_.core->status().last &&
         parts_.core->term_at(stored.index) == stored.term)
         parts_.queue.skip_up_to(stored.index);
     parts_.listeners.set_recovered({parts_.core->status().last, parts_.core->status().last_term});
