@@ -234,7 +234,7 @@ private:
             blocked_ = true;
         } else if (request.retry_at <= state_.now) {
             const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_ &&
-                               !proposer_.leads_before_replay();
+                               !proposer_.waits_for_replay();
             if (!enabled) wait_or_fall_back(request);
             if (enabled && ready) send_attempt(number, request);
             if (request.submitted == nullptr) return;

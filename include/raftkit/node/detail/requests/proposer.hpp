@@ -82,7 +82,7 @@ public:
     /// Proposes `command`, which is copied before the call returns.
     void propose_bytes(byte_span command, operation& request) noexcept {
         // The command must not overtake those that the next poll will release.
-        if ((leads_before_replay() || holds_for_replay_) && hold_copy(command, request)) return;
+        if (waits_for_replay() && hold_copy(command, request)) return;
         if (!admit(request, command.size()) || !prepare(request, command)) return;
         admission_.add_to_batch(record_bytes(static_cast<u32>(command.size())));
         track(request, append_command(command));
@@ -192,10 +192,12 @@ public:
         return MayFrame && (state_.core->members().traits & core::trait_keyed) != 0;
     }
 
-    /// Returns true while this node leads, but appends no command because it replays its log.
-    bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
+    /// Returns true while this node leads, but appends no command because it replays its log or has
+    /// yet to release the proposals that it held meanwhile.
+    bool waits_for_replay() const noexcept { return leads_before_replay() || holds_for_replay_; }
 
 private:
+    bool leads_before_replay() const noexcept { return state_.awaits_replay && state_.leads(); }
     void on_overwritten(operation& request) noexcept {
         state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});
     }
