@@ -37,6 +37,8 @@ struct group_data {
     snapshot_meta snapshot_info;
     bool replaces_log = false;  // The log ends before the snapshot, whose install was interrupted.
     configuration members;
+    // An encrypted snapshot may be a delta, so the older snapshots are kept too, oldest first.
+    path_list possible_bases{};
 
     log_base base() const {
         return replaces_log ? log_base{snapshot_info.id.at, snapshot_info.members} : log.base;
@@ -92,8 +94,12 @@ std::optional<group_data> examine_group(const survivor& host, u64 group, const r
         state.log.snapshot = resolve(links).meta;
         const core::start_action action = core::reconcile(state.log).action;
         if (action == core::start_action::damaged) continue;
-        for (const snapshot_manifest* link : links)
-            data.snapshot.push_back(store + "/snap-" + snapshot_disk::name_of(link->meta.id));
+        const auto path_of = [&](const snapshot_manifest* snapshot) {
+            return store + "/snap-" + snapshot_disk::name_of(snapshot->meta.id);
+        };
+        for (const snapshot_manifest* link : links) data.snapshot.push_back(path_of(link));
+        for (const auto* older = &readable.back(); each.codec != 0 && older != &each; --older)
+            data.possible_bases.push_back(path_of(older));
         data.snapshot_info = *state.log.snapshot;
         data.replaces_log = action == core::start_action::reset_to_snapshot;
         data.members = data.replaces_log ? each.meta.members : newest_configuration(state.log);
@@ -217,11 +223,12 @@ void print_plan(const std::vector<recovered_group>& groups) {
         "with --survivor DIR, and every group gets the newest log that any of them has.\n");
 }
 
-// Copies the group's snapshot into `root`. A chain becomes one snapshot, as it does on a follower.
-error write_snapshot(const recovered_group& group, const std::string& root, auto&& on_progress) {
-    if (group.data.snapshot.empty()) return {};
+// Copies a snapshot of `group` into `root`. A chain becomes one snapshot, as it does on a follower.
+error write_snapshot(const identity& group, const path_list& chain, const std::string& root,
+                     auto&& on_progress) {
+    if (chain.empty()) return {};
     std::vector<snapshot_reader_t> links;
-    for (const std::string& path : group.data.snapshot) {
+    for (const std::string& path : chain) {
         result<snapshot_reader_t> link = open_directory(path);
         if (!link) return link.why();
         links.push_back(std::move(*link));
@@ -230,7 +237,7 @@ error write_snapshot(const recovered_group& group, const std::string& root, auto
     result<snapshot_reader_t> from =
         snapshot_reader_t::wrap(result<chain_reader>(chain_reader(std::move(links))));
     file_snapshots store = file_snapshots::for_group(root);
-    if (const error why = store.recover(group.self).why()) return why;
+    if (const error why = store.recover(group).why()) return why;
     auto into = store.create(to_import(from->manifest()));
     if (!into) return into.why();
     return copy_snapshot(*from, std::move(*into), on_progress).why();
@@ -322,7 +329,13 @@ error write_host(const host_log& old, const std::vector<recovered_group>& groups
     progress bar("recovering");
     const auto on_progress = [&](u64 copied, u64) { return bar(bytes + copied, bytes_total); };
     for (const recovered_group& each : groups) {
-        if (const error why = write_snapshot(each, directory + "/snap", on_progress)) return why;
+        const std::string root = directory + "/snap";
+        const auto uncounted = [&](u64, u64) { return on_progress(0, 0); };
+        for (const std::string& base : each.data.possible_bases) {
+            if (const error why = write_snapshot(each.self, {base}, root, uncounted)) return why;
+        }
+        if (const error why = write_snapshot(each.self, each.data.snapshot, root, on_progress))
+            return why;
         if (const error why = log.write_group(each)) return why;
         bytes += each.data.snapshot_info.bytes;
     }

@@ -4,10 +4,13 @@
 #include <doctest/doctest.h>
 
 #include <raftkit/adapters/sodium_cipher.hpp>
+#include <raftkit/io/clock.hpp>
 #include <raftkit/policy/codec/chain.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
 #include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/storage/shared/log.hpp>
+#include <raftkit/storage/wal/runner.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
 #include <backup/shell.hpp>
@@ -45,7 +48,40 @@ void save(shell& here, u64 index, u64 key, bool forged) {
     REQUIRE(conform::save(store, conform::captured_manifest(index, 1, index, 64), all, 64));
 }
 
+// Creates the directory `host` with one group, whose log begins after `index`. Returns the group.
+identity create_host(shell& here, u64 index) {
+    wal_options options;
+    options.directory = here.place / "host";
+    options.segment_bytes = 1U << 20;
+    mailbox unread;
+    hosting::shared_log log(options, posix_files{}, inline_runner{}, {});
+    REQUIRE(log.open({7, 0, {1}}, {&unread}));
+    hosting::group_log group = log.log_of(1);
+    const identity self = group.open({7, 1, {1}}, {&unread}).value().self;
+    log.adopt(1);
+    const hard_state hard{{1}, {}, {}};
+    const snapshot_meta saved = conform::captured_manifest(index, 1, index, 64).meta;
+    const log_base base{saved.id.at, saved.members};
+    REQUIRE(!group.persist({{1}, &hard, nullptr, nullptr, &base, {}}).status);
+    (void)log.advance(monotonic_now());
+    REQUIRE(log.is_durable(1));
+    return self;
+}
+
 }  // namespace
+
+TEST_CASE("recovering a host keeps the snapshots on which an encrypted one may be based") {
+    shell here;
+    const identity group = create_host(here, 6);
+    (void)here.run("mkdir -p host/snap/" + hosting::snapshot_directory_name(group));
+    save(here, 3, 41, false);
+    save(here, 6, 42, false);
+    const std::string output =
+        here.run("mv store/snap-* host/snap/*/ && inspect recover host new --yes");
+    REQUIRE_MESSAGE(here.status == 0, output);
+    CHECK(here.run("inspect list new/snap/*/ | awk '{ print $1, $(NF - 1) }'") ==
+          "index key\n6 42\n3 41\n");
+}
 
 TEST_CASE("the key of each snapshot is listed without a key file") {
     shell here;
