@@ -94,6 +94,11 @@ public:
         }
         return true;
     }
+    // The caller may destroy the reader's store as soon as it has the result.
+    result<void> outcome(error why, byte_span) noexcept {
+        [[maybe_unused]] const Reader released = std::move(reader_);
+        return why;
+    }
 
 private:
     const admin_calls* admin_;
