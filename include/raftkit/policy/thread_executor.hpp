@@ -30,6 +30,7 @@ class thread_executor {
 public:
     thread_executor() noexcept = default;
     thread_executor(const thread_executor&) noexcept {}
+    // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): the assignment changes nothing
     thread_executor& operator=(const thread_executor&) noexcept { return *this; }
     thread_executor(thread_executor&& other) noexcept
         : worker_(detail::lean_exchange(other.worker_, nullptr)) {}
