@@ -57,16 +57,21 @@ result<group_host> open_host(const host_options& options, Storage log) {
 
 namespace tcp_streams {
 
-/// Calls raftkit::open_host(options.with(setup)).
+/// Equivalent to raftkit::open_host(options.with(setup)).
 template <class Setup>
 result<group_host> open_host(const host_options& options, Setup setup) {
-    return raftkit::open_host(options.with(std::move(setup)));
+    using components =
+        detail::open_components<detail::default_component, detail::default_component, Setup>;
+    return raftkit::open_host(
+        detail::host_options_with<components>{options, {{}, {}, std::move(setup)}});
 }
 
-/// Calls raftkit::open_host(options.with(setup, log)).
+/// Equivalent to raftkit::open_host(options.with(setup, log)).
 template <class Setup, storage Storage>
 result<group_host> open_host(const host_options& options, Setup setup, Storage log) {
-    return raftkit::open_host(options.with(std::move(setup), std::move(log)));
+    using components = detail::open_components<Storage, detail::default_component, Setup>;
+    return raftkit::open_host(
+        detail::host_options_with<components>{options, {std::move(log), {}, std::move(setup)}});
 }
 
 }  // namespace tcp_streams

@@ -2,6 +2,7 @@
 // An alternative spelling of open(options.with(setup)), where `setup` configures a stream layer
 // such as TLS. The calling translation unit compiles the whole node, even in precompiled mode.
 
+#include <type_traits>
 #include <utility>
 
 #include <raftkit/impl/host.hpp>
@@ -32,7 +33,10 @@ template <class Machine, class Policies, class Components, class Setup>
 result<replicated<Machine>> open(detail::options_with<Policies, Components> chosen, Setup setup,
                                  Machine machine = {}) {
     auto& [log, store, network] = chosen.components;
-    auto components = detail::take_components(log, store, network, setup);
+    static_assert(std::is_same_v<decltype(network), detail::default_component>,
+                  "raftkit: with() already has a Transport or a TLS setup; call raftkit::open()");
+    detail::open_components<decltype(log), decltype(store), Setup> components{
+        std::move(log), std::move(store), std::move(setup)};
     return detail::handle_of<Machine>(
         detail::typed_host<Machine>::open(chosen.options, machine, chosen.policies, components));
 }

@@ -89,7 +89,8 @@ struct host_options {
     /// Storage for the logs of all groups, or both. Requires <raftkit/groups_custom.hpp>.
     template <class... Chosen>
     [[nodiscard]] auto with(Chosen... each) const {
-        static_assert(((detail::resembles_storage<Chosen> || detail::stream_setup<Chosen>)&&...),
+        static_assert(((detail::resembles_storage<Chosen> || detail::stream_setup<Chosen>)&&...) &&
+                          !detail::has_argument<detail::argument_kind::policy, Chosen...>,
                       "raftkit: host_options::with() accepts only a TLS setup and a Storage; pass "
                       "policies, presets and snapshot stores to group_options::with()");
         using combined = detail::host_options_with<decltype(detail::take_components(each...))>;
