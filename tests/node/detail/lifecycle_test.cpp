@@ -108,3 +108,24 @@ TEST_CASE("a witness that leads transfers leadership to a voter other than the p
     duty.advance();
     CHECK(node.core->status().transfer_target == node_id{2});
 }
+
+TEST_CASE("a witness tries the reachable voters in turn while its transfers fail") {
+    lone_node node;
+    node.become_leader();
+    node.is_witness = true;
+    const struct {
+        detail::node_state& state;
+    } context{node};
+    detail::witness_transfer duty(context);
+    for (const u64 expected : {3U, 2U, 3U}) {
+        duty.advance();
+        REQUIRE(node.core->status().transfer_target == node_id{expected});
+        while (node.core->status().transfer_target) {
+            node.pass(node.options.heartbeat_interval);
+            node.acknowledge_all();
+        }
+    }
+    node.core->peer_changed({2}, false);
+    duty.advance();
+    CHECK(node.core->status().transfer_target == node_id{3});
+}
