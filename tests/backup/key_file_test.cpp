@@ -96,9 +96,9 @@ TEST_CASE("a missing key is reported with its id and a remedy, not as corruption
                                       "backup drill bucket drill", "inspect verify bucket"}) {
         const int status = command.starts_with("backup") ? 1 : 3;
         CHECK(here.exits_and_prints(command + " --key-file other", status,
-                                    "key 1, which is not in other"));
+                                    "key 1, which is not in " + here.place / "other"));
         CHECK(here.exits_and_prints(command + " --key-file wrong", status,
-                                    "key 1 in wrong does not decrypt"));
+                                    "key 1 in " + here.place / "wrong" + " does not decrypt"));
     }
     CHECK((!has(here.said, "amaged") && !has(here.said, "orrupt")));
     CHECK(!has(here.said, "DAMAGED"));
@@ -149,10 +149,11 @@ TEST_CASE("SIGHUP reloads the keys of a running node, and an invalid file change
                  " >> good; mv good keys; kill -HUP $node; await 'grep -q reloaded log'\n" +
                  "echo b=2 >&3; stop");
     CHECK(said ==
-          "backup: reload failed, so the previous keys stay in use: the key file keys, line 2: the "
-          "key has more than 64 "
-          "hex digits. Copy the key again, or generate a new one with openssl rand -hex 32\n"
-          "backup: keys reloaded: new data is encrypted with key 2\n");
+          "backup: reload failed, so the previous keys stay in use: the key file " +
+              here.place / "keys" +
+              ", line 2: the key has more than 64 "
+              "hex digits. Copy the key again, or generate a new one with openssl rand -hex 32\n"
+              "backup: keys reloaded: new data is encrypted with key 2\n");
     CHECK(here.exits_and_prints("backup list bucket --key-file keys", 0,
                                 "encrypted with keys 1, 2\n"));
     CHECK(here.exits_and_prints("backup restore bucket shelf --key-file keys", 0, "shelf/"));
@@ -166,7 +167,7 @@ TEST_CASE("archiving waits for a missing old key and loses no data") {
         "cp keys all; echo " + second_key + " | tee -a all > keys\n" + serve_script +
             "echo b=2 >&3; await 'grep -q needs log'; mv all keys; kill -HUP $node\n" +
             "await 'grep -q \"has resumed\" log'; stop",
-        0, "archiving failed: a snapshot needs key 1, which is not in keys"));
+        0, "archiving failed: a snapshot needs key 1, which is not in " + here.place / "keys"));
     CHECK(!has(here.said, "no: "));
     CHECK(here.exits_and_prints("backup restore bucket shelf --key-file keys", 0, "shelf/"));
     CHECK(here.any_file_contains("shelf", "a=1.b=2"));
