@@ -20,6 +20,7 @@ TEST_CASE("a node does not become leader before its own vote is durable") {
         REQUIRE_FALSE(node.node.leads());
     }
     REQUIRE(node.node.status().voted_for == node_id{1});
+    CHECK(node.node.term() == term_t{1});  // A slow disk would never catch up with further terms.
     REQUIRE(vote);
     node.node.persisted(*vote);
     CHECK(node.node.leads());

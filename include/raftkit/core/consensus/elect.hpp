@@ -37,6 +37,9 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     const u32 hurries = timer_.hurries();
     timer_.passed();
     timer_.restart(now_, options_, random_);
+    // A candidate has requested no votes until its own is durable. If it started over, a node with
+    // a slow disk would never win, but would keep resetting the timers of its voters.
+    if (campaigning() != nullptr && campaigning()->awaits_own_vote) return touch();
     // The timer can expire during a promise, because the timeout may have been lowered since.
     if (!overslept && !denies_votes() && may_campaign()) campaign(false);
     // The other voters may not have noticed the crash yet, and another PreVote raises no term.
