@@ -177,6 +177,7 @@ TEST_CASE_FIXTURE(two_groups, "salvage recovers a vote from its echo, and keeps 
     REQUIRE(host->log.found() != nullptr);
     CHECK(host->log.set_aside_in() == "/host/log.damaged-1");
     CHECK(disk.exists("/host/log.damaged-1/wal-0000000000000001.log"));
+    for (const std::string& path : disk.paths()) CHECK(path.find("damaged-1/spare") == path.npos);
     CHECK(host->log.counters().lost_entries == 1);
     const result<recovered_log> found = first->open();
     REQUIRE(found->found);

@@ -79,6 +79,7 @@ private:
     result<bool> salvage(opening_report& report);
     error replace_log(opening_report& report);
     error rename_durably(const std::string& from, const std::string& to);
+    void remove_spares(const std::string& path);
     error remove_directory(const std::string& path);
     error replay(const recovered_log& found, log_contents& contents);
 
@@ -204,8 +205,23 @@ error wal_directory<Files, Runner>::replace_log(opening_report& report) {
         while (has("log.damaged-" + std::to_string(number))) ++number;
         report.set_aside_in = directory() + ".damaged-" + std::to_string(number);
         if (const error why = rename_durably(directory(), report.set_aside_in)) return why;
+        remove_spares(report.set_aside_in);
     }
     return rename_durably(directory() + ".salvaged", directory());
+}
+
+// Spare segments hold no entries of the log, and the new log may need their space. A failure is
+// ignored, because it only wastes that space.
+template <class Files, class Runner>
+void wal_directory<Files, Runner>::remove_spares(const std::string& path) {
+    const auto names = files_.list(path);
+    if (!names) return;
+    for (const std::string& name : *names) {
+        const wal_disk::file_kind kind = wal_disk::parse_file_name(name).kind;
+        if (kind == wal_disk::file_kind::spare || kind == wal_disk::file_kind::unfinished)
+            (void)files_.remove(path + "/" + name);
+    }
+    (void)files_.sync_directory(path);
 }
 
 template <class Files, class Runner>
