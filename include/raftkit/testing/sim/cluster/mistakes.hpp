@@ -23,7 +23,7 @@ inline void cluster::meet_unrelated_cluster() {
     }
     start_unrelated_cluster(id);
     if (!runs()) return;
-    const std::vector<node_id> running = connect_unrelated_node(id, random);
+    std::vector<node_id> running = connect_unrelated_node(id, random);
 
     const instant end = world_.time.now() + timeout * 2;
     instant restart_at = world_.time.now() + drawn(random, {}, timeout * 4);
@@ -36,6 +36,8 @@ inline void cluster::meet_unrelated_cluster() {
         sim_seat& restarted = seat(running[random.below(running.size())]);
         restarted.kill(death::process, sim_seat::for_good);
         restarted.start();
+        // The start may find corruption that was injected earlier, and then rightly fails.
+        if (restarted.corrupted() && restarted.lost()) std::erase(running, restarted.id());
     }
     if (mistake.adds_member) {
         check_writes_continue({}, "a node of an unrelated cluster is being added");
