@@ -2,8 +2,8 @@
 // Backs up, restores and tunes a running node or group through its handle:
 //
 //   auto path = node->export_snapshot("backups/monday", 60s);
-//   node->replace_state(open_backup(*path).value(), 60s);
-//   node->update_policy<retention::newest>([](auto& kept) { kept.count = 5; }, 5s);
+//   auto replaced = node->replace_state(open_backup(*path).value(), 60s);
+//   auto tuned = node->update_policy<retention::newest>([](auto& kept) { kept.count = 5; }, 5s);
 //
 // node/replicated.hpp declares and documents these functions. They are defined here so that other
 // applications do not compile them.

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <string>
 
+#include <raftkit/admin.hpp>
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/groups_custom.hpp>
@@ -125,6 +126,10 @@ struct word_set {
 void opens_custom_components(const open_options& options, memory_storage (&my_storage)(),
                              memory_snapshots (&my_store)()) {
 #include <example/include/raftkit/open_custom.hpp>
+}
+void administers(result<replicated<word_set>>& node) {
+    using namespace std::chrono_literals;
+#include <example/include/raftkit/admin.hpp>
 }
 
 void chooses_groups() {
