@@ -65,7 +65,6 @@
 #endif
 #if __has_include(<openssl/core.h>)
 #include <raftkit/adapters/tls_stream.hpp>
-#include <raftkit/open_over.hpp>
 #endif
 
 using namespace raftkit;
@@ -293,13 +292,6 @@ void codes() {
 #endif
 
 #if __has_include(<openssl/core.h>)
-// This function is a template so that the node behind open() is not instantiated here.
-// tests/adapters/tls_open_test.cpp instantiates that node.
-template <class words>
-void opens_over(open_options options, tls::credentials keys) {
-#include <example/include/raftkit/open_over.hpp>
-}
-
 template <class word_set, class Storage>
 void opens_custom_host(const host_options& options, tls::credentials keys, Storage (&my_storage)(),
                        result<group_host>& host) {
