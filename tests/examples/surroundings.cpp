@@ -123,7 +123,7 @@ struct word_set {
     result<persistent_map_restore> restore(const snapshot_meta&);
 };
 void opens_custom_components(const open_options& options, memory_storage (&my_storage)(),
-                             memory_snapshots (&my_store)()) {
+                             tcp_transport (&my_transport)(), memory_snapshots (&my_store)()) {
 #include <example/include/raftkit/open_custom.hpp>
 }
 void administers(result<replicated<word_set>>& node) {
