@@ -96,9 +96,10 @@ TEST_CASE("a missing key is reported with its id and a remedy, not as corruption
                                       "backup drill bucket drill", "inspect verify bucket"}) {
         const int status = command.starts_with("backup") ? 1 : 3;
         CHECK(here.exits_and_prints(command + " --key-file other", status,
-                                    "key 1, which is not in " + here.place / "other"));
-        CHECK(here.exits_and_prints(command + " --key-file wrong", status,
-                                    "key 1 in " + here.place / "wrong" + " does not decrypt"));
+                                    "key 1, which is not in " + (here.place / "other").string()));
+        CHECK(here.exits_and_prints(
+            command + " --key-file wrong", status,
+            "key 1 in " + (here.place / "wrong").string() + " does not decrypt"));
     }
     CHECK((!has(here.said, "amaged") && !has(here.said, "orrupt")));
     CHECK(!has(here.said, "DAMAGED"));
@@ -150,7 +151,7 @@ TEST_CASE("SIGHUP reloads the keys of a running node, and an invalid file change
                  "echo b=2 >&3; stop");
     CHECK(said ==
           "backup: reload failed, so the previous keys stay in use: the key file " +
-              here.place / "keys" +
+              (here.place / "keys").string() +
               ", line 2: the key has more than 64 "
               "hex digits. Copy the key again, or generate a new one with openssl rand -hex 32\n"
               "backup: keys reloaded: new data is encrypted with key 2\n");
@@ -167,7 +168,9 @@ TEST_CASE("archiving waits for a missing old key and loses no data") {
         "cp keys all; echo " + second_key + " | tee -a all > keys\n" + serve_script +
             "echo b=2 >&3; await 'grep -q needs log'; mv all keys; kill -HUP $node\n" +
             "await 'grep -q \"has resumed\" log'; stop",
-        0, "archiving failed: a snapshot needs key 1, which is not in " + here.place / "keys"));
+        0,
+        "archiving failed: a snapshot needs key 1, which is not in " +
+            (here.place / "keys").string()));
     CHECK(!has(here.said, "no: "));
     CHECK(here.exits_and_prints("backup restore bucket shelf --key-file keys", 0, "shelf/"));
     CHECK(here.any_file_contains("shelf", "a=1.b=2"));
