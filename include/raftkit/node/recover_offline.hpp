@@ -13,8 +13,8 @@
 // the larger index). The id of the cluster is new, so that old members who come back after all are
 // refused, and two clusters never write into one another.
 //
-// For nodes with a basic_wal and a store in files, whatever their machine; of one that is
-// durable by itself, its files are copied by whoever knows them. If it cuts the log at its
+// Recovery supports a basic_wal and a snapshot store in files, with any state machine. The caller
+// must copy the files of a durable state machine. If that state machine cuts the log at its
 // durable_index(), those files may be the only state: see `state_in_machine`.
 
 #include <algorithm>
