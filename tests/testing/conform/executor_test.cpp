@@ -12,7 +12,7 @@
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/testing/conform/executor.hpp>
-#include <raftkit/testing/sim/hosts/gate.hpp>
+#include <raftkit/testing/sim/detail/gate.hpp>
 #include <raftkit/testing/sim/runner.hpp>
 
 #include <support/conform_checks.hpp>

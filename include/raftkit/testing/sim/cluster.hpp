@@ -107,14 +107,14 @@ private:
     bool first_cluster_contacts(node_id founder);
     void check_second_cluster_stops();
 
-    // --- liveness while a minority is impaired: sim/cluster/lasting_faults.hpp
+    // --- liveness while a minority is impaired: sim/detail/cluster_lasting_faults.hpp
     void run_with_lasting_faults();
     std::string impair(sim_seat& node, swarm::impairment how);
     bool has_healthy_quorum();
     bool probe();
     void check_writes_continue(duration at_least, const std::string& situation);
 
-    // --- wrong addresses and leftover directories: sim/cluster/mistakes.hpp
+    // --- wrong addresses and leftover directories: sim/detail/cluster_mistakes.hpp
     void meet_unrelated_cluster();
     void start_unrelated_cluster(node_id exposed);
     std::vector<node_id> connect_unrelated_node(node_id id, prng& random);
@@ -153,8 +153,8 @@ inline void cluster::run_until(instant until) {
 
 RAFTKIT_NAMESPACE_END
 
-#include <raftkit/testing/sim/cluster/lasting_faults.hpp>
 #include <raftkit/testing/sim/cluster/losses.hpp>
-#include <raftkit/testing/sim/cluster/mistakes.hpp>
 #include <raftkit/testing/sim/cluster/perform.hpp>
 #include <raftkit/testing/sim/cluster/phases.hpp>
+#include <raftkit/testing/sim/detail/cluster_lasting_faults.hpp>
+#include <raftkit/testing/sim/detail/cluster_mistakes.hpp>

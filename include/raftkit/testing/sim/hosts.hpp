@@ -81,7 +81,7 @@ private:
     void perform(hosted_group& group, const fault_kind& what);
     void perform_on_disk(sim_host& target, const fault::disk& what);
 
-    // --- liveness while a fault lasts: sim/hosts/lasting.hpp
+    // --- liveness while a fault lasts: sim/detail/hosts_lasting_faults.hpp
     void survive_lasting_fault();
     std::vector<node_id> choose_faulty_hosts(prng& dice);
     void begin_lasting_fault(sim_host& target);
@@ -89,7 +89,7 @@ private:
     void check_progress(duration length, duration gap_max, const std::string& despite,
                         IsHealthy is_healthy);
 
-    // --- contact with an unrelated cluster: sim/hosts/unrelated.hpp
+    // --- contact with an unrelated cluster: sim/detail/hosts_mistakes.hpp
     void survive_unrelated_host();
     void prepare_visitor(node_id visitor, prng& dice);
     void start_leftover(node_id visitor);
@@ -195,7 +195,7 @@ inline run_outcome host_cluster::report() {
 
 RAFTKIT_NAMESPACE_END
 
-#include <raftkit/testing/sim/hosts/lasting.hpp>
+#include <raftkit/testing/sim/detail/hosts_lasting_faults.hpp>
+#include <raftkit/testing/sim/detail/hosts_mistakes.hpp>
 #include <raftkit/testing/sim/hosts/perform.hpp>
 #include <raftkit/testing/sim/hosts/phases.hpp>
-#include <raftkit/testing/sim/hosts/unrelated.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 // A second cluster in a simulated run, with the same name, founders and options as the first. It
-// has its own network, clients and checkers, and suffers no faults. sim/cluster/mistakes.hpp
+// has its own network, clients and checkers, and suffers no faults. sim/detail/cluster_mistakes.hpp
 // connects one of its nodes to the first cluster.
 
 #include <memory>

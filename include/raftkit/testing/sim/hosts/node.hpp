@@ -3,7 +3,7 @@
 
 #include <raftkit/node/node.hpp>
 #include <raftkit/policy/snapshot_quota.hpp>
-#include <raftkit/testing/sim/hosts/gate.hpp>
+#include <raftkit/testing/sim/detail/gate.hpp>
 #include <raftkit/testing/sim/hosts/handles.hpp>
 #include <raftkit/testing/sim/member_options.hpp>
 #include <raftkit/testing/sim/switched_machine.hpp>
