@@ -57,6 +57,10 @@ template <class... Argument, template <class...> class Template>
 inline constexpr bool has_allocator_argument<Template<Argument...>> =
     requires { requires among<typename Template<Argument...>::allocator_type, Argument...>; };
 
+/// True for typed::cow_map and typed::cow_set, whose header specializes it.
+template <class T>
+inline constexpr bool is_copy_on_write = false;
+
 template <class T>
 concept raw_byte = among<T, char, signed char, unsigned char, char8_t, std::byte>;
 // wchar_t is excluded because it is signed on some platforms and unsigned on others.
@@ -74,7 +78,8 @@ template <class T>
 concept sequence = has_allocator_argument<T> &&
                    requires(T all, typename T::value_type one) { all.push_back(std::move(one)); };
 template <class T>
-concept associative = has_allocator_argument<T> && requires { typename T::key_type; };
+concept associative =
+    is_copy_on_write<T> || (has_allocator_argument<T> && requires { typename T::key_type; });
 template <class T>
 concept map = associative<T> && requires { typename T::mapped_type; };
 template <class T>
@@ -93,9 +98,9 @@ concept bounded = sequence<T> && requires(T all) { all.set_capacity(all.capacity
 /// keys that compare differently after decoding, so binary::check() decodes it to find out.
 template <class T>
 concept always_rebuilt =
-    is_instance<T, std::vector> || is_instance<T, std::basic_string> || (requires {
-        typename T::node_type;
-    } && (integer<typename T::key_type> || std::is_same_v<typename T::key_type, std::string>));
+    is_instance<T, std::vector> || is_instance<T, std::basic_string> ||
+    ((is_copy_on_write<T> || requires { typename T::node_type; }) &&
+     (integer<typename T::key_type> || std::is_same_v<typename T::key_type, std::string>));
 
 template <class Member>
 inline constexpr std::size_t container_size_of = ~std::size_t{0};
