@@ -275,22 +275,6 @@ TEST_CASE("a precompiled node compacts at durable_index(), and an archive still 
     CHECK(restored.all == of.all);
 }
 
-TEST_CASE("the type-erased proxy reports the optional features of its state machine") {
-    machine_record of;
-    const auto stand_in_of = [&]<class Machine>(Machine& machine) {
-        return detail::machine_proxy(&machine, detail::machine_calls_of<Machine>);
-    };
-    letters least{&of};
-    overwritten_letters overwritten{least};
-    durable_letters durable{least};
-    digesting_letters telling{least};
-    const auto plain = stand_in_of(least);
-    CHECK_FALSE((plain.restores_in_place() || plain.is_durable() || plain.can_digest()));
-    CHECK(stand_in_of(overwritten).restores_in_place());
-    CHECK(stand_in_of(durable).is_durable());
-    CHECK(stand_in_of(telling).can_digest());
-}
-
 TEST_CASE("a precompiled node restores a state machine in place") {
     directory files;
     for (const char* expected : {"a", "ab"}) {

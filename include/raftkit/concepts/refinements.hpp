@@ -33,6 +33,12 @@ concept keyed_machine = requires { requires Machine::takes_request_keys; };
 template <class Machine>
 concept names_its_sections = sectioned_image<image_of<Machine>>;
 
+template <class Machine>
+bool reads_schema(u32 schema) noexcept {
+    if constexpr (versioned_machine<Machine>) return Machine::reads(schema);
+    return schema == 0;
+}
+
 }  // namespace detail
 
 /// Returns `incompatible` if `Machine` cannot restore the snapshot `of`, `corrupt` if the snapshot
@@ -57,8 +63,7 @@ error check_readable(const snapshot_manifest& of) noexcept {
         return {errc::incompatible, 0, detail::snapshot_errors.needs_exactly_once};
     if (!detail::clocked_machine<Machine> && detail::has_clock_section(of))
         return {errc::incompatible, 0, detail::service_errors.snapshot_timers};
-    bool reads = of.schema == 0;
-    if constexpr (versioned_machine<Machine>) reads = Machine::reads(of.schema);
+    const bool reads = detail::reads_schema<Machine>(of.schema);
     if (reads) return {};
     return {errc::incompatible, 0, detail::snapshot_errors.unsupported_schema, of.schema};
 }
@@ -75,14 +80,6 @@ concept is_proxy = std::is_base_of_v<type_erased_proxy, T>;
 // node_options::stamp_time.
 template <class Machine>
 concept timed_machine = requires { requires Machine::needs_time; };
-template <class Machine>
-constexpr bool needs_time(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.needs_time();
-    } else {
-        return timed_machine<Machine>;
-    }
-}
 // The newest command version that the state machine's apply() supports, or 0 if it declares none.
 // The cluster agrees on the lowest of its members' values.
 template <class Machine>
@@ -93,34 +90,10 @@ template <class Machine>
                  requires { typename std::integral_constant<u32, Machine::commands>; }
 inline constexpr u32 commands_of<Machine> = Machine::commands;
 template <class Machine>
-constexpr u32 command_version_of(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.commands_known();
-    } else {
-        return commands_of<Machine>;
-    }
-}
-template <class Machine>
 concept maybe_keyed = keyed_machine<Machine> || is_proxy<Machine>;
-template <class Machine>
-constexpr bool takes_keys(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.takes_keys();
-    } else {
-        return keyed_machine<Machine>;
-    }
-}
 // A state machine that declares timers. The node runs it inside a timer_adapter (timers.hpp).
 template <class Machine>
 concept has_timers = requires(Machine& machine, const command& entry) { machine.on_due(entry); };
-template <class Machine>
-constexpr bool keeps_clock(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.keeps_clock();
-    } else {
-        return clocked_machine<Machine>;
-    }
-}
 // A function with which the leader validates each command before it enters the log, given the
 // command version that the cluster has agreed on. Typed state machines have one.
 using command_check = error (*)(byte_span command, u32 agreed_version) noexcept;
@@ -129,14 +102,55 @@ inline constexpr command_check command_check_of = nullptr;
 template <class Machine>
     requires std::is_same_v<decltype(&Machine::check_command), const command_check*>
 inline constexpr command_check command_check_of<Machine> = Machine::check_command;
+// A pointer to check_readable<Machine>, for code that does not know the state machine's type.
+using readable_check = error (*)(const snapshot_manifest&) noexcept;
 template <class Machine>
-constexpr command_check command_check_in(const Machine& machine) noexcept {
+inline constexpr u32 schema_written_by = 0;
+template <versioned_machine Machine>
+inline constexpr u32 schema_written_by<Machine> = Machine::schema;
+
+/// Describes the optional capabilities of a state machine. The node reads them through
+/// capabilities_of(), and machine_wrapper and machine_proxy pass them on.
+struct machine_capabilities {
+    bool needs_time;         ///< The leader timestamps every command.
+    bool takes_request_ids;  ///< The state machine deduplicates idempotent requests.
+    bool keeps_clock;        ///< The state machine keeps the replicated clock.
+    bool has_digest;         ///< Members can compare their states with digest().
+    bool keeps_no_state;     ///< The node is a witness.
+    bool restores_in_place;  ///< A restore overwrites the live state.
+    bool is_durable;         ///< A restart continues from durable_index().
+    bool cuts_log;           ///< The log is compacted up to durable_index() without a snapshot.
+    u32 commands;            ///< The newest command version that apply() supports.
+    u32 schema;              ///< The schema version of new snapshots.
+    bool (*reads_schema)(u32 schema) noexcept;
+    readable_check check_snapshot;
+    command_check check_command;  ///< Null if the leader does not validate commands.
+};
+template <class Machine>
+inline constexpr machine_capabilities declared_capabilities{
+    .needs_time = timed_machine<Machine>,
+    .takes_request_ids = keyed_machine<Machine>,
+    .keeps_clock = clocked_machine<Machine>,
+    .has_digest = digesting_machine<Machine>,
+    .keeps_no_state = stateless_machine<Machine>,
+    .restores_in_place = in_place_machine<Machine>,
+    .is_durable = durable_machine<Machine>,
+    .cuts_log = durable_machine<Machine> && log_cutting_machine<Machine>,
+    .commands = commands_of<Machine>,
+    .schema = schema_written_by<Machine>,
+    .reads_schema = &reads_schema<Machine>,
+    .check_snapshot = &check_readable<Machine>,
+    .check_command = command_check_of<Machine>};
+/// Returns the capabilities of `machine`, which never change. Thread-safe.
+template <class Machine>
+constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {
     if constexpr (is_proxy<Machine>) {
-        return machine.command_check();
+        return machine.capabilities();
     } else {
-        return command_check_of<Machine>;
+        return declared_capabilities<Machine>;
     }
 }
+
 struct reply_codec;
 /// Returns the codec that converts replies to and from a form that other processes can read, for a
 /// state machine that accepts request ids. Returns null if the replies need no conversion.
@@ -147,51 +161,11 @@ constexpr const reply_codec* reply_codec_of([[maybe_unused]] const Machine& mach
     }
     return nullptr;
 }
-template <class Machine>
-constexpr bool can_digest(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.can_digest();
-    } else {
-        return digesting_machine<Machine>;
-    }
-}
-template <class Machine>
-constexpr bool keeps_no_state(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.keeps_no_state();
-    } else {
-        return stateless_machine<Machine>;
-    }
-}
-template <class Machine>
-constexpr bool restores_in_place(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.restores_in_place();
-    } else {
-        return in_place_machine<Machine>;
-    }
-}
-template <class Machine>
-constexpr bool is_durable(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.is_durable();
-    } else {
-        return durable_machine<Machine>;
-    }
-}
-template <class Machine>
-constexpr bool cuts_log(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.cuts_log();
-    } else {
-        return log_cutting_machine<Machine>;
-    }
-}
 // Returns the last log entry whose effects the state machine has persisted in its own storage.
-// Requires is_durable(machine).
+// Requires machine_capabilities::is_durable.
 template <class Machine>
 log_id durable_index_of(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine> || durable_machine<Machine>) return machine.durable_index();
+    if constexpr (durable_machine<Machine>) return machine.durable_index();
     return {};
 }
 class simple_image;
@@ -211,37 +185,6 @@ log_id stored_position_of(const Machine& machine) noexcept {
         return machine.machine().durable_index();
     } else {
         return {};
-    }
-}
-// Returns the schema version of the snapshots that the state machine writes.
-template <class Machine>
-u32 schema_written_by(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.schema_written();
-    } else if constexpr (versioned_machine<Machine>) {
-        return Machine::schema;
-    } else {
-        return 0;
-    }
-}
-template <class Machine>
-bool reads_schema(const Machine& machine, u32 schema) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.reads_schema(schema);
-    } else if constexpr (versioned_machine<Machine>) {
-        return Machine::reads(schema);
-    } else {
-        return schema == 0;
-    }
-}
-// A pointer to check_readable<Machine>, for code that does not know the state machine's type.
-using readable_check = error (*)(const snapshot_manifest&) noexcept;
-template <class Machine>
-readable_check readable_check_of(const Machine& machine) noexcept {
-    if constexpr (is_proxy<Machine>) {
-        return machine.readable_check();
-    } else {
-        return &check_readable<Machine>;
     }
 }
 

@@ -323,7 +323,7 @@ void applier<Machine>::apply(const item& next) noexcept {
             applied_ = entries.last();
             progress_.bytes += entries.bytes;
             if (!progress_.first) progress_.first = entries.first;
-            if (detail::is_durable(*machine_)) note_durable(entries);
+            if (detail::capabilities_of(*machine_).is_durable) note_durable(entries);
             update_timer();
         }
     }
@@ -423,7 +423,7 @@ error applier<Machine>::skip_stored(run_view& entries) {
 template <class Machine>
 void applier<Machine>::note_durable(const run_view& entries) noexcept {
     for (const command each : command_range(entries)) progress_.last_command = each.at.index;
-    if (!detail::cuts_log(*machine_)) return;
+    if (!detail::capabilities_of(*machine_).cuts_log) return;
     // More than was applied can only be of a state that a restore has replaced.
     const index_t synced = detail::durable_index_of(*machine_).index;
     if (synced <= applied_) progress_.synced = synced;
@@ -469,7 +469,8 @@ void applier<Machine>::begin_restore_now(const snapshot_meta& of) noexcept {
     result<restore_writer> made = detail::call_machine(
         [&]() -> result<restore_writer> { return machine_->restore(of); },
         [&] { return detail::call_at(of.id.at.index, "restore", detail::advice::restore); });
-    half_restored_ = detail::restores_in_place(*machine_);  // an error tells not how far it came
+    half_restored_ =
+        detail::capabilities_of(*machine_).restores_in_place;  // an error tells not how far it came
     if (made) {
         progress_.new_writer.emplace(std::move(*made));
     } else {

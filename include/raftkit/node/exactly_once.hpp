@@ -13,6 +13,7 @@
 #include <utility>
 
 #include <raftkit/node/detail/machines/leading_section.hpp>
+#include <raftkit/node/detail/machines/wrapper.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
@@ -63,7 +64,8 @@ namespace any_member {
 /// Unless noted otherwise, use the member functions only on the apply thread. See
 /// docs/guides/exactly-once.md.
 template <class Machine, once::bounds Bounds = once::bounds{}>
-class exactly_once : public detail::schema_of<detail::adapted_machine<Machine>> {
+class exactly_once : public detail::machine_wrapper<Machine> {
+    using detail::machine_wrapper<Machine>::inner_;
     using inner = detail::adapted_machine<Machine>;
     using conversions = detail::reply_conversions<detail::reply_object_of<Machine>>;
     static constexpr bool converts_replies = conversions::form::converted;
@@ -81,18 +83,13 @@ class exactly_once : public detail::schema_of<detail::adapted_machine<Machine>> 
                   "`replies_a_session` must be at least 1");
 
 public:
-    using machine_type = Machine;
     using image = detail::image_with_section<detail::table_section<Bounds>, image_of<inner>>;
     class restore_writer;
     static constexpr bool takes_request_keys = true;
-    static constexpr bool needs_time = detail::timed_machine<inner>;
-    static constexpr bool restores_in_place = in_place_machine<inner>;
-    static constexpr u32 commands = detail::commands_of<inner>;
-    static constexpr detail::command_check check_command = detail::command_check_of<inner>;
 
     exactly_once() = default;
     /// Wraps `machine`. The conversion is implicit, so that open() accepts the plain state machine.
-    exactly_once(Machine machine) : inner_(std::move(machine)) {}
+    exactly_once(Machine machine) : detail::machine_wrapper<Machine>(std::move(machine)) {}
 
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. A
     /// lagging member returns an earlier time, which shortens the request's lifetime but is safe.
@@ -144,17 +141,6 @@ public:
             if constexpr (converts_replies) table_.rewrite_replies(&conversions::sanitize);
         }
         if constexpr (membership_machine<inner>) inner_.on_membership(at, now);
-    }
-
-    error on_clock(const entry_view& entry)
-        requires detail::clocked_machine<inner>
-    {
-        return inner_.on_clock(entry);
-    }
-    detail::timer_state timer_state() const
-        requires detail::clocked_machine<inner>
-    {
-        return inner_.timer_state();
     }
 
     result<image> capture() { return with_table(inner_.capture()); }
@@ -217,7 +203,6 @@ private:
                      std::move(*own));
     }
 
-    inner inner_;
     once::table table_{Bounds};
     // True once the cluster has enabled core::trait_keyed. Every command then starts with a header
     // that carries its request id, if it has one.

@@ -29,10 +29,11 @@ struct node_parts : detail::node_state {
           snapshots(std::move(store)),
           policies(node_policies) {
         options = initial;
-        is_witness = detail::keeps_no_state(machine);
-        machine_needs_time = detail::needs_time(machine);
-        machine_has_timers = detail::keeps_clock(machine);
-        check_command = detail::command_check_in(machine);
+        const detail::machine_capabilities& declared = detail::capabilities_of(machine);
+        is_witness = declared.keeps_no_state;
+        machine_needs_time = declared.needs_time;
+        machine_has_timers = declared.keeps_clock;
+        check_command = declared.check_command;
         awaits_agreement = machine_has_timers || check_command != nullptr;
         reply_converter = detail::reply_codec_of(machine);
         queue_completion = [](node_state& state, operation& request, error status,
@@ -54,7 +55,7 @@ struct node_parts : detail::node_state {
 
     /// Validates `candidate`, including the options that depend on the state machine.
     result<void> check(const node_options& candidate) const noexcept {
-        if (candidate.digest_interval.ns != 0 && !detail::can_digest(machine))
+        if (candidate.digest_interval.ns != 0 && !detail::capabilities_of(machine).has_digest)
             return error{errc::invalid_option, 0, detail::option_errors.no_digest};
         return candidate.validate();
     }

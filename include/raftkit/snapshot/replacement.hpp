@@ -135,7 +135,8 @@ private:
 
 template <class Machine>
 error replacement<Machine>::take(Machine& machine, const entry_view& entry, block* owner) {
-    if (detail::restores_in_place(machine) || detail::is_durable(machine)) {
+    if (detail::capabilities_of(machine).restores_in_place ||
+        detail::capabilities_of(machine).is_durable) {
         return {errc::incompatible, 0, detail::snapshot_errors.replace_unsupported};
     }
     const result<replacement_part> part = decode_replacement(entry.body);
@@ -162,7 +163,7 @@ error replacement<Machine>::begin(Machine& machine, log_id at, const replacement
     drop();
     result<snapshot_meta> of = decode_snapshot_meta(part.bytes);
     if (!of) return of.why();
-    if (!detail::reads_schema(machine, part.section))
+    if (!detail::capabilities_of(machine).reads_schema(part.section))
         return {errc::incompatible, 0, detail::snapshot_errors.replace_schema, part.section};
     of->id.at = at;
     snapshot_meta told = *of;

@@ -196,7 +196,8 @@ bool log_archiver<Parts>::wants_copy(const kept_snapshots& kept) noexcept {
     const bool wanted = needs_state_ || (bytes_after_state_ >= state.bytes && !closing());
     if (state.id.at.index <= state_at_ || !wanted) return false;
     // A log that was cut at the machine begins after this one: it would close no gap.
-    if (detail::cuts_log(parts_.machine) && state.id.at.index.next() < parts_.core->status().first)
+    if (detail::capabilities_of(parts_.machine).cuts_log &&
+        state.id.at.index.next() < parts_.core->status().first)
         return false;
     job_->state = state.id;
     needs_state_ = false;

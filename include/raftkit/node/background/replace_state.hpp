@@ -196,7 +196,7 @@ error state_replacer<Parts>::refuses(const snapshot_manifest& whole) const noexc
     if (const error why = check_manifest(whole)) return why;
     if (parts_.options.command_bytes_max <= replacement_header_bytes)
         return {errc::too_large, 0, detail::snapshot_errors.replace_command_bytes};
-    return detail::readable_check_of(parts_.machine)(whole);
+    return detail::capabilities_of(parts_.machine).check_snapshot(whole);
 }
 
 template <class Parts>

@@ -17,7 +17,8 @@ result<void> driver<Parts>::open() {
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     recovery_.start_timing();
     if (const error why = bootstrap_.import_error()) return why;
-    if (detail::takes_keys(parts_.machine) && parts_.clocks.unix_ns == nullptr)
+    if (detail::capabilities_of(parts_.machine).takes_request_ids &&
+        parts_.clocks.unix_ns == nullptr)
         return error{errc::invalid_option, 0, detail::request_errors.no_clock};
     if (!messages_.conflicts.can_rejoin && parts_.options.first_start == start_rule::returns)
         return error{errc::invalid_option, 0, detail::option_errors.returns_unsupported};

@@ -13,7 +13,8 @@ namespace detail {
 template <class Machine, class Reader>
 result<restore_writer_of<Machine>> load_snapshot(Machine& machine, Reader& snapshot,
                                                  const snapshot_meta& meta) {
-    if (const error why = detail::readable_check_of(machine)(snapshot.manifest())) return why;
+    if (const error why = detail::capabilities_of(machine).check_snapshot(snapshot.manifest()))
+        return why;
     result<restore_writer_of<Machine>> writer = machine.restore(meta);
     for (read_place at; writer && !at.ended;) {
         const result<chunk> next = next_chunk(snapshot, at, snapshot.manifest().chunk_bytes);

@@ -3,7 +3,6 @@
 // Its features are chosen at run time, so that all runs of a simulator share one node type.
 
 #include <raftkit/concepts/refinements.hpp>
-#include <raftkit/concepts/together.hpp>
 #include <raftkit/node/detail/machines/timer_adapter.hpp>
 #include <raftkit/testing/sim/detail/typed_registers.hpp>
 #include <raftkit/testing/sim/observed/keyed_machine.hpp>
@@ -62,39 +61,24 @@ class switched_machine : public observed_exactly_once<timed_registers>,
 
 public:
     switched_machine(timed_registers registers, entry_watch watch, bool has_timers, bool is_witness)
-        : base(std::move(registers), watch), has_timers_(has_timers), is_witness_(is_witness) {}
+        : base(std::move(registers), watch) {
+        capabilities_.keeps_clock = has_timers;
+        capabilities_.keeps_no_state = is_witness;
+        if (!machine().is_typed()) return;
+        capabilities_.commands = detail::typed_registers::commands;
+        if (!is_witness) capabilities_.check_command = &detail::typed_registers::check;
+    }
 
-    bool keeps_clock() const noexcept { return has_timers_; }
-    bool keeps_no_state() const noexcept { return is_witness_; }
-
-    bool takes_keys() const noexcept { return true; }
-    bool can_digest() const noexcept { return true; }
-    bool needs_time() const noexcept { return false; }
-    bool restores_in_place() const noexcept { return false; }
-    bool is_durable() const noexcept { return false; }
-    bool cuts_log() const noexcept { return false; }
-    log_id durable_index() const noexcept { return {}; }
+    const raftkit::detail::machine_capabilities& capabilities() const noexcept {
+        return capabilities_;
+    }
     log_id stored_position() const noexcept { return {}; }
-    u32 commands_known() const noexcept {
-        return machine().is_typed() ? detail::typed_registers::commands : 0;
-    }
-    u32 schema_written() const noexcept { return 0; }
-    bool reads_schema(u32 version) const noexcept { return version == 0; }
-    raftkit::detail::command_check command_check() const noexcept {
-        return machine().is_typed() && !is_witness_ ? &detail::typed_registers::check : nullptr;
-    }
-    raftkit::detail::readable_check readable_check() const noexcept {
-        return &check_readable<base>;
-    }
 
 private:
-    bool has_timers_, is_witness_;
+    raftkit::detail::machine_capabilities capabilities_ =
+        raftkit::detail::declared_capabilities<base>;
 };
 
 }  // namespace testing
-
-// The member durable_index() would otherwise make replace_state() reject this state machine.
-template <>
-inline constexpr bool holds_two_states<testing::switched_machine> = true;
 
 RAFTKIT_NAMESPACE_END

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/node/detail/machines/wrapper.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
@@ -64,21 +65,13 @@ struct simple_machine_image : raftkit::detail::simple_image {
 };
 
 template <class Machine>
-class watched_machine
-    : public raftkit::detail::schema_of<raftkit::detail::adapted_machine<Machine>> {
+class watched_machine : public raftkit::detail::machine_wrapper<Machine> {
+    using raftkit::detail::machine_wrapper<Machine>::inner_;
     using inner = raftkit::detail::adapted_machine<Machine>;
     using application = raftkit::detail::application_machine<Machine>;
     static_assert(raftkit::detail::diagnose_state_machine<inner>::checked);
 
 public:
-    static constexpr bool restores_in_place = in_place_machine<inner>;
-    static constexpr bool cuts_log_at_durable_index =
-        requires { requires inner::cuts_log_at_durable_index; };
-    static constexpr bool needs_time = raftkit::detail::timed_machine<inner>;
-    static constexpr u32 commands = raftkit::detail::commands_of<inner>;
-    static constexpr bool takes_request_keys = raftkit::detail::keyed_machine<inner>;
-    static constexpr raftkit::detail::command_check check_command =
-        raftkit::detail::command_check_of<inner>;
     using image = std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
                                      simple_machine_image, image_of<inner>>;
     struct writer {
@@ -94,13 +87,13 @@ public:
     };
 
     watched_machine(Machine machine, machine_checks<Machine> checks, member_state& member)
-        : machine_(std::move(machine)),
+        : raftkit::detail::machine_wrapper<Machine>(std::move(machine)),
           checks_(checks),
           shared_(member.in),
           member_(&member),
           lineage_{member.id} {
-        lineage_.at = raftkit::detail::stored_position_of(machine_).index;
-        if constexpr (durable_machine<inner>) lineage_.at = machine_.durable_index().index;
+        lineage_.at = raftkit::detail::stored_position_of(inner_).index;
+        if constexpr (durable_machine<inner>) lineage_.at = inner_.durable_index().index;
         has_state_ = bool(lineage_.at);
         if (has_state_) lineage_.from = lineage::kind::own_files;
         member.applied = lineage_.at;
@@ -108,12 +101,12 @@ public:
 
     result<void> apply(command_range batch, reply_sink& replies);
     result<image> capture() {
-        result<image_of<inner>> made = machine_.capture();
+        result<image_of<inner>> made = inner_.capture();
         if (!made) return made.why();
         return image(std::move(*made));
     }
     result<writer> restore(const snapshot_meta& of) {
-        result<restore_writer_of<inner>> made = machine_.restore(of);
+        result<restore_writer_of<inner>> made = inner_.restore(of);
         if (!made) return made.why();
         return writer{std::move(*made), this, of.id.at.index};
     }
@@ -121,66 +114,29 @@ public:
     result<image> capture_delta(const image& since)
         requires incremental_machine<inner>
     {
-        return machine_.capture_delta(since);
-    }
-    u64 digest() const noexcept
-        requires digesting_machine<inner>
-    {
-        return machine_.digest();
-    }
-    log_id durable_index() const noexcept
-        requires durable_machine<inner>
-    {
-        return machine_.durable_index();
-    }
-    /// Returns the application's state machine, in which the node looks for durable_index().
-    const Machine& machine() const noexcept { return user_machine(); }
-    void on_membership(log_id at, const configuration& now)
-        requires membership_machine<inner>
-    {
-        machine_.on_membership(at, now);
+        return inner_.capture_delta(since);
     }
     error on_clock(const entry_view& entry)
         requires raftkit::detail::clocked_machine<inner>
     {
         if (!should_check()) return {};
         shared_->past.entry(lineage_, entry);
-        if (const error why = machine_.on_clock(entry)) return why;
+        if (const error why = inner_.on_clock(entry)) return why;
         has_state_ = true;
         on_applied(entry.at);
         return {};
-    }
-    raftkit::detail::timer_state timer_state() const
-        requires raftkit::detail::clocked_machine<inner>
-    {
-        return machine_.timer_state();
-    }
-    /// Returns `latest_until()` of the wrapped exactly_once state machine.
-    instant latest_until() const noexcept
-        requires takes_request_keys
-    {
-        return machine_.latest_until();
-    }
-    /// Returns the wrapped state machine's functions for converting replies to and from the form in
-    /// which they are stored and forwarded.
-    const raftkit::detail::reply_codec* reply_encoding() const noexcept {
-        return raftkit::detail::reply_codec_of(machine_);
     }
 
 private:
     // Returns true if results should still be checked. After a power cut during a disk call, the
     // node runs to the end of its poll(), and its results are ignored.
     bool should_check() const noexcept { return shared_->log.ok() && !member_->disk.crashed(); }
-    const Machine& user_machine() const noexcept {
-        return raftkit::detail::unwrap_machine<Machine>(machine_);
-    }
     void apply_and_check(const run_view& entries, reply_sink& replies);
     void on_applied(log_id at);
     void on_restored(index_t at);
     void check_state(index_t at);
     std::optional<state_sample> sample_state();
 
-    inner machine_;
     machine_checks<Machine> checks_;
     shared* shared_;
     member_state* member_;
@@ -206,13 +162,12 @@ result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& re
 template <class Machine>
 void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_sink& replies) {
     bool framed = false;
-    if constexpr (requires { machine_.takes_keys_now(); }) framed = machine_.takes_keys_now();
+    if constexpr (requires { inner_.takes_keys_now(); }) framed = inner_.takes_keys_now();
     for (const entry_view each : entries) shared_->past.entry(lineage_, each, framed);
     reply_sink own_replies;
     raftkit::detail::machine_call call;
     const error why = raftkit::detail::call_machine(
-        [&] { return apply_commands(machine_, entries, own_replies, &call); },
-        [&] { return call; });
+        [&] { return apply_commands(inner_, entries, own_replies, &call); }, [&] { return call; });
     if (!should_check()) return;
     const auto fail = [&](const std::string& what, const char* hint) {
         shared_->log.fail("At " + shared_->past.entry_name(entries.last()) + " on " +
@@ -233,7 +188,7 @@ void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_si
         replies.reply(each.at.index, reply);
         has_state_ = true;
         // Forward the error if the session table rejected an idempotent request.
-        if (any_member::request_key key; takes_request_keys &&
+        if (any_member::request_key key; this->takes_request_keys &&
                                          raftkit::detail::read_command_frame(each.body, key) &&
                                          !key.session.empty()) {
             const error rejection = own_replies.refusal_of(each.at.index);
@@ -249,7 +204,7 @@ void watched_machine<Machine>::on_applied(log_id at) {
     if (has_state_) check_state(at.index);
     if constexpr (raftkit::detail::clocked_machine<inner>) {
         if (should_check() && at.index == shared_->past.last_recorded())
-            shared_->clock.on_applied(at, machine_.timer_state(), shared_->time.now());
+            shared_->clock.on_applied(at, inner_.timer_state(), shared_->time.now());
     }
 }
 
@@ -267,11 +222,11 @@ void watched_machine<Machine>::on_restored(index_t at) {
 template <class Machine>
 void watched_machine<Machine>::check_state(index_t at) {
     std::optional<state_sample> now = sample_state();
-    const std::string* broken = checks_.broken_invariant(user_machine());
+    const std::string* broken = checks_.broken_invariant(this->machine());
     // The power may have been cut while sample_state() or an invariant read the disk.
     if (!should_check()) return;
     if constexpr (raftkit::detail::clocked_machine<inner>)
-        shared_->past.timers(lineage_, at, machine_.timer_state());
+        shared_->past.timers(lineage_, at, inner_.timer_state());
     const std::string shown = broken != nullptr && now ? " State: " + excerpt(now->shown) : "";
     if (now) shared_->past.state(lineage_, at, std::move(*now));
     if (broken == nullptr) return;
@@ -284,10 +239,10 @@ void watched_machine<Machine>::check_state(index_t at) {
 
 template <class Machine>
 std::optional<state_sample> watched_machine<Machine>::sample_state() {
-    if (const std::optional<std::string> view = checks_.view(user_machine()))
+    if (const std::optional<std::string> view = checks_.view(this->machine()))
         return state_sample(state_sample::kind::view, *view);
     if constexpr (digesting_machine<inner>) {
-        return state_sample(state_sample::kind::digest, std::to_string(machine_.digest()));
+        return state_sample(state_sample::kind::digest, std::to_string(inner_.digest()));
     } else if constexpr (durable_machine<inner> || positioned_image<image>) {
         // Do not compare the snapshots of a state machine that is durable or that chooses its
         // snapshot position. Its snapshot may lag behind its state, and a capture() that syncs
@@ -300,7 +255,7 @@ std::optional<state_sample> watched_machine<Machine>::sample_state() {
         shared_->log.not_checked(
             "state that appears in neither replies nor snapshots. Add digest() or use::view");
         // A state machine may reject a second capture() while the node is saving a snapshot.
-        result<image_of<inner>> taken = machine_.capture();
+        result<image_of<inner>> taken = inner_.capture();
         if (!taken) return std::nullopt;
         const result<conform::image_bytes> sections = conform::read_image(*taken, 4096);
         if (!sections) return std::nullopt;
@@ -314,7 +269,7 @@ std::optional<state_sample> watched_machine<Machine>::sample_state() {
         if constexpr (has_canonical_snapshots<application>) sample.hash = sample.exact_hash;
         if constexpr (has_readable_values<application> &&
                       requires(const application& of) { of.snapshot(); }) {
-            const application& typed = user_machine();
+            const application& typed = this->machine();
             sample.shown = value_text(typed.snapshot()).substr(0, state_sample::shown_bytes_max);
         }
         return sample;

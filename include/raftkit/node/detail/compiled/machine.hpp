@@ -61,10 +61,7 @@ struct machine_calls {
     error (*apply)(void*, const run_view&, reply_sink&, machine_call* failed);
     result<image_proxy> (*capture)(void*);
     result<writer_proxy> (*restore)(void*, const snapshot_meta&);
-    readable_check readable;
-    bool (*reads_schema)(u32 schema) noexcept;
-    u32 schema = 0, commands = 0;
-    bool in_place = false, no_state = false, cuts_log = false, needs_time = false;
+    machine_capabilities capabilities;
     // Each of the following pointers is null if the state machine lacks the optional member
     // function that it calls.
     u64 (*digest)(const void*) noexcept = nullptr;
@@ -75,12 +72,10 @@ struct machine_calls {
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
     error (*on_clock)(void*, const entry_view&) = nullptr;
     detail::timer_state (*timer_state)(const void*) = nullptr;
-    command_check check_command = nullptr;
 };
 
-// A non-owning, type-erased reference to a state machine. Its optional features are known only at
-// run time, so the helpers in concepts/refinements.hpp query them through member functions such as
-// is_durable().
+// A non-owning, type-erased reference to a state machine. The proxy has every optional member
+// function, and capabilities() reports at run time which of them the state machine implements.
 class machine_proxy : public type_erased_proxy {
 public:
     machine_proxy(void* machine, const machine_calls& table) noexcept
@@ -96,9 +91,8 @@ public:
         return calls_->restore(machine_, meta);
     }
 
-    bool can_digest() const noexcept { return calls_->digest != nullptr; }
-    u64 digest() const noexcept { return can_digest() ? calls_->digest(machine_) : 0; }
-    bool is_durable() const noexcept { return calls_->durable_index != nullptr; }
+    const machine_capabilities& capabilities() const noexcept { return calls_->capabilities; }
+    u64 digest() const noexcept { return calls_->digest != nullptr ? calls_->digest(machine_) : 0; }
     log_id durable_index() const noexcept { return calls_->durable_index(machine_); }
     log_id stored_position() const noexcept {
         return calls_->stored_position != nullptr ? calls_->stored_position(machine_) : log_id{};
@@ -106,27 +100,16 @@ public:
     void on_membership(log_id at, const configuration& now) {
         if (calls_->on_membership != nullptr) calls_->on_membership(machine_, at, now);
     }
-    bool restores_in_place() const noexcept { return calls_->in_place; }
-    bool keeps_no_state() const noexcept { return calls_->no_state; }
-    bool needs_time() const noexcept { return calls_->needs_time; }
-    u32 commands_known() const noexcept { return calls_->commands; }
-    bool takes_keys() const noexcept { return calls_->latest_until != nullptr; }
     instant latest_until() const noexcept { return calls_->latest_until(machine_); }
     const reply_codec* reply_encoding() const noexcept {
-        return takes_keys() ? calls_->reply_encoding(machine_) : nullptr;
+        return calls_->reply_encoding != nullptr ? calls_->reply_encoding(machine_) : nullptr;
     }
-    bool keeps_clock() const noexcept { return calls_->on_clock != nullptr; }
     error on_clock(const entry_view& entry) {
-        return keeps_clock() ? calls_->on_clock(machine_, entry) : error{};
+        return capabilities().keeps_clock ? calls_->on_clock(machine_, entry) : error{};
     }
     detail::timer_state timer_state() const {
-        return keeps_clock() ? calls_->timer_state(machine_) : detail::timer_state{};
+        return capabilities().keeps_clock ? calls_->timer_state(machine_) : detail::timer_state{};
     }
-    detail::command_check command_check() const noexcept { return calls_->check_command; }
-    bool cuts_log() const noexcept { return calls_->cuts_log; }
-    u32 schema_written() const noexcept { return calls_->schema; }
-    bool reads_schema(u32 schema) const noexcept { return calls_->reads_schema(schema); }
-    detail::readable_check readable_check() const noexcept { return calls_->readable; }
 
 private:
     void* machine_;
@@ -185,31 +168,20 @@ struct machine_table {
         if (!object) return object.why();
         return make_writer_proxy(std::move(*object));
     }
-    static bool reads(u32 schema) noexcept {
-        if constexpr (versioned_machine<Machine>) return Machine::reads(schema);
-        return schema == 0;
-    }
     static constexpr machine_calls make() noexcept {
-        machine_calls calls{&apply, &capture, &restore, &check_readable<Machine>, &reads};
-        calls.in_place = in_place_machine<Machine>;
-        calls.no_state = stateless_machine<Machine>;
-        calls.cuts_log = log_cutting_machine<Machine>;
-        calls.needs_time = timed_machine<Machine>;
-        calls.commands = commands_of<Machine>;
+        machine_calls calls{&apply, &capture, &restore, declared_capabilities<Machine>};
         if constexpr (keyed_machine<Machine>) {
             calls.latest_until = [](const void* self) noexcept { return of(self).latest_until(); };
             calls.reply_encoding = [](const void* self) noexcept {
                 return reply_codec_of(of(self));
             };
         }
-        calls.check_command = command_check_of<Machine>;
         if constexpr (clocked_machine<Machine>) {
             calls.on_clock = [](void* self, const entry_view& entry) {
                 return of(self).on_clock(entry);
             };
             calls.timer_state = [](const void* self) { return of(self).timer_state(); };
         }
-        if constexpr (versioned_machine<Machine>) calls.schema = Machine::schema;
         if constexpr (digesting_machine<Machine>)
             calls.digest = [](const void* self) noexcept { return of(self).digest(); };
         if constexpr (durable_machine<Machine>)

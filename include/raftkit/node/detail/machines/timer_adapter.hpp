@@ -8,8 +8,8 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/service.hpp>
-#include <raftkit/node/detail/machines/adapted.hpp>
 #include <raftkit/node/detail/machines/leading_section.hpp>
+#include <raftkit/node/detail/machines/wrapper.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -45,8 +45,9 @@ struct clock_section {
 // Keeps the replicated clock of `Machine`, passes it to every command, and calls on_due(). Use it
 // only on the apply thread.
 template <has_timers Machine>
-class timer_adapter<Machine> : public schema_of<untimed_machine<Machine>> {
+class timer_adapter<Machine> : public machine_wrapper<Machine, untimed_machine<Machine>> {
     using inner = untimed_machine<Machine>;
+    using machine_wrapper<Machine, inner>::inner_;
     static_assert(
         requires(const Machine& machine) {
             { machine.next_due() } -> std::same_as<instant>;
@@ -60,10 +61,6 @@ class timer_adapter<Machine> : public schema_of<untimed_machine<Machine>> {
 
 public:
     using image = image_with_section<clock_section, image_of<inner>>;
-    static constexpr bool needs_time = timed_machine<inner>;
-    static constexpr bool restores_in_place = in_place_machine<inner>;
-    static constexpr u32 commands = commands_of<inner>;
-    static constexpr command_check check_command = command_check_of<inner>;
 
     class restore_writer {
     public:
@@ -88,9 +85,7 @@ public:
     };
 
     timer_adapter() = default;
-    explicit timer_adapter(Machine machine) : inner_(std::move(machine)) {}
-
-    const Machine& machine() const noexcept { return unwrap_machine<Machine>(inner_); }
+    explicit timer_adapter(Machine machine) : machine_wrapper<Machine, inner>(std::move(machine)) {}
 
     auto apply(command entry, reply_sink& replies)
         requires(!batch_machine<inner>)
@@ -111,22 +106,17 @@ public:
         state_.now = state_.now + step.elapsed;
         state_.clock_at = entry.at;
         state_.reading = step.reading;
-        state_.fired = machine().next_due() <= state_.now;
+        state_.fired = this->machine().next_due() <= state_.now;
         // The adapters offer only const access, but the object belongs to `inner_`.
         if (state_.fired)
-            const_cast<Machine&>(machine()).on_due(
-                command{entry.at, {}, entry.unix_ns, state_.now});
+            const_cast<Machine&>(this->machine())
+                .on_due(command{entry.at, {}, entry.unix_ns, state_.now});
         return {};
     }
     detail::timer_state timer_state() const {
         detail::timer_state current = state_;
-        current.due = machine().next_due();
+        current.due = this->machine().next_due();
         return current;
-    }
-    void on_membership(log_id at, const configuration& now)
-        requires membership_machine<inner>
-    {
-        inner_.on_membership(at, now);
     }
 
     result<image> capture() { return with_clock(inner_.capture()); }
@@ -141,11 +131,6 @@ public:
         if (!own) return own.why();
         return restore_writer(*this, snapshot, std::move(*own));
     }
-    u64 digest() const noexcept
-        requires digesting_machine<inner>
-    {
-        return inner_.digest();
-    }
 
 private:
     // The clock starts only after the cluster has enabled timers. Until then, snapshots have no
@@ -158,7 +143,6 @@ private:
         return image(clock, std::move(*own));
     }
 
-    inner inner_;
     detail::timer_state state_;
 };
 

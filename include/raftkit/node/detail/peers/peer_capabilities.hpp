@@ -29,8 +29,10 @@ public:
     /// claims to support every command version and state machine feature.
     void introduce(const auto& machine, prng& random) noexcept {
         own_.level_max = core::level_newest;
-        own_.commands_max = state_.is_witness ? ~u32{0} : detail::command_version_of(machine);
-        own_.traits = detail::takes_keys(machine) ? core::traits_of_exactly_once : u16{0};
+        own_.commands_max = state_.is_witness ? ~u32{0} : detail::capabilities_of(machine).commands;
+        own_.traits = detail::capabilities_of(machine).takes_request_ids
+                          ? core::traits_of_exactly_once
+                          : u16{0};
         if (state_.machine_has_timers) own_.traits |= core::trait_timers;
         if (state_.is_witness) own_.traits = witness_traits;
         if constexpr (has_extensions) {

@@ -84,7 +84,8 @@ public:
     /// Whether the log was compacted past the newest snapshot, at the state machine's durable
     /// index. No stored snapshot can then bring a peer up to date.
     bool state_is_only_in_machine() const noexcept {
-        return cuts_log(parts_.machine) && saves.newest().next() < parts_.core->status().first;
+        return detail::capabilities_of(parts_.machine).cuts_log &&
+               saves.newest().next() < parts_.core->status().first;
     }
     /// The space that a snapshot takes in the store, or 0 if the store does not report it.
     u64 stored_bytes(const snapshot_manifest& manifest) const noexcept {

@@ -279,7 +279,7 @@ public:
                     parts.self.incarnation, parts.options.heartbeat_interval * 5,
                     parts.options.message_bytes_max, parts.port()),
           quota_slot_(detail::quota_of(parts.policies), bulk_use::receive, parts.port()) {
-        receiver_.set_readable_check(detail::readable_check_of(parts.machine));
+        receiver_.set_readable_check(detail::capabilities_of(parts.machine).check_snapshot);
     }
 
     // ---- From the offer to the store ----
@@ -546,7 +546,9 @@ public:
     bool watches_stable() const noexcept { return watches_stable_; }
 
 private:
-    bool in_place() const noexcept { return restores_in_place(parts_.machine); }
+    bool in_place() const noexcept {
+        return detail::capabilities_of(parts_.machine).restores_in_place;
+    }
     void enter(restore_phase next) noexcept {
         RAFTKIT_ASSERT(is_valid_transition(next, phase_));
         phase_ = next;
@@ -650,7 +652,7 @@ private:
     // Rebuilds the state from a snapshot older than `failed`, or by replaying the whole log.
     // Returns false if neither is possible.
     [[gnu::cold]] bool fall_back_from(snapshot_id failed) {
-        const readable_check check = detail::readable_check_of(parts_.machine);
+        const readable_check check = detail::capabilities_of(parts_.machine).check_snapshot;
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             const snapshot_meta& candidate = each.manifest.meta;
             if (!older(candidate.id, failed) || check(each.manifest)) continue;
@@ -660,7 +662,7 @@ private:
         }
         // A replay of the whole log must start with an empty state machine. A durable state machine
         // may already hold state, and a failed in-place restore may have left partial state.
-        if (detail::is_durable(parts_.machine) || in_place()) return false;
+        if (detail::capabilities_of(parts_.machine).is_durable || in_place()) return false;
         if (!parts_.core->restore_instead(nullptr)) return false;
         at_startup_ = false;
         return true;

@@ -137,7 +137,7 @@ private:
         shared_.progress.begin({bulk_use::save, {}, manifest.meta.id});
         manifest.made_from = delta_of_;
         cancel_merge();
-        manifest.schema = detail::schema_written_by(parts_.machine);
+        manifest.schema = detail::capabilities_of(parts_.machine).schema;
         snapshot_options options = parts_.options.for_snapshots();
         // If the log is already full, only a snapshot can free disk space. The snapshot may then
         // use the space that `snapshot_free_min` normally keeps free, except for a small part that
@@ -209,7 +209,8 @@ private:
             const image* const state = bases_.stored_at(base_meta.id.at.index);
             if (state == nullptr || !can_extend_chain(newest->manifest)) return nullptr;
             // A chain has a single schema, which its newest link states.
-            if (newest->manifest.schema != schema_written_by(parts_.machine)) return nullptr;
+            if (newest->manifest.schema != detail::capabilities_of(parts_.machine).schema)
+                return nullptr;
             // One corrupt file can make a whole chain of deltas unusable. If only one snapshot is
             // stored and the retention policy would keep two, the next snapshot is therefore a full
             // one.
@@ -241,7 +242,7 @@ private:
             if (merge_ || shared_.closing() || newest == nullptr) return;
             const snapshot_manifest& chain = newest->manifest;
             if (deltas_in(chain).deltas == 0 || can_extend_chain(chain)) return;
-            if (const error why = readable_check_of(parts_.machine)(chain))
+            if (const error why = detail::capabilities_of(parts_.machine).check_snapshot(chain))
                 return report_merge_failure(why);
             merge_.emplace(parts_.snapshots, chain_image<store>(parts_.snapshots, chain.meta.id),
                            in_place_of(chain), parts_.options.for_snapshots(), parts_.port());

@@ -34,7 +34,7 @@ public:
     /// Records that a durable state machine already holds the state up to `applied` at startup.
     /// That state can be saved in a snapshot, and the log can be compacted up to it.
     void set_initial_applied(index_t applied) noexcept {
-        if (!detail::is_durable(parts_.machine)) return;
+        if (!detail::capabilities_of(parts_.machine).is_durable) return;
         shared_.saves.applied(applied);
         last_command_ = applied;
         (void)marks_.machine_synced(applied);
@@ -58,7 +58,7 @@ public:
                                  step_result.took);
             shared_.saves.applied(step_result.applied);
         }
-        if (detail::is_durable(parts_.machine)) {
+        if (detail::capabilities_of(parts_.machine).is_durable) {
             last_command_ = step_result.last_command;
             shared_.check_compaction |= marks_.machine_synced(step_result.synced);
         }
@@ -331,7 +331,9 @@ private:
 
     // Returns true if the log is compacted at the state machine's durable index, without snapshots.
     // A log archive needs real snapshots, so a node with an archive never does this.
-    bool uses_marks() const noexcept { return cuts_log(parts_.machine) && !parts_.archived; }
+    bool uses_marks() const noexcept {
+        return detail::capabilities_of(parts_.machine).cuts_log && !parts_.archived;
+    }
 
     // Sets a mark (a compaction point that takes the place of a snapshot) if the trigger policy
     // asks for a snapshot. A mark costs nothing, so it waits neither for a running save nor for the

@@ -152,8 +152,9 @@ private:
         auto& machine = parts_.machine;
         const snapshot_manifest& manifest = snapshot.manifest();
         if (const error why = check_manifest(manifest)) return why;
-        if (keeps_no_state(machine) || restores_in_place(machine) || is_durable(machine))
-            return readable_check_of(machine)(manifest);
+        const machine_capabilities& declared = detail::capabilities_of(machine);
+        if (declared.keeps_no_state || declared.restores_in_place || declared.is_durable)
+            return declared.check_snapshot(manifest);
         return detail::load_snapshot(machine, snapshot,
                                      imported_manifest(manifest).meta_for_restore())
             .why();

@@ -63,7 +63,7 @@ error startup<Parts>::repair_log(disk_contents& found,
         // Some state machines let the log be compacted up to their own durable index. A snapshot
         // that ends before the log's start may then be arbitrarily old, and so may its
         // configuration, so the repair must not use that snapshot.
-        if (has_snapshot && cuts_log(parts_.machine))
+        if (has_snapshot && detail::capabilities_of(parts_.machine).cuts_log)
             has_snapshot = listing[corrupt.size()].meta.id.at.index >= log.base.at.index;
         if (has_snapshot) {
             const snapshot_meta& newest = listing[corrupt.size()].meta;

@@ -118,7 +118,8 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
     recovered_log& log = found.log;
     std::vector<snapshot_manifest>& listing = found.listing;
     std::optional<log_id> machine_applied;
-    if (is_durable(parts_.machine)) machine_applied = durable_index_of(parts_.machine);
+    if (detail::capabilities_of(parts_.machine).is_durable)
+        machine_applied = durable_index_of(parts_.machine);
     if (log.found) {
         if (const error why = repair_log(found, machine_applied)) return why;
     }
@@ -128,9 +129,9 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
         keeping_store<typename Parts::store_type> && machine_applied && log.fence &&
         (machine_applied->index > log.last.index || log_conflicts_with(log, *machine_applied));
     if (machine_is_ahead) machine_applied.reset();
-    result<chosen_start> start =
-        choose_start(log, listing, {machine_applied, cuts_log(parts_.machine)}, parts_.snapshots,
-                     parts_.options.snapshot_chunk_bytes);
+    result<chosen_start> start = choose_start(
+        log, listing, {machine_applied, detail::capabilities_of(parts_.machine).cuts_log},
+        parts_.snapshots, parts_.options.snapshot_chunk_bytes);
     if (!start) return start.why();
     core::recovered& state = start->seen;
     report_damage(parts_, start->gone);
@@ -143,7 +144,7 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
     if (machine_is_ahead && !state.snapshot) state.needs_install = true;
     report_damage(parts_, start->corrupt);
     const std::optional<snapshot_meta> to_restore = snapshot_to_restore(state);
-    const readable_check check_readable = readable_check_of(parts_.machine);
+    const readable_check check_readable = detail::capabilities_of(parts_.machine).check_snapshot;
     for (const snapshot_manifest& each : listing) {
         if (!to_restore || each.meta.id != to_restore->id) continue;
         // Corruption is left to the restore, which can fall back to an older snapshot.
@@ -164,7 +165,9 @@ void startup<Parts>::locate(damage& corruption, const store_report& report) {
     }
     // If the log is compacted up to the state machine's durable index, a missing state means that
     // the state machine's own files are at fault. No log file is named in that case.
-    if (corruption.part == damaged_part::no_snapshot && cuts_log(parts_.machine)) return;
+    if (corruption.part == damaged_part::no_snapshot &&
+        detail::capabilities_of(parts_.machine).cuts_log)
+        return;
     if constexpr (need::storage_locate<typename Parts::storage_type>)
         parts_.storage.locate(corruption);
 }

@@ -141,7 +141,7 @@ public:
     result<restore_writer_of<Machine>> restore(log_id at) {
         snapshot_meta of;
         of.id = {at, 1};
-        of.schema = raftkit::detail::schema_written_by(machine_);
+        of.schema = raftkit::detail::capabilities_of(machine_).schema;
         return machine_.restore(of);
     }
     // What commit() makes of the log's place.

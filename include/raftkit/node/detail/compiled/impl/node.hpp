@@ -34,9 +34,10 @@ RAFTKIT_ERASED_MEMBER
 RAFTKIT_ERASED::basic_erased_node(node_options&& options, Storage&& log, Transport&& transport,
                                   machine_proxy machine, file_snapshots snapshots,
                                   policies_proxy policies)
-    : impl_(new impl(std::move(options), std::move(log), std::move(transport), machine,
-                     precompiled_snapshots(std::move(snapshots), machine.keeps_no_state()),
-                     policies)) {}
+    : impl_(new impl(
+          std::move(options), std::move(log), std::move(transport), machine,
+          precompiled_snapshots(std::move(snapshots), machine.capabilities().keeps_no_state),
+          policies)) {}
 RAFTKIT_ERASED_MEMBER
 RAFTKIT_ERASED::~basic_erased_node() { delete impl_; }
 

@@ -1,0 +1,143 @@
+// Checks that every capability of a state machine passes through every wrapper, and that a wrapper
+// adds only its own. Each state machine below has one capability.
+
+#include <doctest/doctest.h>
+
+#include <set>
+#include <string>
+
+#include <raftkit/node/detail/compiled/machine.hpp>
+#include <raftkit/node/detail/machines/timer_adapter.hpp>
+#include <raftkit/node/exactly_once.hpp>
+#include <raftkit/testing/simulation/watched_machine.hpp>
+
+namespace {
+
+using namespace raftkit;
+using raftkit::detail::declared_capabilities;
+using raftkit::detail::timer_adapter;
+using raftkit::testing::simulated::watched_machine;
+using names = std::set<std::string>;
+
+struct plain {
+    struct image {
+        result<image_step> next(std::span<std::byte>) { return image_step{0, true, true}; }
+    };
+    struct writer {
+        result<void> write(const chunk&) { return {}; }
+        void commit() noexcept {}
+    };
+    void apply(const command&, reply_sink&) {}
+    result<image> capture() { return image{}; }
+    result<writer> restore(const snapshot_meta&) { return writer{}; }
+};
+struct timestamped : plain {
+    static constexpr bool needs_time = true;
+};
+struct digesting : plain {
+    u64 digest() const noexcept { return 7; }
+};
+struct stateless : plain {
+    static constexpr bool keeps_no_state = true;
+};
+struct overwritten : plain {
+    static constexpr bool restores_in_place = true;
+};
+struct durable : plain {
+    log_id durable_index() const noexcept { return {}; }
+};
+struct log_cutting : durable {
+    static constexpr bool cuts_log_at_durable_index = true;
+};
+struct newer_commands : plain {
+    static constexpr u32 commands = 3;
+};
+struct newer_schema : plain {
+    static constexpr u32 schema = 5;
+    static bool reads(u32 written) noexcept { return written == 4; }
+};
+struct derived_from_wrapper : any_member::exactly_once<plain> {
+    static constexpr bool needs_time = true;
+};
+struct validating : plain {
+    static constexpr auto check_command =
+        +[](byte_span, u32) noexcept { return error{errc::busy}; };
+};
+template <class Machine>
+struct with_timers : Machine {
+    instant next_due() const { return never; }
+    void on_due(const command&) {}
+};
+
+names describe(const raftkit::detail::machine_capabilities& all) {
+    // This binding stops compiling when the struct gains a field that the test does not cover.
+    const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
+                 schema, reads_schema, check_snapshot, check_command] = all;
+    snapshot_manifest older;
+    older.schema = 4;
+    older.sections.emplace_back();
+    names found;
+    if (time) found.insert("time");
+    if (ids) found.insert("request ids");
+    if (clock) found.insert("clock");
+    if (digest) found.insert("digest");
+    if (no_state) found.insert("no state");
+    if (in_place) found.insert("in place");
+    if (is_durable) found.insert("durable");
+    if (cuts_log) found.insert("cuts log");
+    if (commands != 0) found.insert("commands " + std::to_string(commands));
+    if (schema != 0) found.insert("schema " + std::to_string(schema));
+    if (reads_schema(older.schema)) found.insert("reads schema 4");
+    if (!check_snapshot(older)) found.insert("accepts schema 4");
+    if (check_command != nullptr && check_command({}, 0).code == errc::busy)
+        found.insert("validates");
+    return found;
+}
+
+template <class Machine>
+names through_proxy() {
+    const raftkit::detail::machine_proxy proxy(nullptr, raftkit::detail::machine_calls_of<Machine>);
+    return describe(raftkit::detail::capabilities_of(proxy));
+}
+
+template <class Machine>
+void check_wrappers(const names& own) {
+    INFO(doctest::toString<Machine>());
+    const auto plus = [&](names added) {
+        added.insert(own.begin(), own.end());
+        return added;
+    };
+    CHECK(describe(declared_capabilities<Machine>) == own);
+    CHECK(describe(declared_capabilities<watched_machine<Machine>>) == own);
+    CHECK(through_proxy<Machine>() == own);
+    if constexpr (!durable_machine<Machine>)
+        CHECK(describe(declared_capabilities<timer_adapter<with_timers<Machine>>>) ==
+              plus({"clock"}));
+    if constexpr (!durable_machine<Machine> && !stateless_machine<Machine>) {
+        using nested = watched_machine<any_member::exactly_once<with_timers<Machine>>>;
+        CHECK(describe(declared_capabilities<any_member::exactly_once<Machine>>) ==
+              plus({"request ids"}));
+        CHECK(describe(declared_capabilities<nested>) == plus({"clock", "request ids"}));
+    }
+}
+
+}  // namespace
+
+TEST_CASE("every capability of a state machine passes through every wrapper") {
+    check_wrappers<plain>({});
+    check_wrappers<timestamped>({"time"});
+    check_wrappers<digesting>({"digest"});
+    check_wrappers<stateless>({"no state", "accepts schema 4"});
+    check_wrappers<overwritten>({"in place"});
+    check_wrappers<durable>({"durable"});
+    check_wrappers<log_cutting>({"durable", "cuts log"});
+    check_wrappers<newer_commands>({"commands 3"});
+    check_wrappers<newer_schema>({"schema 5", "reads schema 4", "accepts schema 4"});
+    check_wrappers<validating>({"validates"});
+    CHECK(through_proxy<any_member::exactly_once<with_timers<plain>>>() ==
+          names{"clock", "request ids"});
+}
+
+TEST_CASE("a class that derives from a wrapper can override a capability") {
+    CHECK(describe(declared_capabilities<derived_from_wrapper>) == names{"request ids", "time"});
+}
