@@ -254,6 +254,21 @@ TEST_CASE_FIXTURE(two_groups, "the host does not open if a vote may be lost") {
     CHECK(disk.paths() == before);
 }
 
+TEST_CASE_FIXTURE(two_groups, "a short burst of read errors is not taken for corruption") {
+    stop();
+    for (u64 first_read = 1; first_read <= 8; ++first_read) {
+        CAPTURE(first_read);
+        disk.fail(raftkit::testing::disk_call::read, first_read, EIO, 1, "/wal-");
+        // The read in between lets the salvage begin.
+        disk.fail(raftkit::testing::disk_call::read, first_read + 2, EIO, 4, "/wal-");
+        start();
+        CHECK(opened.code != errc::corrupt);
+        CHECK(host->log.found() == nullptr);
+        stop();
+        disk.clear_faults();
+    }
+}
+
 TEST_CASE_FIXTURE(two_groups, "salvage on a full disk fails, and succeeds once there is space") {
     stop();
     corrupt(103);

@@ -21,7 +21,7 @@ public:
             const u64 to_boundary =
                 wal_disk::sector_bytes - (offset + done) % wal_disk::sector_bytes;
             const auto sector = into.subspan(done, std::min<u64>(to_boundary, into.size() - done));
-            read = Files::read_at(file, offset + done, sector);
+            read = read_with_retries(file, offset + done, sector);
             if (read && *read < sector.size()) return done + *read;
             if (!read && read.why().os != EIO) return read;
             if (!read) {
@@ -34,6 +34,17 @@ public:
     }
 
     u64 unreadable_sectors = 0;
+
+private:
+    // EIO can be transient, for example during a link reset, and salvage discards what it skips.
+    result<u64> read_with_retries(typename Files::handle& file, u64 offset,
+                                  mutable_byte_span into) noexcept {
+        constexpr u32 attempts_max = 4;
+        for (u32 attempt = 1;; ++attempt) {
+            result<u64> read = Files::read_at(file, offset, into);
+            if (read.why().os != EIO || attempt == attempts_max) return read;
+        }
+    }
 };
 
 // Returns the valid headers of the segments in `directory`, in ascending order.
