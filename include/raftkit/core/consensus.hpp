@@ -162,6 +162,10 @@ public:
     /// Returns true if the active followers that have stored `upto`, or that wait for this
     /// leader's disk, form a quorum without the leader.
     bool followers_keep_up(index_t upto) const noexcept;
+    /// Returns the oldest pending read of the log for a voter, or 0 if there is none.
+    request_id oldest_load_for_voter() const noexcept;
+    /// Appends a no-op entry, even if the limits on uncommitted entries reject proposals.
+    void append_no_op() noexcept;
     /// Calls transfer_to(), and delays this node's campaigns for a minute.
     result<void> hand_over(node_id target) noexcept;
     /// Steps down, and delays this node's campaigns for a minute.

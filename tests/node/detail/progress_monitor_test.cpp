@@ -131,6 +131,33 @@ TEST_CASE(
     CHECK(c.at(c.first).disk.loads != 0);
 }
 
+TEST_CASE("a leader without a pending write is replaced if both followers wait for its disk") {
+    watched_cluster c;
+    c.crash(c.second);
+    c.crash(c.third);
+    c.write_for(milliseconds(400));
+    c.crash(c.first);
+    REQUIRE(c.start(c.first));
+    c.run(milliseconds(100));
+    c.at(c.first).disk.loads_hang = true;
+    REQUIRE(c.start(c.second));
+    REQUIRE(c.run_until([&] { return c.status(c.first).role == role_kind::leader; }));
+    REQUIRE(c.start(c.third));
+    c.run(milliseconds(100));
+    REQUIRE(c.status(c.first).stable == c.status(c.first).last);
+    c.at(c.first).heard.roles.clear();
+    SUBCASE("only reads hang") { c.run(seconds(5)); }
+    SUBCASE("writes hang too, which a no-op entry shows sooner") {
+        c.at(c.first).disk.late = true;
+        c.run(milliseconds(3500));
+    }
+    REQUIRE_FALSE(c.at(c.first).heard.roles.empty());
+    CHECK(std::string_view(c.at(c.first).heard.roles.front().why.where) ==
+          static_cast<const char*>(detail::node_errors.slow_log));
+    c.run(seconds(3));
+    CHECK(c.set(3, 3).code == errc::ok);
+}
+
 TEST_CASE("a leader whose syncs are much slower than its followers' syncs is replaced") {
     for (const duration sync : {milliseconds(300), milliseconds(800)}) {
         watched_cluster c;

@@ -208,7 +208,7 @@ inline constexpr struct node_error_group : error_group {
     cause removed{"node: removed from the cluster", "the node was removed"};
     cause failed{"node: stopped by a failure", "the node stopped because of a failure"};
     message slow_log{"node: the others store faster than this node's log",
-        "this node writes its log more slowly than the other members", "Check this host's disk"};
+        "this node's log is slower than the logs of the other members", "Check this host's disk"};
     message slow_apply{"node: apply makes no progress",
         "this node's state machine has applied no committed entry for three election timeouts",
         "Look for a slow command, and check the files and locks that the state machine uses"};

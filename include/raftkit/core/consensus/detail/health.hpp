@@ -102,6 +102,27 @@ inline bool basic_consensus<Unused>::followers_keep_up(index_t upto) const noexc
 }
 
 template <class Unused>
+inline request_id basic_consensus<Unused>::oldest_load_for_voter() const noexcept {
+    const leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    request_id oldest;
+    for (const progress& each : office->peers) {
+        if (each.loading && members().votes(each.id) && (!oldest || each.load < oldest))
+            oldest = each.load;
+    }
+    return oldest;
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::append_no_op() noexcept {
+    const leader_state* office = leading();
+    if (office == nullptr || !running() || office->transfer || office->resigning) return;
+    const log_id at{log_.last_index().next(), gate_.term()};
+    run_view made = builder_.append(at, entry_kind::barrier, {}, 0);
+    if (!made.empty()) append_own(entry_kind::barrier, made);
+}
+
+template <class Unused>
 inline result<void> basic_consensus<Unused>::hand_over(node_id target) noexcept {
     const result<void> begun = transfer_to(target);
     if (begun) timer_.hesitate(now_);

@@ -104,6 +104,7 @@ private:
         if (now.transfer_target) return;
         reason_ = {};  // This node still leads, so any earlier transfer has failed.
         if (state_.closing && transfer_while_closing(now)) return;
+        if (monitor_.needs_probe_write(probed_at_)) write_probe();
         const problem found = find_problem();
         if (found == problem::ok) {
             problem_since_ = never;
@@ -141,6 +142,14 @@ private:
         next_closing_transfer_ = state_.now + state_.options.election_timeout_min * 2;
         last_target_ = successor;
         return bool(state_.core->hand_over(successor));
+    }
+
+    void write_probe() noexcept {
+        probed_at_ = state_.now;
+        const u64 bytes = record_bytes(0);
+        if (state_.closing || !admission_.has_space_for_chunk(bytes)) return;
+        state_.core->append_no_op();
+        admission_.add_to_batch(bytes);
     }
 
     problem find_problem() noexcept {
@@ -304,6 +313,7 @@ private:
     bool is_full_ = false;  // This leader's log has had no space for a proposal for one second.
     u64 lacked_bytes_ = 0;  // The space that this node needs before it is fit to lead again.
     instant next_space_check_;
+    instant probed_at_ = core::long_ago;
 
     error reason_;         // The reason for the current or last leadership transfer.
     node_id last_target_;  // The target of the last transfer for the current problem.

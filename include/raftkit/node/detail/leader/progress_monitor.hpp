@@ -25,6 +25,7 @@ public:
         apply_.update(now.applied, std::min(now.commit, now.stable), step);
         if (!state_.leads()) return;
         commit_.update(now.commit, now.last, step);
+        time_log_read(step);
         compare_log_with_followers(now, step);
         time_round_trip(step);
         time_reply_backlog(step);
@@ -32,6 +33,7 @@ public:
     /// Discards the measurements that only a leader takes.
     void on_role_change() noexcept {
         commit_ = {};
+        read_ = {};
         write_ = {};
         slow_writes_ = {};
         round_trip_ = {};
@@ -54,15 +56,24 @@ public:
                state_.blocked.total >= timeout() * 2;
     }
 
+    /// Returns true if this leader should write an entry only to time its disk. Followers may be
+    /// waiting for that disk while the leader holds or rejects all proposals. The interval after
+    /// `last_probe` grows with the stall, so that a long outage adds few entries.
+    bool needs_probe_write(instant last_probe) const noexcept {
+        return commit_.waited >= timeout() && !log_.pending &&
+               state_.now >= last_probe + std::max(timeout() * 2, commit_.waited / 16) &&
+               state_.core->followers_keep_up(state_.core->status().last);
+    }
+
     /// Returns the problem that another leader might not have, or `ok`.
     node_health::state leader_problem() const noexcept {
-        if (log_lags_followers()) return node_health::state::slow_log;
+        if (log_lags_followers() || read_hangs()) return node_health::state::slow_log;
         if (apply_.waited >= stall_limit()) return node_health::state::slow_apply;
         return network_is_slow() ? node_health::state::slow_network : node_health::state::ok;
     }
     /// Returns what holds up this node's work, whether or not another leader would help.
     node_health::state health() const noexcept {
-        if (log_.waited >= stall_limit()) return node_health::state::slow_log;
+        if (log_.waited >= stall_limit() || read_hangs()) return node_health::state::slow_log;
         if (apply_.waited >= stall_limit()) return node_health::state::slow_apply;
         if (network_is_slow()) return node_health::state::slow_network;
         if (commit_.waited >= stall_limit()) return node_health::state::no_quorum;
@@ -81,6 +92,11 @@ private:
             position = reached;
             pending = reached < goal;
         }
+    };
+    // One read of entries that a voter lacks.
+    struct timed_read {
+        request_id id;
+        duration waited;
     };
     // One entry that the leader and its followers are writing.
     struct timed_write {
@@ -115,6 +131,14 @@ private:
     bool network_is_slow() const noexcept {
         return replies_are_late_ || backlog_.waited >= timeout();
     }
+
+    // A read counts only while nothing is committed, because the quorum may not need that voter.
+    void time_log_read(duration step) noexcept {
+        const request_id oldest =
+            commit_.waited > duration{} ? state_.core->oldest_load_for_voter() : request_id{};
+        read_ = {oldest, oldest && oldest == read_.id ? read_.waited + step : duration{}};
+    }
+    bool read_hangs() const noexcept { return read_.waited >= stall_limit(); }
 
     // With equal disks, a write can take twice as long on the leader, if it has just missed a group
     // commit there. Only a lag beyond that counts. The limits in absolute time keep the scheduling
@@ -187,6 +211,7 @@ private:
     node_state& state_;
     instant updated_at_;
     stall_timer log_, apply_, commit_;
+    timed_read read_;
     timed_write write_;
     slow_series slow_writes_;
     timed_round round_trip_;
