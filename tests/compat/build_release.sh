@@ -12,7 +12,9 @@ fi
 mkdir -p "$into"
 cd "$into"
 git -C "$kit" archive "$commit" include examples/kvd examples/serving | tar -x
-rm -f examples/serving/{certificates,handshakes,http_beast_parser}.cpp # No test needs TLS or Boost in it.
+# No test needs TLS or Boost. From 0.4 on, examples/serving has subfolders, which ** also matches.
+shopt -s globstar
+rm -f examples/serving/**/{certificates,handshakes,http_beast_parser}.cpp
 
 include() { printf '#include "%s"\n' "$@"; }
 
@@ -29,7 +31,7 @@ if [[ $commit == ac834ba || $commit == c5f929ca ]]; then
 else
     sources=(kvd.cpp serving.cpp)
     include examples/kvd/*.cpp >kvd.cpp
-    include examples/serving/*.cpp >serving.cpp
+    include examples/serving/**/*.cpp >serving.cpp
 fi
 objects=()
 for source in "${sources[@]}"; do
