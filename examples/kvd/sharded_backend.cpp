@@ -76,13 +76,13 @@ struct group_policies : hosting::policies {
 // One group's node, together with the objects that refer to it.
 struct replica {
     using store = raftkit::chained<raftkit::file_snapshots>;
-    using node_type = raftkit::node<hosting::group_log, hosting::group_transport,
-                                    raftkit::exactly_once<keyspace>, store, group_policies>;
+    using node_type =
+        raftkit::server_tools::node_for<hosting::group_parts, raftkit::exactly_once<keyspace>,
+                                        group_policies, store>;
 
-    replica(hosting::group_parts parts, const options& opts)
-        : node(std::move(parts.options), std::move(parts.log), std::move(parts.transport),
-               make_keyspace(opts), store(std::move(parts.snapshots)),
-               group_policies(std::move(parts.policies), opts)),
+    replica(hosting::group_parts parts, group_policies policies, const options& opts)
+        : node(raftkit::server_tools::make_node<node_type>(std::move(parts), make_keyspace(opts),
+                                                           std::move(policies))),
           hosted(node),
           group(node) {}
 
@@ -147,8 +147,7 @@ public:
           wal_(serving::make_wal_options(*options_)),
           host_options_(make_host_options(owner.values())),
           loop_(host_options_, {},
-                hosting::make_router(
-                    host_options_, guard.tls.transport(hosting::tcp_options_of(host_options_)))) {}
+                hosting::make_router_over(host_options_, guard.tls.for_peers())) {}
 
     int open() override;
     int run() override;
@@ -289,7 +288,8 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
         node_options.who.cluster =
             raftkit::cluster_id_of(node_options.cluster_name, *node_options.bootstrap, *backup);
     }
-    replica& opened = replicas_.emplace_back(std::move(*parts), opts);
+    group_policies policies(parts->policies, opts);
+    replica& opened = replicas_.emplace_back(std::move(*parts), std::move(policies), opts);
     opened.group.number = number;
     opened.group.slots = server_->slots().slots_of(number);
     if (!opts.begin_with.empty()) {

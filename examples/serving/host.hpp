@@ -42,8 +42,14 @@ struct policies : raftkit::default_policies {
 // The loop serves clients while a thread waits for the disk: reading and answering them takes as
 // long as a sync does.
 using log = raftkit::basic_wal<raftkit::posix_files, raftkit::thread_runner>;
+inline auto prepare_node(const options& flags, const raftkit::node_options& node,
+                         peer_setup peers) {
+    return raftkit::server_tools::prepare_node(make_open_options(flags, node),
+                                               log(make_wal_options(flags)), std::move(peers));
+}
+using node_parts = decltype(prepare_node(std::declval<options>(), {}, std::declval<peer_setup>()));
 template <class Machine, class Policies = policies, class Store = raftkit::file_snapshots>
-using node_of = raftkit::node<log, peer_transport, Machine, Store, Policies>;
+using node_of = raftkit::server_tools::node_for<node_parts, Machine, Policies, Store>;
 
 template <class Node, class Server, class Session>
 class host : public frontend<Server, Session> {
@@ -58,10 +64,9 @@ public:
          typename Node::machine_type machine, typename Node::policies_type rules)
         : base(server, program, of),
           numbers_(make_node_options(of, command_bytes_max)),
-          node(numbers_, log(make_wal_options(of)),
-               guard.tls.transport(make_tcp_options(of, numbers_)), std::move(machine),
-               typename Node::store_type(raftkit::file_snapshots(of.data + "/snap")),
-               with_options(std::move(rules))),
+          node(raftkit::server_tools::make_node<Node>(
+              prepare_node(of, numbers_, guard.tls.for_peers()), std::move(machine),
+              with_options(std::move(rules)))),
           loop(node) {}
 
     int open();

@@ -41,10 +41,8 @@ result<group_host> open_host(detail::host_options_with<Components> chosen) {
     if constexpr (!std::is_same_v<decltype(custom.storage), detail::default_component>)
         log = hosting::make_log(options, std::move(custom.storage));
     detail::owned<hosting::router> router;
-    if constexpr (!std::is_same_v<decltype(custom.network), detail::default_component>) {
-        router = hosting::make_router(
-            options, detail::select_transport(custom.network, hosting::tcp_options_of(options)));
-    }
+    if constexpr (!std::is_same_v<decltype(custom.network), detail::default_component>)
+        router = hosting::make_router_over(options, std::move(custom.network));
     return detail::start_host(
         std::make_shared<drive::shared_loop>(options, std::move(log), std::move(router)));
 }

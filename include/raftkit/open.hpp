@@ -31,11 +31,6 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// A witness stores only the metadata of snapshots.
-template <class Machine, class Store = file_snapshots>
-using open_store = std::conditional_t<stateless_machine<Machine> && !metadata_store<Store>,
-                                      metadata_snapshots<Store>, Store>;
-
 template <class Policies>
 struct diagnose_open {
     static_assert(

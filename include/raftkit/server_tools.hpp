@@ -60,8 +60,18 @@ using detail::history_key;
 /// `history_in(value)` returns the history id in the `peer_book` entry for `history_key`.
 using detail::history_in;
 
-/// `derive_tcp_options(options)` returns the tcp_options that open() uses for an open_options.
-using detail::derive_tcp_options;
+/// An argument of prepare_node() that selects the component that open() uses by default.
+using detail::default_component;
+/// `prepare_node(options, storage, network)` returns the components that open() derives from an
+/// open_options, as drive::shared_loop::prepare() does for a group. `network` is a Transport or a
+/// TLS setup. To bootstrap a cluster, set `options.node.bootstrap`.
+using detail::prepare_node;
+/// `node_for<Parts, Machine, Policies, Store>` is the `node<>` that runs `Machine` on prepared
+/// components of the type `Parts`. `Store` is optional.
+using detail::node_for;
+/// `make_node<Node>(parts, machine, policies, store)` returns a node that is not open yet. Without
+/// `store`, the node's snapshot store is constructed from the default one.
+using detail::make_node;
 /// `import_backup(node, directory)` implements open_options::begin_with for a `node<>` that is not
 /// open yet, and blocks. The result has the members `failure`, `imported` and `backup_opened`. If
 /// `backup_opened` is false, a failure concerns the node instead of the backup.

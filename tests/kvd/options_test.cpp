@@ -10,6 +10,7 @@
 
 #include <kvd/options.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <serving/config/library_options.hpp>
 
@@ -257,7 +258,8 @@ TEST_CASE("every accepted option value is valid for all components of a node") {
         };
         valid(numbers.validate());
         valid(serving::make_wal_options(seen.values).validate());
-        valid(serving::make_tcp_options(seen.values, numbers).validate());
+        valid(raftkit::detail::derive_tcp_options(serving::make_open_options(seen.values, numbers))
+                  .validate());
         return true;
     };
     for (const char* bytes : {"1", "4194304", "7208960", "7208961", "62914560"})

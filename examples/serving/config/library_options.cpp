@@ -4,7 +4,6 @@
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/io/files.hpp>
-#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/identity.hpp>
 
 namespace serving {
@@ -74,12 +73,13 @@ raftkit::wal_options make_wal_options(const options& opts) {
     return out;
 }
 
-raftkit::tcp_options make_tcp_options(const options& opts, const raftkit::node_options& node) {
+raftkit::open_options make_open_options(const options& opts, const raftkit::node_options& node) {
     raftkit::open_options out;
     out.node = node;
+    out.directory = opts.data;
     out.listen = opts.listen.empty() ? opts.cluster.at(opts.id) : opts.listen;
     for (const auto& [id, address] : opts.cluster) out.addresses.emplace_back(id, address);
-    return raftkit::server_tools::derive_tcp_options(out);
+    return out;
 }
 
 }  // namespace serving

@@ -2,9 +2,9 @@
 // Derives the library's options from the server's. Every accepted command line must give valid
 // options, so options that depend on others are adjusted here.
 
+#include <raftkit/node/open_options.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/storage/wal/options.hpp>
-#include <raftkit/transport/tcp_options.hpp>
 
 #include <serving/options.hpp>
 
@@ -18,6 +18,6 @@ bool belongs_to_cluster(const options& opts, const std::string& cluster_name);
 raftkit::node_options make_node_options(const options& opts, raftkit::u64 command_bytes_max,
                                         const raftkit::node_options& defaults = {});
 raftkit::wal_options make_wal_options(const options& opts);
-raftkit::tcp_options make_tcp_options(const options& opts, const raftkit::node_options& node);
+raftkit::open_options make_open_options(const options& opts, const raftkit::node_options& node);
 
 }  // namespace serving

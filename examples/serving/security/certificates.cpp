@@ -83,14 +83,14 @@ certificates::~certificates() = default;
 
 const tls::credentials& certificates::for_clients() const { return state_->clients; }
 
-peer_transport certificates::transport(const raftkit::tcp_options& tcp) const {
+peer_setup certificates::for_peers() const {
     const protection_options& security = state_->config->protection;
     const tls::mode how = security.tls_cluster == "yes"    ? tls::mode::secure
                           : security.tls_cluster == "both" ? tls::mode::both
                                                            : tls::mode::plain;
     tls::peers setup(state_->peers, security.peer_name, how);
     setup.try_again = raftkit::seconds(static_cast<raftkit::i64>(security.reload_seconds));
-    return peer_transport(tcp, setup);
+    return setup;
 }
 
 // If peers and clients share a certificate file that is invalid for peers, the file is not loaded

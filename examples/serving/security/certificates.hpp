@@ -40,7 +40,8 @@ public:
     explicit certificates(const options& opts);
     ~certificates();
 
-    peer_transport transport(const raftkit::tcp_options& tcp) const;
+    /// Returns the TLS setup of the connections to other nodes.
+    peer_setup for_peers() const;
     /// Loads or reloads the certificate, key and secret files. Blocks, and may be called on any
     /// thread. Returns why a file was rejected, or "".
     std::string load();

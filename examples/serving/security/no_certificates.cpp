@@ -13,9 +13,7 @@ certificates::certificates(const options& opts)
                        opts.protection.names_tls_files()}) {}
 certificates::~certificates() = default;
 
-peer_transport certificates::transport(const raftkit::tcp_options& tcp) const {
-    return peer_transport(tcp);
-}
+peer_setup certificates::for_peers() const { return {}; }
 std::string certificates::load() {
     return state_->tls_requested
                ? "--tls-*: this program was built without OpenSSL; install OpenSSL "

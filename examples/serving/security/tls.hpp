@@ -5,13 +5,15 @@
 
 #if defined(SERVING_TLS)
 #include <raftkit/adapters/tls_stream.hpp>
+#else
+#include <raftkit/server_tools.hpp>
 #endif
 #include <raftkit/transport/tcp_transport.hpp>
 
 namespace serving {
 
 #if defined(SERVING_TLS)
-using peer_transport = raftkit::tls::transport;
+using peer_setup = raftkit::tls::peers;
 using peer_stream = raftkit::tls::stream;
 struct client_tls : raftkit::tls::session {
     client_tls(const raftkit::tls::credentials& credentials, bool dialled, std::string host)
@@ -24,7 +26,7 @@ struct client_tls : raftkit::tls::session {
     raftkit::u64 verified_generation;
 };
 #else
-using peer_transport = raftkit::tcp_transport;
+using peer_setup = raftkit::server_tools::default_component;
 using peer_stream = raftkit::tcp_streams::plain_stream;
 struct client_tls {};
 #endif

@@ -24,15 +24,6 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-template <class Storage>
-auto select_storage(Storage& chosen, const open_options& options) {
-    if constexpr (std::is_same_v<Storage, default_component>) {
-        return wal(derive_wal_options(options));
-    } else {
-        return std::move(chosen);
-    }
-}
-
 // Creates the data directory for the default snapshot store. Without a custom Storage, the
 // write-ahead log creates that directory.
 template <class Files>
@@ -46,17 +37,15 @@ error create_data_directory(Files files, const std::string& path) {
 template <class Node, class Loop = drive::loop<Node>>
 class host : public host_base {
 public:
-    // Moves from `options.node` and from the other arguments.
+    // Moves from all arguments except `options`.
     template <class Machine, class Policies, class Components>
-    host(open_options& options, Machine& state, Policies& policies, Components& components)
+    host(const open_options& options, Machine& state, Policies& policies, Components& components)
         : host_base{&table},
           stop_timeout_(stop_timeout_of(options.node)),
-          node_(std::move(options.node), detail::select_storage(components.storage, options),
-                detail::select_transport(components.network, derive_tcp_options(options)),
-                typename Node::machine_type(std::move(state)),
-                typename Node::store_type(detail::select_store(
-                    components.store, file_snapshots(options.directory + "/snap"))),
-                std::move(policies)) {
+          node_(detail::make_node<Node>(detail::prepare_node(options, std::move(components.storage),
+                                                             std::move(components.network)),
+                                        std::move(state), std::move(policies),
+                                        std::move(components.store))) {
         inbox = &node_.inbox();
         node = &node_;
     }
@@ -130,7 +119,8 @@ private:
 
 // The node of open(options) in header-only mode. Its type follows from that of the handle.
 template <class Adapted>
-using default_node = node<wal, tcp_transport, Adapted, open_store<Adapted>, logged_policies>;
+using default_node =
+    node<wal, tcp_transport, Adapted, open_store<Adapted, file_snapshots>, logged_policies>;
 
 template <class Node>
 #if defined(RAFTKIT_COMPILED)
@@ -164,15 +154,13 @@ struct typed_host {
             if (const error why = create_data_directory(posix_files{}, options.directory))
                 return why;
         }
-        using storage_type = decltype(detail::select_storage(components.storage, options));
-        using transport_type = decltype(detail::select_transport(components.network, {}));
-        using store_type = decltype(detail::select_store(components.store, file_snapshots("")));
-        using node_type =
-            node<storage_type, transport_type, adapted, open_store<adapted, store_type>, Policies>;
+        using parts = decltype(detail::prepare_node(options, std::declval<Storage>(),
+                                                    std::declval<Network>()));
+        using node_type = node_for<parts, Machine, Policies, Store>;
         auto opened = make_owned<host<node_type>>(options, machine, policies, components);
         opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;
-        opened->has_custom_transport = std::is_same_v<transport_type, Network>;
+        opened->has_custom_transport = std::is_same_v<decltype(parts::transport), Network>;
         if constexpr (!is_default_node<node_type>) opened->admin = &admin_calls_of<node_type>;
         const result<void> started =
             opened->start(options, added_log(opened->typed().policies()), warning);

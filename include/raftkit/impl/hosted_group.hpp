@@ -161,13 +161,11 @@ result<host_base*> open_group(const std::shared_ptr<drive::shared_loop>& loop,
     auto policies = detail::override_policies(detail::base_group_policies(preset, *parts),
                                               detail::take_group_policy(chosen, *parts)...);
     static_assert(diagnose_loop<decltype(policies)>::checked);
-    auto snapshots = detail::select_store(chosen_store, std::move(parts->snapshots));
-    using store = open_store<adapted, decltype(snapshots)>;
+    hosting::group_observer host_log = parts->policies.observer;
     using node_type =
-        node<hosting::group_log, hosting::group_transport, adapted, store, decltype(policies)>;
-    auto* const created = new node_type(std::move(parts->options), std::move(parts->log),
-                                        std::move(parts->transport), adapted(std::move(machine)),
-                                        store(std::move(snapshots)), std::move(policies));
+        node_for<hosting::group_parts, Machine, decltype(policies), decltype(chosen_store)>;
+    auto* const created = new node_type(detail::make_node<node_type>(
+        std::move(*parts), std::move(machine), std::move(policies), std::move(chosen_store)));
     owned<hosted_group> group(new hosted_group(loop, created));
 
     // A replica that has joined after a removal has no bootstrap configuration, and imports
@@ -177,7 +175,7 @@ result<host_base*> open_group(const std::shared_ptr<drive::shared_loop>& loop,
     if (backup.failure) return backup.failure;
     group->begin_with_ignored = !options.begin_with.empty() && !backup.imported;
     if (const error why = group->start(options.watcher).why()) return why;
-    if (warning != nullptr) parts->policies.observer.warn(warning);
+    if (warning != nullptr) host_log.warn(warning);
     return group.release();
 }
 

@@ -58,7 +58,8 @@ result<host_base*> open_single_node(open_options& options, Machine& machine, Pol
     } else {
         static_assert(diagnose_open<Policies>::checked);
         static_assert(diagnose_policies<Policies>::checked && diagnose_loop<Policies>::checked);
-        static_assert(diagnose_together<adapted, open_store<adapted>, Policies>::checked);
+        static_assert(
+            diagnose_together<adapted, open_store<adapted, file_snapshots>, Policies>::checked);
         return open_erased(options, std::move(erased), erase_policies(policies));
     }
 }

@@ -61,6 +61,12 @@ detail::owned<router> make_router(const host_options& options, Transport transpo
                                       router_options_of(options));
 }
 
+/// Returns a router for drive::shared_loop whose connections use `setup`, such as a tls::peers.
+template <class Setup>
+detail::owned<router> make_router_over(const host_options& options, Setup setup) {
+    return hosting::make_router(options, detail::select_transport(setup, tcp_options_of(options)));
+}
+
 }  // namespace hosting
 
 RAFTKIT_NAMESPACE_END

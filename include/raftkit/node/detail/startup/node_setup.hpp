@@ -1,9 +1,9 @@
 #pragma once
-// The steps that set up a node. open() uses them in both compilation modes, and so do hosts. A
-// server with its own event loop reaches them through server_tools.hpp.
+// Sets up a node. open() uses this code in both compilation modes, and so do hosts. A server with
+// its own event loop reaches it through server_tools.hpp.
 //
-//   options ─▶ derive_wal_options(), derive_tcp_options() ─▶ select_transport(), select_store()
-//           ─▶ construct the node ─▶ import_backup() ─▶ open the node
+//   open_options ──▶ prepare_node() ─────────┬─▶ make_node() ─▶ import_backup() ─▶ event loop
+//   group_options ─▶ shared_loop::prepare() ─┘
 
 #include <algorithm>
 #include <string>
@@ -11,10 +11,13 @@
 #include <utility>
 
 #include <raftkit/base/detail/errors/options.hpp>
+#include <raftkit/fwd.hpp>
+#include <raftkit/node/detail/machines/adapted.hpp>
 #include <raftkit/node/detail/startup/with_arguments.hpp>
+#include <raftkit/node/open_options.hpp>
 #include <raftkit/snapshot/detail/backup.hpp>
 #include <raftkit/snapshot/store/file.hpp>
-#include <raftkit/storage/wal/options.hpp>
+#include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -48,6 +51,16 @@ tcp_options derive_tcp_options(const Options& options, buffer_demand demand = {}
     return merged;
 }
 
+template <class Storage>
+auto select_storage([[maybe_unused]] Storage& chosen,
+                    [[maybe_unused]] const open_options& options) {
+    if constexpr (std::is_same_v<Storage, default_component>) {
+        return wal(derive_wal_options(options));
+    } else {
+        return std::move(chosen);
+    }
+}
+
 template <class Network>
 auto select_transport([[maybe_unused]] Network& chosen, [[maybe_unused]] tcp_options&& tcp) {
     if constexpr (std::is_same_v<Network, default_component>) {
@@ -69,6 +82,43 @@ auto select_store([[maybe_unused]] Store& chosen, [[maybe_unused]] file_snapshot
     } else {
         return std::move(chosen);
     }
+}
+
+// The counterpart of hosting::group_parts for a node that has its own log and transport.
+template <class Storage, class Transport>
+struct single_node_parts {
+    node_options options;
+    Storage log;
+    Transport transport;
+    file_snapshots snapshots;
+};
+
+template <class Storage, class Network>
+auto prepare_node(const open_options& options, Storage log, Network network) {
+    return single_node_parts<decltype(detail::select_storage(log, options)),
+                             decltype(detail::select_transport(network, {}))>{
+        options.node, detail::select_storage(log, options),
+        detail::select_transport(network, derive_tcp_options(options)),
+        file_snapshots(options.directory + "/snap")};
+}
+
+// `Parts` is a single_node_parts or hosting::group_parts. `Store` is the argument of with().
+template <class Parts, class Machine, class Policies, class Store = default_component>
+using node_for = node<decltype(Parts::log), decltype(Parts::transport), adapted_machine<Machine>,
+                      open_store<adapted_machine<Machine>,
+                                 decltype(detail::select_store(std::declval<Store&>(),
+                                                               std::declval<file_snapshots>()))>,
+                      Policies>;
+
+// `Node` is a node_for, or the owning_node of precompiled mode.
+template <class Node, class Parts, class Machine, class Policies, class Store = default_component>
+Node make_node(Parts&& parts, Machine&& machine, Policies&& policies, Store store = {}) {
+    static_assert(!std::is_reference_v<Parts>,
+                  "raftkit: make_node() consumes its first argument, so pass std::move(parts)");
+    return Node(std::move(parts.options), std::move(parts.log), std::move(parts.transport),
+                typename Node::machine_type(std::forward<Machine>(machine)),
+                typename Node::store_type(detail::select_store(store, std::move(parts.snapshots))),
+                std::forward<Policies>(policies));
 }
 
 // Returns how long stop() lets a node transfer leadership and save its final snapshot.

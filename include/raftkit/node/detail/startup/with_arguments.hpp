@@ -4,8 +4,10 @@
 #include <type_traits>
 #include <utility>
 
+#include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/concepts/transport.hpp>
+#include <raftkit/fwd.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/policy/with.hpp>
 
@@ -83,6 +85,11 @@ auto take_policy(T& argument) {
         return not_a_policy{};
     }
 }
+
+// A witness stores only the metadata of snapshots.
+template <class Machine, class Store>
+using open_store = std::conditional_t<stateless_machine<Machine> && !metadata_store<Store>,
+                                      metadata_snapshots<Store>, Store>;
 
 // Checks the store that with() was given against the adapted state machine. Returns the warning to
 // log, or null.
