@@ -298,8 +298,16 @@ private:
         shared_.check_trigger = shared_.check_compaction = true;
     }
     bool save_can_shrink_log() const noexcept {
-        return serving_ && !shared_.closing() && !uses_marks() && !shared_.saves.replacing() &&
+        return (serving_ || recovers_unaided()) && !shared_.closing() && !uses_marks() &&
+               !shared_.saves.replacing() &&
                !compaction::keeps_for_ever(parts_.policies.compaction);
+    }
+    // A starting node stores the leader's entries long before it can save a snapshot. It may reject
+    // them, unless it needs them to replace corrupt entries.
+    bool recovers_unaided() const noexcept {
+        const bool loads =
+            parts_.phase == node_phase::restoring || parts_.phase == node_phase::replaying;
+        return loads && !parts_.core->status().fenced;
     }
     bool must_free_space() noexcept {
         if (is_shrinking()) return true;
