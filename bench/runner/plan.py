@@ -51,6 +51,8 @@ BENCHES = (
           ("--seconds 0.15 --sync 1" + EACH, "--seconds 0.15 --sync 0" + EACH), ("--seconds 0.02" + ONCE,)),
     Bench("service_cost", "Typed commands beside hand-encoded ones, and how late a lease expires.",
           ("--seconds 0.3" + EACH,), ("--nodes 1 --seconds 0.02" + ONCE,)),
+    Bench("cow_map_cost", "The CPU time of the copy-on-write map, compared with that of std::map.",
+          ("--rounds {rounds}",), ("--entries 2000 --operations 1000 --rounds 1",)),
     Bench("groups_bench", "Hosts that run many Raft groups, compared with single nodes: throughput, the cost of idle "
           "groups, and the time of a restart.",
           (EACH.strip(),),
