@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sample_values.hpp"
+#include <typed/sample_values.hpp>
 
 using namespace raftkit;
 
