@@ -13,6 +13,7 @@
 #include <mutex>
 #include <optional>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include <raftkit/io/detail/owning_process.hpp>
@@ -54,7 +55,7 @@ public:
         if (--owners_ == 0) delete this;
     }
 
-    const void* const machine;  // Points to an adapted_machine<Machine>.
+    const void* const machine;  // The state machine that the node runs.
     const owning_process process{};
 
 private:
@@ -90,7 +91,7 @@ struct event {
         return raftkit::detail::command_codec<Machine, Command>::decode({}, as_bytes(reply));
     }
 
-    const Machine& state;  ///< The state machine, exactly as of `index`.
+    const Machine& state;  ///< The state machine, as of `index` (but see batched_event).
     cause why = cause::command;
     index_t index{};  ///< The log index, which is the same on every member.
     index_t first{};  ///< For cause::skipped, the first skipped index. Otherwise `index`.
@@ -99,6 +100,14 @@ struct event {
     bool replay = false;
     std::string_view command{};  ///< For cause::command, the bytes of the command.
     std::string_view reply{};    ///< For cause::command, the bytes of the reply.
+};
+
+/// An event whose `state` may also include the later commands of the same batch. A callback that
+/// takes this type instead of `event` lets a batch_machine keep applying commands in batches.
+template <class Machine>
+struct batched_event : event<Machine> {
+    /// The last log index that `state` includes. It is the same for all events of a batch.
+    index_t state_index{};
 };
 
 /// A change of this node's leadership.
@@ -146,12 +155,64 @@ private:
 
 namespace detail {
 
+// Converts the entries that a node applies to the events that `Callback` receives.
+template <class Machine, class Adapted, class Callback>
+class event_source {
+    using application = application_machine<Machine>;
+    static constexpr bool is_exact = std::invocable<Callback&, const watch::event<application>&>;
+    using event =
+        std::conditional_t<is_exact, watch::event<application>, watch::batched_event<application>>;
+    static_assert(
+        std::invocable<Callback&, const event&>,
+        "raftkit: the callback of watch() must accept a `const watch::event<Machine>&` or a `const "
+        "watch::batched_event<Machine>&`, where Machine is the type without exactly_once");
+
+public:
+    static shared_listener* make(const void* machine, Callback callback) {
+        auto* const made =
+            new shared_listener(machine, erased_ptr(new Callback(std::move(callback))));
+        made->accepts_batches = !is_exact && batch_machine<adapted_machine<Machine>>;
+        made->on_entry = &on_entry;
+        made->on_skipped = [](listener& self, index_t first, index_t last, bool replay) noexcept {
+            deliver(self, {{state_of(self), watch::cause::skipped, last, first, replay}, last});
+        };
+        return made;
+    }
+
+private:
+    static const Adapted& machine_of(listener& self) noexcept {
+        return *static_cast<const Adapted*>(static_cast<shared_listener&>(self).machine);
+    }
+    static const application& state_of(listener& self) noexcept {
+        return unwrap_machine<application>(machine_of(self));
+    }
+    static void deliver(listener& self, const watch::batched_event<application>& change) noexcept {
+        static_cast<shared_listener&>(self).deliver<Callback>(static_cast<const event&>(change));
+    }
+    // Omits the entries that did not reach the application's state machine.
+    static void on_entry(listener& self, const entry_view& entry, byte_span reply, bool replay,
+                         index_t applied) noexcept {
+        const index_t index = entry.at.index;
+        if constexpr (clocked_machine<Adapted>) {
+            if (clock_entry::matches(entry) && machine_of(self).timer_state().fired)
+                deliver(self,
+                        {{state_of(self), watch::cause::timer, index, index, replay}, applied});
+        }
+        if (entry.kind != entry_kind::command) return;
+        byte_span body = entry.body;
+        if constexpr (keyed_machine<Machine>) {
+            if (machine_of(self).was_skipped(index)) return;
+            if (machine_of(self).takes_keys_now()) body = command_after_header(body);
+        }
+        deliver(self, {{state_of(self), watch::cause::command, index, index, replay, as_text(body),
+                        as_text(reply)},
+                       applied});
+    }
+};
+
 // Connects `Callback` to a node whose state machine is `Machine`, which may be an exactly_once.
 template <class Machine, std::move_constructible Callback>
 class subscriber<Machine, Callback> {
-    using adapted = adapted_machine<Machine>;
-    using event = watch::event<application_machine<Machine>>;
-
 public:
     static watch::subscription watch_entries(host_base& host, Callback callback) {
         return watch::subscription(start_watch(host, std::move(callback)));
@@ -173,46 +234,17 @@ public:
         };
         return {attach, std::make_shared<Callback>(std::move(callback)), &type_name<Machine>};
     }
+    /// Creates a watch of the `Adapted` at `machine`, which is the state machine that the node runs.
+    template <class Adapted>
+    static shared_listener* make_watch(const void* machine, Callback callback) {
+        return event_source<Machine, Adapted, Callback>::make(machine, std::move(callback));
+    }
 
 private:
     static shared_listener* start_watch(host_base& host, Callback callback) {
-        static_assert(std::invocable<Callback&, const event&>,
-                      "raftkit: the callback of watch() must accept a `const "
-                      "watch::event<Machine>&`, where Machine is the type without exactly_once");
-        auto* const added =
-            new shared_listener(host.machine, erased_ptr(new Callback(std::move(callback))));
-        added->on_entry = &on_entry;
-        added->on_skipped = [](listener& self, index_t first, index_t last, bool replay) noexcept {
-            deliver(self, watch::cause::skipped, first, last, replay);
-        };
+        auto* const added = make_watch<adapted_machine<Machine>>(host.machine, std::move(callback));
         host.submit(*added, operation::kind::listen);
         return added;
-    }
-
-    static const adapted& machine_of(listener& self) noexcept {
-        return *static_cast<const adapted*>(static_cast<shared_listener&>(self).machine);
-    }
-    static void deliver(listener& self, watch::cause why, index_t first, index_t last, bool replay,
-                        byte_span body = {}, byte_span reply = {}) noexcept {
-        const auto& state = unwrap_machine<application_machine<Machine>>(machine_of(self));
-        static_cast<shared_listener&>(self).deliver<Callback>(
-            event{state, why, last, first, replay, as_text(body), as_text(reply)});
-    }
-    // Omits the entries that did not reach the application's state machine.
-    static void on_entry(listener& self, const entry_view& entry, byte_span reply,
-                         bool replay) noexcept {
-        const index_t index = entry.at.index;
-        if constexpr (clocked_machine<adapted>) {
-            if (clock_entry::matches(entry) && machine_of(self).timer_state().fired)
-                deliver(self, watch::cause::timer, index, index, replay);
-        }
-        if (entry.kind != entry_kind::command) return;
-        byte_span body = entry.body;
-        if constexpr (keyed_machine<Machine>) {
-            if (machine_of(self).last_skipped() == index) return;
-            if (machine_of(self).takes_keys_now()) body = command_after_header(body);
-        }
-        deliver(self, watch::cause::command, index, index, replay, body, reply);
     }
 };
 

@@ -11,6 +11,7 @@
 #include <raftkit/exactly_once.hpp>
 
 #include <compiled/support/group.hpp>
+#include <node/support/batch_counter.hpp>
 #include <node/support/leases.hpp>
 
 using namespace raftkit;
@@ -110,8 +111,13 @@ TEST_CASE("a watch sees each command and timer with the state as of its index") 
 TEST_CASE("after a restart, a watch tells the snapshot and the replay from live commands") {
     const group nodes(1);
     snapshot_id saved;
+    compaction::trailing kept;
+    SUBCASE("with the whole log") {}
+    SUBCASE("with a compacted log") { kept.entries = 0; }
     {
-        auto node = open<leases>(nodes.options(1).with(trigger::manual{})).value();
+        open_options options = nodes.options(1);
+        options.node.snapshot_fallback = false;
+        auto node = open<leases>(options.with(trigger::manual{}, kept)).value();
         REQUIRE(node.execute(grant{"saved", hour}, timeout));
         saved = node.snapshot(timeout).value();
         REQUIRE(node.execute(grant{"logged", hour}, timeout));
@@ -175,6 +181,28 @@ TEST_CASE("a later watch starts with the current state, and omits duplicate requ
     REQUIRE(seen.size() == 2);
     CHECK((seen[0].why == watch::cause::skipped && seen[0].leases == 1));
     CHECK(seen[1].granted == "once");
+}
+
+TEST_CASE("commands are applied in batches unless a watch needs the state after each one") {
+    using node_tests::batch_counter;
+    const group nodes(1);
+    collected<std::string> seen;
+    auto node = open<batch_counter>(nodes.options(1)).value();
+    REQUIRE(node.execute("+", timeout));
+    const auto batched = node.watch([&](const watch::batched_event<batch_counter>& event) {
+        if (event.why == watch::cause::command)
+            seen.add(std::string(event.reply) + " of " + std::to_string(event.state.count()));
+    });
+    // Commands that are submitted from the event loop enter the log together.
+    const auto submit_two = [&](const batch_counter&) {
+        for (int i = 0; i < 2; ++i) node.execute("+", timeout, [](const auto&) {});
+    };
+    REQUIRE(node.read_local(submit_two, timeout));
+    CHECK(seen.wait_for(2) == std::vector<std::string>{"2 of 3", "3 of 3"});
+
+    const auto exact = node.watch([](const auto&) {});
+    REQUIRE(node.read_local(submit_two, timeout));
+    CHECK(seen.wait_for(4)[2] == "4 of 4");
 }
 
 TEST_CASE("a subscription can cancel itself, and can outlive its node") {

@@ -72,6 +72,9 @@ public:
     void starts_at(index_t applied) noexcept {
         progress_.synced = progress_.last_command = applied_ = applied;
     }
+    /// Hides the state from watches until a restore is committed or an entry is applied. Call it
+    /// before the first step if the state machine does not yet hold the state of starts_at().
+    void await_state() noexcept { awaits_state_ = true; }
     /// Skips the entries up to `stored`, which the state already contains, unless the state is
     /// restored or replaced first. Snapshots wait meanwhile. Call it before the first step.
     void skip_up_to(index_t stored) noexcept { stored_ = stored; }
@@ -129,7 +132,7 @@ public:
     /// Tells the watches that have missed entries, such as a new one, about the current state. Call
     /// it on the apply thread.
     void update_watches() noexcept {
-        if (is_watched() && !half_restored_ && !failed_ && applied_ >= stored_)
+        if (is_watched() && !awaits_state_ && !half_restored_ && !failed_ && applied_ >= stored_)
             listeners_->report_state(applied_);
     }
     // When nothing more will be applied: reads whose index was not reached.
@@ -223,6 +226,7 @@ private:
     reply_sink replies_;
     log_feed<Machine> log_;
     index_t applied_, stored_;
+    bool awaits_state_ = false;
     bool half_restored_ = false;  // an in_place_machine: nobody may look at it
     error lost_;                  // and it stays so until another restore is committed
     error failed_;
@@ -293,7 +297,7 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
             stored_ = {};
             progress_.last_command = applied_;
             progress_.synced = {};
-            half_restored_ = false;
+            awaits_state_ = half_restored_ = false;
             lost_ = {};
             log_.incoming().drop();
             progress_.committed = true;
@@ -313,6 +317,7 @@ void applier<Machine>::apply(const item& next) noexcept {
     if (!failed_) {
         RAFTKIT_ASSERT(!half_restored_);
         RAFTKIT_ASSERT(entries.first == applied_.next());  // known bug 32: gapless, once each
+        awaits_state_ = false;
         replies_.clear();
         await_replies(next);
         failed_ = is_watched() ? apply_watched(next) : apply_entries(next);
@@ -349,21 +354,23 @@ void applier<Machine>::apply(const item& next) noexcept {
     }
 }
 
-// Applies one entry at a time, so that a watch sees the state exactly as of the entry it is given.
+// Applies the largest batches that the watches allow, and reports the entries of each.
 template <class Machine>
 error applier<Machine>::apply_watched(const item& next) noexcept {
     update_watches();
-    item single = next;
+    item batch = next;
     for (run_view rest = next.entries; !rest.empty();
-         rest = rest.slice(rest.first.next(), rest.last())) {
-        single.entries = rest.slice(rest.first, rest.first);
+         rest = rest.slice(batch.entries.end_index(), rest.last())) {
+        const index_t last = stored_ < rest.first ? listeners_->batch_end(rest) : rest.first;
+        batch.entries = rest.slice(rest.first, last);
         replies_.await_all();
-        if (const error why = apply_entries(single)) return why;
+        if (const error why = apply_entries(batch)) return why;
         if (log_.incoming().at() == rest.first || stored_ == rest.first) {
             // The entry has completed a replace_state(), or is the last one that was skipped.
             listeners_->report_state(rest.first);
         } else if (stored_ < rest.first) {
-            listeners_->report_entry(*rest.begin(), replies_.given_for(rest.first));
+            for (const entry_view entry : batch.entries)
+                listeners_->report_entry(entry, replies_.given_for(entry.at.index), last);
         }
         await_replies(next);
         replies_.discard_unawaited();
@@ -469,8 +476,8 @@ void applier<Machine>::begin_restore_now(const snapshot_meta& of) noexcept {
     result<restore_writer> made = detail::call_machine(
         [&]() -> result<restore_writer> { return machine_->restore(of); },
         [&] { return detail::call_at(of.id.at.index, "restore", detail::advice::restore); });
-    half_restored_ =
-        detail::capabilities_of(*machine_).restores_in_place;  // an error tells not how far it came
+    // A restore() that fails may already have changed the state.
+    half_restored_ = detail::capabilities_of(*machine_).restores_in_place;
     if (made) {
         progress_.new_writer.emplace(std::move(*made));
     } else {

@@ -6,11 +6,13 @@
 //
 //   entry ─▶ request id ─▶ new in the table? ─▶ wrapped state machine ─▶ stored reply
 
+#include <algorithm>
 #include <atomic>
 #include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <raftkit/node/detail/machines/leading_section.hpp>
 #include <raftkit/node/detail/machines/wrapper.hpp>
@@ -113,8 +115,13 @@ public:
     const once::table& requests() const noexcept { return table_; }
 
     /// Returns the index of the last command that was not executed, because it was a duplicate or
-    /// had expired. Watches use it to omit such commands.
+    /// had expired.
     index_t last_skipped() const noexcept { return last_skipped_; }
+    /// Returns whether the latest call of apply() skipped its command at index `at`. Watches omit such commands.
+    bool was_skipped(index_t at) const noexcept {
+        return at == last_skipped_ ||
+               std::binary_search(skipped_in_batch_.begin(), skipped_in_batch_.end(), at);
+    }
 
     /// Applies one command unless it is a duplicate or has expired. This function is part of the
     /// state_machine concept, so only the node calls it.
@@ -213,6 +220,7 @@ private:
     // A scratch buffer that is reused for the conversion of each reply.
     std::string converted_;
     index_t last_skipped_;
+    std::vector<index_t> skipped_in_batch_;
     detail::shared_instant latest_expiry_{table_.latest_until()};
 };
 
@@ -335,6 +343,7 @@ error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& repl
         entries.framed = true;
         return call_inner(command_range(entries), replies);
     };
+    skipped_in_batch_.clear();
     while (!rest.empty()) {
         run_view next = executable_prefix(rest);
         if (!next.empty()) {
@@ -345,6 +354,7 @@ error exactly_once<Machine, Bounds>::apply_batch(run_view rest, reply_sink& repl
             const auto apply_single = [&](const command&) { return apply_range(next); };
             if (const error why = apply_one(*command_range(next).begin(), replies, apply_single))
                 return why;
+            if (last_skipped_ == next.first) skipped_in_batch_.push_back(next.first);
         }
         rest = rest.slice(next.end_index(), rest.last());
     }

@@ -92,6 +92,7 @@ void driver<Parts>::start_core() noexcept {
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
+    if (to_restore || parts_.core->status().needs_install) parts_.queue.await_state();
     // A position that is not in the log comes from another cluster, and must not skip commands.
     // A restore cancels the skip, but a corrupt snapshot may lead to a replay of the whole log.
     const log_id stored = detail::stored_position_of(parts_.machine);

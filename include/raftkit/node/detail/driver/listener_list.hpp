@@ -9,6 +9,7 @@
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/record.hpp>
+#include <raftkit/core/run.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -18,11 +19,13 @@ namespace detail {
 /// `on_entry` and `on_skipped`, and a leadership listener sets `on_leadership`. A listener that
 /// sets `on_stop` receives one call of that function instead of `finish`.
 struct listener : operation {
-    void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay) noexcept = nullptr;
+    void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay,
+                     index_t applied) noexcept = nullptr;
     void (*on_skipped)(listener&, index_t first, index_t last, bool replay) noexcept = nullptr;
     void (*on_leadership)(listener&, bool gained, term_t) noexcept = nullptr;
     void (*on_stop)(listener&, error cause) noexcept = nullptr;
-    index_t seen;  // The last index that was reported to a watch.
+    index_t seen;                  // The last index that was reported to a watch.
+    bool accepts_batches = false;  // Whether a watch may see a state that is ahead of its entry.
 };
 
 class listener_list {
@@ -57,14 +60,28 @@ public:
     }
 
     bool has_watches() const noexcept { return has_watches_; }
+    /// Returns the last of `entries` that may be applied before the watches receive the first. A
+    /// batch contains only commands. Requires: `entries` is not empty.
+    index_t batch_end(const run_view& entries) const noexcept {
+        index_t last = entries.first;
+        for (const listener* each : all_) {
+            if (each->on_entry != nullptr && !each->accepts_batches) return last;
+        }
+        for (const entry_view entry : entries) {
+            if (entry.kind != entry_kind::command) break;
+            last = entry.at.index;
+        }
+        return last;
+    }
     /// Sets the last entry that the log held when the node started. An earlier process may have
     /// applied the entries up to there, so watches receive them as a replay.
     void set_recovered(log_id last) noexcept { recovered_ = last; }
-    void report_entry(const entry_view& entry, byte_span reply) noexcept {
+    /// Reports `entry` to every watch. The state machine has applied the log up to `applied`.
+    void report_entry(const entry_view& entry, byte_span reply, index_t applied) noexcept {
         const bool replay = entry.at.index <= recovered_.index && entry.at.term <= recovered_.term;
         for (listener* each : all_) {
             each->seen = entry.at.index;
-            if (each->on_entry != nullptr) each->on_entry(*each, entry, reply, replay);
+            if (each->on_entry != nullptr) each->on_entry(*each, entry, reply, replay, applied);
         }
     }
     /// Calls `on_skipped` for each watch that has not seen all entries up to `applied`.
