@@ -33,7 +33,7 @@ inline const char* retries_not_checked_reason(bool has_pointer, bool opaque) noe
 }
 
 // Runs one simulation. `all` must contain at least one argument of each kind in `role`, except that
-// invariants are optional.
+// invariants, the watch and the wipe are optional.
 template <class Machine, class Workload, class... Arguments>
 simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     shared in(seed, pick<role::options>(all...), &reply_comparison<Machine>::same);
@@ -51,8 +51,10 @@ simulation_report simulate(u64 seed, Workload& workload, Arguments&&... all) {
     if constexpr (raftkit::detail::typed_machine<application>)
         in.past.typed_text = &typed_text<application>;
     const bool by_default = in.has_timers || raftkit::detail::typed_machine<application>;
-    in.changes_membership = in.options.changes_membership.value_or(by_default);
+    constexpr bool wipes = has_role<role::wipe, Arguments...>;
+    in.changes_membership = in.options.changes_membership.value_or(by_default || wipes);
     in.jumps_wall_clocks = in.options.jumps_wall_clocks.value_or(by_default);
+    if constexpr (wipes) in.erase_custom_data.emplace(&pick<role::wipe>(all...).function);
 
     auto next_command = [&](prng& random_generator) {
         return command_bytes<Machine>(workload(random_generator));
@@ -109,7 +111,7 @@ simulation_report simulation(u64 seed, Workload workload, Arguments... given) {
     static_assert((simulated::role_of<Arguments>.has_value() && ...),
                   "raftkit: each argument after the workload must be a simulation_options or the "
                   "result of use::machine, use::storage, use::transport, use::snapshots, "
-                  "use::policies, use::view or use::invariant");
+                  "use::policies, use::view, use::invariant, use::watch or use::wipe");
     static_assert(!(simulated::is_repeated<Arguments, Arguments...> || ...),
                   "raftkit: an argument of simulation() is repeated; only use::invariant may be "
                   "passed more than once");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <raftkit/node/detail/compiled/machine.hpp>
+#include <raftkit/testing/simulation/detail/checked_watch.hpp>
 #include <raftkit/testing/simulation/member.hpp>
 #include <raftkit/testing/simulation/watched_machine.hpp>
 #include <raftkit/transport/inproc.hpp>
@@ -24,6 +25,9 @@ inline constexpr std::optional<role> role_of<argument<Role, Function>>{Role};
 template <class Argument, class... All>
 inline constexpr bool is_repeated =
     role_of<Argument> != role::invariant && ((role_of<All> == role_of<Argument> ? 1 : 0) + ...) > 1;
+
+template <role Role, class... Arguments>
+inline constexpr bool has_role = ((role_of<std::remove_cvref_t<Arguments>> == Role) || ...);
 
 // Returns the first argument with the given role. Requires: such an argument exists.
 template <role Role, class First, class... Rest>
@@ -72,6 +76,18 @@ struct bare_node : raftkit::detail::typed_node<Storage, Transport, State, Store,
     using store_type = Store;
 };
 
+// Returns the watch of `machine` that use::watch describes, or null without that argument.
+template <class Machine, class... Arguments>
+std::shared_ptr<operation> watch_of([[maybe_unused]] const watched_machine<Machine>& machine,
+                                    [[maybe_unused]] member_state& member,
+                                    [[maybe_unused]] Arguments&... all) {
+    if constexpr (has_role<role::watch, Arguments...>) {
+        simulated_host host = member.host();
+        return simulated::make_checked_watch(machine, make_part<role::watch>(host, all...), member);
+    }
+    return nullptr;
+}
+
 template <class Machine, class... Arguments>
 auto make_process(member_state& member, const node_options& options, machine_checks<Machine> checks,
                   Arguments&... all) {
@@ -95,15 +111,17 @@ auto make_process(member_state& member, const node_options& options, machine_che
     delayed_transport transport(make_part<role::transport>(other_host, all...), member);
     // A custom component may keep data outside the simulated disk, where a wipe would miss it, or
     // may not support a node that starts without a configuration.
-    member.in->may_wipe =
-        std::derived_from<decltype(log), basic_wal<sim_files, sim_runner>> &&
-        (std::derived_from<decltype(store), basic_file_snapshots<sim_files>> ||
-         !keeping_store<
-             decltype(store)>)&&(std::derived_from<decltype(transport), inproc_transport> ||
-                                 std::derived_from<decltype(transport),
-                                                   inproc_posting_transport>)&&storage_host
-            .disk_used() &&
-        (other_host.disk_used() || !stores_state);
+    constexpr bool built_in_log =
+        std::derived_from<decltype(log), basic_wal<sim_files, sim_runner>>;
+    constexpr bool built_in_store =
+        !keeping_store<decltype(store)> ||
+        std::derived_from<decltype(store), basic_file_snapshots<sim_files>>;
+    constexpr bool built_in_transport =
+        std::derived_from<decltype(transport), inproc_transport> ||
+        std::derived_from<decltype(transport), inproc_posting_transport>;
+    const bool all_on_disk = storage_host.disk_used() && (other_host.disk_used() || !stores_state);
+    member.in->may_wipe = has_role<role::wipe, Arguments...> ||
+                          (built_in_log && built_in_store && built_in_transport && all_on_disk);
     watched_policies policies(make_part<role::policies>(other_host, all...), member);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);
@@ -115,7 +133,7 @@ auto make_process(member_state& member, const node_options& options, machine_che
         using made = bare_node<decltype(log), decltype(transport), State, decltype(store),
                                decltype(policies)>;
         return process<made>{
-            std::move(machine_owner),
+            std::move(machine_owner), nullptr,
             std::make_unique<made>(options, std::move(log), std::move(transport), std::move(state),
                                    std::move(store), std::move(policies))};
     };
@@ -123,12 +141,16 @@ auto make_process(member_state& member, const node_options& options, machine_che
     // type. The proxy does not support incremental snapshots, so a state machine that uses them is
     // passed directly.
     if constexpr (incremental_machine<adapted> && chaining_store<decltype(store)>) {
-        return make_with_machine(std::move(machine), nullptr);
+        auto started = make_with_machine(std::move(machine), nullptr);
+        started.watch = simulated::watch_of(started.node->machine(), member, all...);
+        return started;
     } else {
         const auto owned_machine = std::make_shared<watched_machine<Machine>>(std::move(machine));
         const auto& calls = raftkit::detail::machine_calls_of<watched_machine<Machine>>;
-        return make_with_machine(raftkit::detail::machine_proxy(owned_machine.get(), calls),
-                                 owned_machine);
+        auto started = make_with_machine(raftkit::detail::machine_proxy(owned_machine.get(), calls),
+                                         owned_machine);
+        started.watch = simulated::watch_of(*owned_machine, member, all...);
+        return started;
     }
 }
 

@@ -19,7 +19,8 @@ namespace testing::simulated {
 
 template <class Node>
 struct process {
-    std::shared_ptr<void> machine;  // owns the state machine if the node holds only a proxy
+    std::shared_ptr<void> machine;     // owns the state machine if the node holds only a proxy
+    std::shared_ptr<operation> watch;  // null without use::watch; must outlive the node
     std::unique_ptr<Node> node;
 };
 template <class Node>
@@ -205,14 +206,16 @@ void cluster_member<Node>::start() {
     node().policies().connect_observer();
     node().use_clocks({.unix_ns = []() noexcept { return wall_clock_ns; }});
     if (const result<void> opened = node().open(); !opened) {
+        const char* const advice = state_.must_start_empty ? wipe_advice : sync_advice;
         return shared_.log.fail(
             "Starting " + name() + " failed: " + to_string(opened.why()),
-            is_restart ? sync_advice : "Check the option or component that the error names.");
+            is_restart ? advice : "Check the option or component that the error names.");
     }
     node().publish_status();
     status_ = node().status();
     draw_role();
     check_recovery();
+    if (process_->watch) node().submit(*process_->watch);
     shared_.log.running_node = {};
     wake();
 }
@@ -220,6 +223,8 @@ void cluster_member<Node>::start() {
 template <class Node>
 void cluster_member<Node>::check_recovery() {
     const index_t recovered_last = std::max(status_.last, status_.snapshot);
+    if (std::exchange(state_.must_start_empty, false) && (recovered_last || state_.applied))
+        report_incomplete_wipe(state_);
     if (recovered_last < acknowledged_) {
         shared_.log.fail("Acknowledged writes were lost: " + name() + " had reported " +
                              shared_.past.entry_name(acknowledged_) +
@@ -268,6 +273,10 @@ instant cluster_member<Node>::wipe() {
     kill();
     record_fault(" is wiped");
     state_.disk.wipe("");
+    if (shared_.erase_custom_data) {
+        (*shared_.erase_custom_data)(id());
+        state_.must_start_empty = true;
+    }
     state_.promised = {};
     acknowledged_ = {};
     ++wipes_;

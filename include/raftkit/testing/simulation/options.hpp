@@ -32,7 +32,7 @@ struct simulation_options {
     /// existing file is overwritten.
     std::string timeline{};
     /// Whether the faults include removing a member and adding it again. By default they do only
-    /// for a typed state machine or one with timers, because the invariants of a test that was
+    /// for a typed state machine or one with timers, or with use::wipe, because the invariants of a test that was
     /// written for version 0.2 may assume a fixed membership.
     std::optional<bool> changes_membership{};
     /// Whether the faults include setting a node's wall clock a year ahead or a year behind. By
@@ -108,7 +108,18 @@ private:
 
 namespace simulated {
 
-enum class role : u8 { options, machine, storage, transport, snapshots, policies, view, invariant };
+enum class role : u8 {
+    options,
+    machine,
+    storage,
+    transport,
+    snapshots,
+    policies,
+    view,
+    invariant,
+    watch,
+    wipe
+};
 
 template <role Role, class Function>
 struct argument {
@@ -162,6 +173,23 @@ simulated::argument<simulated::role::view, Show> view(Show show) {
 template <class Holds>
 simulated::argument<simulated::role::invariant, Holds> invariant(std::string name, Holds holds) {
     return {std::move(holds), std::move(name)};
+}
+/// Runs a watch on every node. `make` is called at every start of a node, with a `simulated_host&`
+/// or with no argument, and returns a callback such as open_options::watch() takes. The simulation
+/// fails if that callback returns `false`. Requires <raftkit/watch.hpp>.
+template <class Make>
+simulated::argument<simulated::role::watch, Make> watch(Make make) {
+    return {std::move(make)};
+}
+/// Makes the simulation wipe removed nodes, whatever their components are. It erases the simulated
+/// disk itself, and `erase(node_id)` must erase all other data of that node, which is not running.
+template <class Erase>
+simulated::argument<simulated::role::wipe, Erase> wipe(Erase erase) {
+    return {std::move(erase)};
+}
+/// Makes the simulation wipe removed nodes whose components keep all data on the simulated disk.
+inline auto wipe() {
+    return use::wipe([](node_id) {});
 }
 
 }  // namespace use

@@ -344,7 +344,7 @@ void scenario<Node>::change_membership() {
     if (!shared_.may_wipe) {
         return shared_.log.not_checked(
             "adding a node with an empty disk, because a custom component may not "
-            "support being wiped");
+            "support being wiped. Pass use::wipe");
     }
     shared_.log.step("remove a follower, wipe it and add it again");
     membership_.start(pick_member(false), true);

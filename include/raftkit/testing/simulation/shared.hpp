@@ -1,6 +1,7 @@
 #pragma once
 // State shared by all nodes of one simulation.
 
+#include <optional>
 #include <utility>
 
 #include <raftkit/testing/sim/network.hpp>
@@ -19,7 +20,7 @@ public:
     template <class Function>
     explicit callback(Function* function) noexcept
         : function_(function), call_([](void* self, Arguments... given) -> Result {
-              return (*static_cast<Function*>(self))(given...);
+              return static_cast<Result>((*static_cast<Function*>(self))(given...));
           }) {}
     Result operator()(Arguments... given) const { return call_(function_, given...); }
 
@@ -52,6 +53,8 @@ struct shared {
     bool changes_membership = false, jumps_wall_clocks = false;
     /// Whether the components allow a node to return with an empty disk.
     bool may_wipe = false;
+    /// The function that was passed to use::wipe, if any.
+    std::optional<callback<void, node_id>> erase_custom_data;
 };
 
 }  // namespace testing::simulated

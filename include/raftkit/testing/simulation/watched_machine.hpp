@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -126,6 +127,9 @@ public:
         on_applied(entry.at);
         return {};
     }
+    // A watch of an exactly_once state machine calls these two functions.
+    bool takes_keys_now() const noexcept { return inner_.takes_keys_now(); }
+    bool was_skipped(index_t at) const noexcept { return skipped_.contains(at); }
 
 private:
     // Returns true if results should still be checked. After a power cut during a disk call, the
@@ -142,6 +146,7 @@ private:
     member_state* member_;
     lineage lineage_;
     bool has_state_ = false;
+    std::set<index_t> skipped_;  // the commands of the last apply() that exactly_once skipped
 };
 
 // Applies a new entry on its own, so that a failure names the exact command. If the state machine
@@ -150,6 +155,7 @@ private:
 template <class Machine>
 result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& replies) {
     const run all = batch.keep();
+    skipped_.clear();
     for (index_t first = batch.first(); first <= batch.last() && should_check();) {
         const index_t last =
             batch_machine<inner> ? std::clamp(shared_->past.last(), first, batch.last()) : first;
@@ -187,6 +193,9 @@ void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_si
         shared_->past.reply(lineage_, each.at.index, as_text(reply));
         replies.reply(each.at.index, reply);
         has_state_ = true;
+        if constexpr (requires { inner_.was_skipped(each.at.index); }) {
+            if (inner_.was_skipped(each.at.index)) skipped_.insert(each.at.index);
+        }
         // Forward the error if the session table rejected an idempotent request.
         if (any_member::request_key key; this->takes_request_keys &&
                                          raftkit::detail::read_command_frame(each.body, key) &&

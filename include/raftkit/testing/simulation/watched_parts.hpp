@@ -14,6 +14,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace testing::simulated {
 
+inline constexpr const char* wipe_advice =
+    "The function passed to use::wipe must erase everything that the node keeps outside "
+    "simulated_host::files(). Every component must be able to start without data or a "
+    "configuration.";
+
 // The state that the simulation keeps for a node across its restarts.
 struct member_state {
     shared* in;
@@ -23,6 +28,8 @@ struct member_state {
     hard_state promised{};  // the last vote that the node granted to a peer
     std::string trouble{};  // the last problem that the node reported
     index_t applied{};      // the last entry that the state of the node's state machine includes
+    // True from the call of the use::wipe function until the node has started again.
+    bool must_start_empty = false;
 
     simulated_host host() { return {id, disk, work}; }
 };
@@ -70,6 +77,11 @@ private:
     member_state* member_;
 };
 
+inline void report_incomplete_wipe(member_state& of) {
+    of.in->log.fail("An incomplete wipe: " + node_name(of.id) + " started with old data.",
+                    wipe_advice);
+}
+
 inline void record(member_state& of, const role_changed& now) {
     if (now.role == role_kind::leader)
         of.in->log.event(node_name(of.id) + " leads in term " + words(now.term));
@@ -89,6 +101,7 @@ inline void record(member_state& of, const snapshot_failed& failed) {
 // The simulation never corrupts synced data, so any corruption is a bug. Fail at once, because the
 // node could hide it by falling back to an older snapshot.
 inline void record(member_state& of, const damage_found& found) {
+    if (of.must_start_empty) return report_incomplete_wipe(of);
     const std::string file = found.what.file.empty() ? "" : " in " + found.what.file;
     of.in->log.fail("Data that " + node_name(of.id) + " had stored is lost or unreadable" + file +
                         ": " + raftkit::detail::corruption_text(found.what.where) + ".",
