@@ -44,6 +44,7 @@ public:
         if (round <= confirmed_ || round > round_) return;
         confirmed_ = round;
         if (round_ - round < rounds_kept) lease_from_ = sent_at_[round % rounds_kept];
+        if (round_ - round < rounds_kept) lease_round_ = round;
     }
     /// Returns when the first round after `answered` began, or `never` if there is none. Only the
     /// last 64 rounds are considered.
@@ -55,7 +56,7 @@ public:
     // Rounds that were sent until now still confirm reads, whenever they are answered, but a lease
     // stands on time, too.
     void void_leases() noexcept { void_upto_ = round_; }
-    bool leased() const noexcept { return confirmed_ > void_upto_; }
+    bool leased() const noexcept { return lease_round_ > void_upto_; }
 
     // Takes the oldest read whose round is confirmed; false if none is.
     bool take_confirmed(waiting& into) noexcept {
@@ -78,7 +79,7 @@ private:
     static constexpr u64 rounds_kept = 64;
 
     ring<waiting> waiting_;
-    u64 round_ = 0, confirmed_ = 0, void_upto_ = 0;
+    u64 round_ = 0, confirmed_ = 0, void_upto_ = 0, lease_round_ = 0;
     instant sent_at_[rounds_kept]{};
     instant lease_from_{};
 };

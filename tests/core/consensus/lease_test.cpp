@@ -1,0 +1,53 @@
+// Tests of the lease of node 1, and of its promise to another leader, in a cluster of three voters.
+
+#include <doctest/doctest.h>
+
+#include <support/lone_core.hpp>
+
+namespace {
+
+using namespace lone_tests;
+
+struct leasing_core : lone {
+    static core::options with_leases() {
+        core::options options;
+        options.lease_reads = true;
+        return options;
+    }
+
+    leasing_core() : lone(joined(3), with_leases()) {}
+
+    u64 begin_round() {
+        REQUIRE(node.read({1}, false));
+        turn();
+        return last_sent<append_request>()->read_round;
+    }
+    void confirm(u64 round) {
+        append_reply reply;
+        reply.term = node.term();
+        reply.match = {1};
+        reply.read_round = round;
+        hear(2, reply);
+    }
+    bool reads_from_lease() {
+        const std::size_t before = reads_ready;
+        REQUIRE(node.read({1}, true));
+        turn();
+        return reads_ready > before;
+    }
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(leasing_core, "a late reply does not revive a lease from before a suspension") {
+    win_with_one_vote(*this);
+    confirm(begin_round());
+    REQUIRE(reads_from_lease());
+    node.slept();
+    const u64 late = begin_round();
+    for (int k = 0; k < 64; ++k) begin_round();  // The leader forgets when `late` began.
+    confirm(late);
+    CHECK_FALSE(reads_from_lease());
+    confirm(begin_round());
+    CHECK(reads_from_lease());
+}
