@@ -4,7 +4,7 @@
 // withholds every effect that must wait for the disk, so the node may carry out the different kinds
 // of effects in any order.
 //
-// The steps of Raft are defined in core/consensus/. Seven objects in core/detail/ each own the
+// The steps of Raft are defined in core/consensus/. The objects in core/detail/ each own the
 // state of one safety rule. README.md lists them, and maps Figure 2 of the paper to the code.
 //
 // Only the node's event loop may call the core. In a steady state, no call allocates memory.
@@ -97,6 +97,9 @@ public:
     /// Reports that the process of a peer that uses no lease has exited. If the peer was the
     /// leader, an election starts without the timeout. A false report costs one election.
     void peer_crashed(node_id peer) noexcept;
+    /// Reports that the process that sent `announced` seems to have exited. Calls peer_crashed() if
+    /// that process uses no lease.
+    void peer_exited(node_id peer, const about& announced) noexcept;
     /// Sends the commit index to `peer` without delay, because a read is waiting for it there.
     void tell_commit(node_id peer) noexcept;
     /// Reports that all batches up to `upto` are durable.
@@ -259,13 +262,13 @@ private:
         voter_table voters;  // The voters' positions in `peers`.
         index_t barrier;     // The first entry of this term.
         read_queue reads;
+        detail::leader_lease lease;
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;
         instant send_at = never;     // When entries that pacing has held back are due.
         u64 other_groups_bytes = 0;  // In flight when the requested round began.
         bool heartbeat_due = false;
         bool times_rounds = false;     // Every heartbeat begins a ReadIndex round.
         bool round_requested = false;  // The bytes ahead of the next round are to be recorded.
-        bool lease_revoked = false;
         bool resigning = false;
         bool leaving = false;  // A removed peer has yet to learn of its removal.
         bool idle = false;     // The host sends the heartbeats to the reachable peers.
@@ -336,7 +339,6 @@ private:
     void handle_request_vote_reply(node_id from, const vote_reply& answer) noexcept;
     void handle_append_entries(node_id from, const append_request& request) noexcept;
     void handle_append_entries_reply(node_id from, const append_reply& reply) noexcept;
-    void handle_timeout_now(node_id from, const timeout_now& order) noexcept;
     void handle_install_snapshot(node_id from, const snapshot_offer& offer) noexcept;
     void handle_install_snapshot_reply(node_id from, const snapshot_done& done) noexcept;
     bool follow(node_id from, term_t term) noexcept;
@@ -363,7 +365,6 @@ private:
     bool is_needed() const noexcept;
     const configuration* outgoing_members() const noexcept;
     bool may_campaign() const noexcept;
-    bool denies_votes() const noexcept;
     bool is_up_to_date(log_id candidate) const noexcept;
     void check_quorum() noexcept;
     void lift_fence() noexcept;
@@ -409,6 +410,15 @@ private:
     // consensus/detail/health.hpp
     void mark_requested_round(leader_state& office) noexcept;
 
+    // consensus/detail/lease.hpp
+    void renew_lease(leader_state& office) noexcept;
+    bool holds_lease(const leader_state& office) const noexcept;
+    bool denies_votes() const noexcept;
+    void send_timeout_now(leader_state& office, node_id to) noexcept;
+    void handle_timeout_now(node_id from, const timeout_now& order) noexcept;
+    void end_promise_to_campaign(bool forced) noexcept;
+    bool denies_vote_to(node_id from, const vote_request& asked) const noexcept;
+
     // consensus/read.hpp
     void confirm_reads() noexcept;
     void fail_reads(leader_state& office) noexcept;
@@ -433,7 +443,6 @@ private:
     }
     void members_committed(const configuration& now) noexcept;
     void advance_transfer() noexcept;
-    void let_campaign(leader_state& office, node_id next) noexcept;
     void end_transfer(error how) noexcept;
 
     // consensus/snapshot.hpp
@@ -522,4 +531,5 @@ RAFTKIT_NAMESPACE_END
 #include <raftkit/core/consensus/snapshot.hpp>
 #include <raftkit/core/consensus/hosted.hpp>
 #include <raftkit/core/consensus/detail/health.hpp>
+#include <raftkit/core/consensus/detail/lease.hpp>
 // clang-format on

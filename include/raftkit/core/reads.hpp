@@ -1,9 +1,9 @@
 #pragma once
-// Linearizable reads without log entries (Raft §8, thesis §6.4): a read notes the commit index, a
-// later heartbeat round that a majority answers proves that this node still led, and the read may
-// be served once that index is applied. Rounds are numbers of the leader's own, never the client's,
-// so that a late answer can't confirm a newer read (known bug 94). One round confirms every read
-// before it.
+// Owns a leader's pending ReadIndex reads and its heartbeat rounds. consensus/read.hpp explains why
+// the reads are linearizable.
+//
+// Invariant: a read is confirmed only by a round that began after the read arrived. The leader
+// numbers the rounds itself, so a delayed reply cannot confirm a newer read.
 
 #include <algorithm>
 
@@ -19,7 +19,7 @@ public:
     struct waiting {
         request_id id;
         index_t at;
-        u64 round = 0;  // 0: not sent yet
+        u64 round = 0;  // 0 until the next round begins.
     };
 
     u64 round() const noexcept { return round_; }
@@ -29,7 +29,7 @@ public:
 
     void add(request_id id, index_t at) noexcept { waiting_.push_back({id, at, 0}); }
 
-    // A heartbeat round begins now; all reads so far ride on it.
+    /// Begins a heartbeat round for all reads that have none yet, and returns its number.
     u64 begin_round(instant now) noexcept {
         ++round_;
         for (u64 at = waiting_.end(); at != waiting_.first() && waiting_[at - 1].round == 0; --at) {
@@ -38,13 +38,14 @@ public:
         sent_at_[round_ % rounds_kept] = now;
         return round_;
     }
-    // A majority answered rounds <= `round`. When the newest confirmed one was sent is what a lease
-    // counts from: the time of sending, never of receiving (known bug 95).
+    /// Records that a quorum has replied to `round` or to a later one.
     void confirm(u64 round) noexcept {
-        if (round <= confirmed_ || round > round_) return;
-        confirmed_ = round;
-        if (round_ - round < rounds_kept) lease_from_ = sent_at_[round % rounds_kept];
-        if (round_ - round < rounds_kept) lease_round_ = round;
+        if (round > confirmed_ && round <= round_) confirmed_ = round;
+    }
+    /// Returns when the newest confirmed round began, or `never` if it is not among the last 64.
+    instant confirmed_round_start() const noexcept {
+        if (confirmed_ == 0 || round_ - confirmed_ >= rounds_kept) return never;
+        return sent_at_[confirmed_ % rounds_kept];
     }
     /// Returns when the first round after `answered` began, or `never` if there is none. Only the
     /// last 64 rounds are considered.
@@ -52,13 +53,8 @@ public:
         const u64 unanswered = std::min(round_ - answered, rounds_kept);
         return unanswered == 0 ? never : sent_at_[(round_ + 1 - unanswered) % rounds_kept];
     }
-    instant lease_from() const noexcept { return lease_from_; }
-    // Rounds that were sent until now still confirm reads, whenever they are answered, but a lease
-    // stands on time, too.
-    void void_leases() noexcept { void_upto_ = round_; }
-    bool leased() const noexcept { return lease_round_ > void_upto_; }
 
-    // Takes the oldest read whose round is confirmed; false if none is.
+    /// Removes the oldest read if its round is confirmed. Returns false otherwise.
     bool take_confirmed(waiting& into) noexcept {
         if (waiting_.empty() || waiting_.front().round == 0 ||
             waiting_.front().round > confirmed_) {
@@ -79,9 +75,8 @@ private:
     static constexpr u64 rounds_kept = 64;
 
     ring<waiting> waiting_;
-    u64 round_ = 0, confirmed_ = 0, void_upto_ = 0, lease_round_ = 0;
+    u64 round_ = 0, confirmed_ = 0;
     instant sent_at_[rounds_kept]{};
-    instant lease_from_{};
 };
 
 }  // namespace core

@@ -51,3 +51,18 @@ TEST_CASE_FIXTURE(leasing_core, "a late reply does not revive a lease from befor
     confirm(begin_round());
     CHECK(reads_from_lease());
 }
+
+TEST_CASE_FIXTURE(leasing_core, "the leader's exit ends a promise only if it uses no lease") {
+    node.advance({});
+    node.date(instant{} + seconds(5));
+    hear(2, append_of(1, {}, {}, 0));
+    core::about announced;
+    for (const bool takes_no_lease : {false, true}) {
+        announced.takes_no_lease = takes_no_lease;
+        node.peer_exited({2}, announced);
+        vote_request asked;
+        asked.term = {2};
+        hear(3, asked);
+        CHECK(last_sent<vote_reply>()->granted == takes_no_lease);
+    }
+}

@@ -23,7 +23,7 @@ struct contact_fixture {
         settings = with_timeout(ms);
         contact.on_options_changed(settings);
     }
-    bool denies_at(i64 ms) const { return contact.denies_votes(at(ms), {2}, settings); }
+    bool denies_at(i64 ms) const { return contact.denies_votes(at(ms), settings); }
     bool promise_ends_at(i64 ms) const { return denies_at(ms - 1) && !denies_at(ms); }
 };
 
@@ -63,4 +63,24 @@ TEST_CASE_FIXTURE(contact_fixture,
     CHECK(contact.lease_end(at(1000), settings) == at(1090));
     set_timeout(50);
     CHECK(contact.lease_end(at(1000), settings) == at(1040));
+}
+
+TEST_CASE_FIXTURE(contact_fixture, "only a later round with a known start renews a lease") {
+    detail::leader_lease lease;
+    lease.on_round_confirmed(1, at(1000));
+    lease.discard(2);
+    lease.on_round_confirmed(2, at(1010));
+    lease.on_round_confirmed(3, never);
+    CHECK_FALSE(lease.has_started());
+    lease.on_round_confirmed(4, at(1030));
+    lease.on_round_confirmed(5, never);
+    CHECK(lease.start() == at(1030));
+}
+
+TEST_CASE_FIXTURE(contact_fixture, "a revoked lease stays revoked after a suspension") {
+    detail::leader_lease lease;
+    lease.revoke();
+    lease.discard(1);
+    lease.on_round_confirmed(2, at(1000));
+    CHECK_FALSE(lease.has_started());
 }

@@ -277,18 +277,11 @@ inline void basic_consensus<Unused>::advance_transfer() noexcept {
     if (target == nullptr) return end_transfer({errc::not_member, 0, detail::core_errors.transfer});
     if (handing.sent || target->match() != log_.last_index()) return;
     handing.sent = true;
-    let_campaign(*office, handing.target);
+    send_timeout_now(*office, handing.target);
 }
 
-// Its votes bypass stickiness: no lease of this term is good any more (known bug 10).
-template <class Unused>
-inline void basic_consensus<Unused>::let_campaign(leader_state& office, node_id next) noexcept {
-    office.lease_revoked = true;
-    send_now<timeout_now>(next, gate_.term());
-    touch();
-}
-
-// The others vote for it: those who had more would have committed more.
+// Chooses the responsive voter with the longest log that has only committed entries. The followers
+// that cannot store the uncommitted entries then have no longer log, and can vote for it.
 template <class Unused>
 inline void basic_consensus<Unused>::give_way() noexcept {
     leader_state* office = leading();
@@ -299,7 +292,7 @@ inline void basic_consensus<Unused>::give_way() noexcept {
         const bool fits = lives && members_.latest().votes(each.id) && each.match() <= commit_;
         if (fits && (next == nullptr || each.match() > next->match())) next = &each;
     }
-    if (next != nullptr) let_campaign(*office, next->id);
+    if (next != nullptr) send_timeout_now(*office, next->id);
 }
 
 template <class Unused>

@@ -55,14 +55,6 @@ inline void basic_consensus<Unused>::campaign_now_if_only_voter() noexcept {
     if (started_ && is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
 }
 
-template <class Unused>
-inline void basic_consensus<Unused>::peer_crashed(node_id peer) noexcept {
-    if (!running() || !started_ || leads() || !peer || leader() != peer) return;
-    contact_.end_promise();
-    become_follower(gate_.term(), {});
-    timer_.hurry(now_, campaign_delay(peer) + timer_.deference(options_), 2);
-}
-
 // All followers learn of their leader's crash at the same moment. Each voter therefore campaigns in
 // its own part of the heartbeat interval, which avoids a split vote.
 template <class Unused>
@@ -97,14 +89,6 @@ inline bool basic_consensus<Unused>::is_needed() const noexcept {
 template <class Unused>
 inline bool basic_consensus<Unused>::may_campaign() const noexcept {
     return is_needed() && may_vote() && !fence_.up() && !awaits_log_ && !snapshots_.blocks_apply();
-}
-
-// Thesis §4.2.3: a node denies votes while it believes that a leader is alive. A leader can believe
-// that of itself only with CheckQuorum.
-template <class Unused>
-inline bool basic_consensus<Unused>::denies_votes() const noexcept {
-    if (leads()) return options_.check_quorum;
-    return contact_.denies_votes(now_, leader(), options_);
 }
 
 // The election restriction (Raft §5.4.1): the candidate's log must be at least as up to date as
@@ -149,7 +133,6 @@ inline void basic_consensus<Unused>::end_leadership() noexcept {
     for (progress& each : office->peers) cancel_shipment(each);
     timer_.restart(now_, options_, random_);
     reply_.reset();
-    contact_.end_promise();
 }
 
 // Starts a PreVote (thesis §9.6) or an election (Raft §5.2). A `forced` election skips the PreVote.
@@ -163,7 +146,7 @@ inline void basic_consensus<Unused>::campaign(bool forced) noexcept {
         gate_.begin_election(who_.self);
         reply_.reset();
     }
-    contact_.end_promise();
+    end_promise_to_campaign(forced);
     candidate_state& running_for = role_.template emplace<candidate_state>();
     running_for.pre = pre;
     running_for.round = ++rounds_;

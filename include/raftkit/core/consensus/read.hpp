@@ -1,5 +1,14 @@
 #pragma once
-// Linearizable reads: ReadIndex, and leases where they are allowed (Raft §8; thesis §6.4).
+// Linearizable reads without log entries: ReadIndex (Raft §8; thesis §6.4). A read records the
+// commit index when it arrives, and is released once two conditions hold:
+//
+// 1. A quorum has replied, in this term, to a heartbeat round that began after the read arrived
+//    (core/reads.hpp). No later leader can therefore have committed anything before the read.
+// 2. The barrier, the first entry of this term, is committed. Until then, the commit index may be
+//    below entries that an earlier leader committed. The barrier follows all of those entries.
+//
+// The node serves the read when it has applied both the recorded index and the barrier. A lease
+// replaces the first condition (detail/lease.hpp).
 
 #include <raftkit/core/consensus.hpp>
 
@@ -7,7 +16,6 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace core {
 
-// Always ends by a read_ready with this id, unless it returns an error now.
 template <class Unused>
 inline result<void> basic_consensus<Unused>::read(request_id id, bool lease_allowed) noexcept {
     if (!running()) return error{errc::stopped, 0, "core.read"};
@@ -15,13 +23,10 @@ inline result<void> basic_consensus<Unused>::read(request_id id, bool lease_allo
     if (office == nullptr) return error{errc::not_leader, 0, "core.read", leader().value};
     touch();
     had_request_ = true;
-    if (lease_allowed && options_.lease_reads && !office->lease_revoked && !office->transfer &&
-        commit_ >= office->barrier && office->reads.leased()) {
-        if (now_ < contact_.lease_end(office->reads.lease_from(), options_)) {
-            out().reads.push_back({id, commit_, {}});
-            out().has |= effects::reading;
-            return {};
-        }
+    if (lease_allowed && commit_ >= office->barrier && holds_lease(*office)) {
+        out().reads.push_back({id, commit_, {}});
+        out().has |= effects::reading;
+        return {};
     }
     office->reads.add(id, commit_);
     return {};
@@ -35,20 +40,15 @@ inline void basic_consensus<Unused>::tell_commit(node_id id) noexcept {
     touch();
 }
 
-// The others' promises, on which leases stand, ran out meanwhile.
-template <class Unused>
-inline void basic_consensus<Unused>::slept() noexcept {
-    if (leader_state* office = leading()) office->reads.void_leases();
-}
-
-// A round counts for us at once, for a peer when it answered it. Reads wait for the barrier too:
-// before it is committed this leader does not know what is (known bug 93).
+// Releases the reads that meet both conditions. The leader counts itself for the newest round, and
+// each voter for the newest round to which that voter has replied.
 template <class Unused>
 [[gnu::noinline]] inline void basic_consensus<Unused>::confirm_reads() noexcept {
     leader_state* office = leading();
     const u64 round = office->voters.agreed(office->reads.round(),
                                             [&](u8 at) { return office->peers[at].read_round; });
     office->reads.confirm(round);
+    renew_lease(*office);
     if (commit_ < office->barrier) return;
     read_queue::waiting ready;
     while (office->reads.take_confirmed(ready)) {
@@ -58,7 +58,7 @@ template <class Unused>
     }
 }
 
-// A leader that stops being one serves no read that was not confirmed before.
+// Fails every pending read when the leader steps down or stops.
 template <class Unused>
 inline void basic_consensus<Unused>::fail_reads(leader_state& office) noexcept {
     read_queue::waiting each;

@@ -77,9 +77,7 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
     reply.round = asked.round;
     reply.pre = asked.pre;
     reply.term = gate_.term();
-    // A leadership transfer to a voter overrides the promise to the leader (scenario A14).
-    const bool forced = asked.forced && members_.latest().votes(from);
-    const bool kept_by_leader = denies_votes() && !forced;
+    const bool kept_by_leader = denies_vote_to(from, asked);
     if (asked.pre) {
         // A PreVote changes neither the term, the vote nor the timer (known bug 4).
         reply.granted =
@@ -366,15 +364,6 @@ inline void basic_consensus<Unused>::handle_append_entries_reply(
     if (rose && reply.match > commit_) try_commit();
     if (each->next() <= log_.last_index()) touch();  // The send window has space again.
     if (office->transfer) advance_transfer();
-}
-
-// Handles TimeoutNow, with which the leader transfers leadership (thesis §3.10).
-template <class Unused>
-inline void basic_consensus<Unused>::handle_timeout_now(node_id from,
-                                                        const timeout_now& order) noexcept {
-    if (order.term != gate_.term() || from != leader()) return;
-    if (!may_campaign()) return;  // Even TimeoutNow cannot make a learner campaign (known bug 9).
-    campaign(true);
 }
 
 }  // namespace core

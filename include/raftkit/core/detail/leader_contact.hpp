@@ -1,10 +1,12 @@
 #pragma once
-// Owns a follower's promise to deny votes for one election timeout after each message from its
-// leader (thesis §4.2.3), and the length of the lease that a leader derives from such promises
-// (thesis §6.4.1). If a promise ended before the lease, a deposed leader could serve a stale read.
+// Owns the two sides of a leader lease: a follower's promise to deny votes for one election timeout
+// after each message from its leader (thesis §4.2.3), and the lease that a leader derives from such
+// promises (thesis §6.4.1). consensus/detail/lease.hpp has the safety argument.
 //
-// Invariant: with `lease_reads`, neither a new term, a restart nor a change of the timeout shortens
-// a promise, and no change of the timeout extends a lease.
+// Invariant: with `lease_reads`, only end_promise() shortens a promise while the process runs, and
+// no change of the timeout extends a lease. Promises are not stored, so a restarted node denies
+// votes for the timeout with which it starts. That covers an earlier promise only if the timeout is
+// not lower than the leader's, so all members must start with the same `election_timeout_min`.
 
 #include <algorithm>
 
@@ -61,12 +63,10 @@ public:
     /// Returns whether a message has arrived from the current leader.
     bool is_established() const noexcept { return established_; }
     instant heard_at() const noexcept { return heard_at_; }
-    /// Returns whether the follower of `leader`, which is 0 if unknown, must deny votes and must
-    /// not campaign.
-    bool denies_votes(instant now, node_id leader, const core::options& options) const noexcept {
+    /// Returns whether this node must deny votes and must not campaign.
+    bool denies_votes(instant now, const core::options& options) const noexcept {
         if (now < promised_until_) return true;
-        return established_ && leader &&
-               now < activity_.alive_at(heard_at_) + promise_length(options);
+        return established_ && now < activity_.alive_at(heard_at_) + promise_length(options);
     }
     /// Returns the end of this node's lease, given the start of its last confirmed heartbeat round.
     instant lease_end(instant round_start, const core::options& options) const noexcept {
@@ -85,6 +85,35 @@ private:
     link_activity activity_;
     instant promised_until_{};  // A promise from an earlier term, or from before the start.
     duration shortest_timeout_, longest_timeout_;
+};
+
+/// The start of a leader's lease. Each term has a new object.
+///
+/// Invariant: the lease starts when a confirmed round was sent. That round began after the last
+/// suspension, and the leader has not sent TimeoutNow.
+class leader_lease {
+public:
+    /// Renews the lease, unless `sent_at` is `never`, which means that the time is unknown.
+    void on_round_confirmed(u64 round, instant sent_at) noexcept {
+        if (round > discarded_upto_ && sent_at != never) start_ = sent_at;
+    }
+    /// Ends the lease. Only a round after `last_round` can renew it.
+    void discard(u64 last_round) noexcept {
+        discarded_upto_ = std::max(discarded_upto_, last_round);
+        start_ = never;
+    }
+    /// Ends the lease for the rest of the term.
+    void revoke() noexcept { discard(~u64{0}); }
+
+    bool has_started() const noexcept { return start_ != never; }
+    instant start() const noexcept {
+        RAFTKIT_ASSERT(has_started());
+        return start_;
+    }
+
+private:
+    instant start_ = never;
+    u64 discarded_upto_ = 0;
 };
 
 }  // namespace detail

@@ -143,7 +143,7 @@ inline void basic_consensus<Unused>::step_aside() noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::step_aside_for(node_id successor) noexcept {
     if (!leads() || !running()) return;
-    let_campaign(*leading(), successor);
+    send_timeout_now(*leading(), successor);
     step_aside();
 }
 

@@ -64,13 +64,12 @@ public:
         share_with_core();
     }
     void on_disconnected(node_id peer) noexcept { others_.disconnected(peer); }
-    /// Handles the transport's report that a peer's process seems to have exited. The peer might
-    /// instead be running behind a firewall and serving reads from a lease. It therefore counts as
-    /// crashed only if it has announced that it uses no leases.
+    /// Handles the transport's report that a peer's process seems to have exited. The report is
+    /// ignored unless the peer's last announcement came from that process.
     void on_process_exit(node_id peer, u64 process) noexcept {
         const core::peer_programs::entry* last = others_.find(peer);
         if (!state_.core || last == nullptr || last->program.process != process) return;
-        if (last->program.takes_no_lease) state_.core->peer_crashed(peer);
+        state_.core->peer_exited(peer, last->program);
     }
     /// Gives the core access to the peers' announced capabilities, but only after the first
     /// announcement has arrived. Until then, the transport may be dropping extension messages, and
