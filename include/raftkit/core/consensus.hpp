@@ -318,7 +318,7 @@ private:
     bool may_vote() const noexcept;
     bool waits_to_bootstrap() const noexcept;
     bool may_acknowledge() const noexcept;
-    void try_join() noexcept;
+    void try_become_founder() noexcept;
     void campaign_now_if_only_voter() noexcept;
     void record_campaign(node_id by) noexcept;
     bool accepts_sender(const envelope& mail) noexcept;
@@ -385,7 +385,7 @@ private:
     void try_commit() noexcept;
     void flush_persist() noexcept;
     void flush_book(persist_batch& batch) noexcept;
-    void flush_fence_and_reset(persist_batch& batch) noexcept;
+    void issue_state_changes(persist_batch& batch) noexcept;
     void flush_apply() noexcept;
     void load_for_apply(index_t limit) noexcept;
     void apply_loaded(error status, std::span<const run> entries) noexcept;
@@ -425,7 +425,8 @@ private:
 
     // consensus/change.hpp
     result<log_id> propose_members(configuration next, bool forced) noexcept;
-    bool can_read(const progress& peer) const noexcept;
+    error check_promotion(const member& listed) noexcept;
+    bool supports_level(const progress& peer) const noexcept;
     void cancel_shipment(progress& each) noexcept;
     void count_failed_loads(progress& each, error status) noexcept;
     void reset_progress(progress& each) noexcept;

@@ -96,3 +96,21 @@ TEST_CASE_FIXTURE(registry_fixture, "a full peer book evicts its oldest unneeded
     CHECK(registry.find({99}) == 0);
     CHECK(registry.book().incarnations.size() == detail::directory_registry::entries_max - 1);
 }
+
+TEST_CASE_FIXTURE(registry_fixture, "a named directory votes until its removal is committed") {
+    configuration outgoing = latest;
+    latest.members.erase(latest.members.begin());
+    CHECK_FALSE(registry.may_vote(who, latest, &outgoing));
+    outgoing.members[0].incarnation = own;
+    CHECK(registry.may_vote(who, latest, &outgoing));
+    CHECK_FALSE(registry.may_vote(who, latest, nullptr));
+}
+
+TEST_CASE_FIXTURE(registry_fixture, "a directory may not ask to found the cluster") {
+    CHECK(registry.may_ask_to_found(who.self, latest));
+    SUBCASE("if it is a newcomer") { registry.mark_newcomer(); }
+    SUBCASE("if it is superseded") { registry.mark_superseded(who.self, {2}); }
+    SUBCASE("if it is a learner") { latest.members[0].role = member_role::learner; }
+    SUBCASE("if a directory is named") { latest.members[0].incarnation = original; }
+    CHECK_FALSE(registry.may_ask_to_found(who.self, latest));
+}

@@ -24,9 +24,10 @@ inline result<log_id> basic_consensus<Unused>::raise_level(const configuration& 
     return propose_members(std::move(next), false);
 }
 
-// The first release would hang up on a list of a higher level, again and again.
+// Returns whether the peer's software supports the feature level of the latest configuration.
+// Version 0.1 would close the connection each time that it received a higher level.
 template <class Unused>
-inline bool basic_consensus<Unused>::can_read(const progress& peer) const noexcept {
+inline bool basic_consensus<Unused>::supports_level(const progress& peer) const noexcept {
     if (programs_ == nullptr || members_.latest().level == 1) return true;
     const about* program = programs_->running_at(peer.id);
     return program != nullptr && can_follow(*program, members_.latest());
@@ -38,12 +39,13 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     if (result<void> may = may_propose(entry_kind::membership, 0); !may) return may.why();
     const configuration& now = members_.latest();
     const leader_state& office = *leading();
-    // One change at a time, and none before an entry of this term is committed: else two leaders
-    // could gather disjoint majorities (known bugs 83, 84).
+    // Only one change runs at a time, and none starts before an entry of this term is committed.
+    // That entry keeps a node with an earlier leader's uncommitted change from being elected.
+    // Without these checks, two leaders could use configurations whose quorums do not overlap.
     if (now.joint || now.index > commit_)
         return error{errc::change_in_progress, 0, "core.change_members"};
     if (commit_ < office.barrier) return error{errc::busy, 0, detail::core_errors.barrier_pending};
-    // Made of a list that is outdated it would undo what came since.
+    // A change that was derived from an outdated configuration would undo the later changes.
     if (next.index != now.index)
         return error{errc::invalid_change, 0, detail::core_errors.stale_configuration,
                      now.index.value};
@@ -57,23 +59,7 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
         }
         const bool promoted = known != nullptr && known->role == member_role::learner &&
                               each.role == member_role::voter;
-        if (!promoted) continue;
-        const progress* learner = peer(each.id);
-        const u64 caught_up = learner != nullptr ? learner->match().value : 0;
-        if (learner == nullptr ||
-            commit_.value - std::min(commit_.value, caught_up) > options_.promotion_lag_max) {
-            return error{errc::busy, 0, detail::core_errors.learner_behind, each.id.value};
-        }
-        // One that died since would count in the quorum that its own promotion needs.
-        if (now_ >= learner->heard_at + options_.election_timeout_min) {
-            return error{errc::busy, 0, detail::core_errors.learner_silent, each.id.value};
-        }
-        // A voter votes under a configuration that names its incarnation. The one that does is
-        // committed, and its learner has it, before it may count: else the old voters could need
-        // the vote of a node that does not know that it may give it.
-        if (known->incarnation == 0 || learner->match() < now.index) {
-            return error{errc::busy, 0, detail::core_errors.learner_without_state, each.id.value};
-        }
+        if (const error why = promoted ? check_promotion(*known) : error{}) return why;
     }
     result<configuration> joint = join(now, std::move(next));
     if (!joint) return joint.why();
@@ -86,12 +72,33 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     return at;
 }
 
+// Returns the reason why a learner of the latest configuration cannot become a voter yet, if any.
+template <class Unused>
+inline error basic_consensus<Unused>::check_promotion(const member& listed) noexcept {
+    const progress* learner = peer(listed.id);
+    const u64 caught_up = learner != nullptr ? learner->match().value : 0;
+    if (learner == nullptr ||
+        commit_.value - std::min(commit_.value, caught_up) > options_.promotion_lag_max) {
+        return {errc::busy, 0, detail::core_errors.learner_behind, listed.id.value};
+    }
+    // A learner that has crashed would be part of the quorum that must commit its promotion.
+    if (now_ >= learner->heard_at + options_.election_timeout_min) {
+        return {errc::busy, 0, detail::core_errors.learner_silent, listed.id.value};
+    }
+    // An added node votes only once its own log names its data directory. The learner must have
+    // stored that configuration, or an election could need a vote that the node may not grant.
+    if (listed.incarnation == 0 || learner->match() < members_.latest().index) {
+        return {errc::busy, 0, detail::core_errors.learner_without_state, listed.id.value};
+    }
+    return {};
+}
+
 // It can store what is proposed now: connected, heard within the shortest timeout, and in reach of
 // our log.
 template <class Unused>
 inline bool basic_consensus<Unused>::answers(const progress& peer) const noexcept {
     return peer.reachable && peer.heard_at + options_.election_timeout_min > now_ &&
-           !peer.is_snapshotting() && !peer.lacks() && can_read(peer);
+           !peer.is_snapshotting() && !peer.lacks() && supports_level(peer);
 }
 
 // A change is in force as soon as it is in the log. Were the voters that answer no majority of the

@@ -28,26 +28,17 @@ inline bool basic_consensus<Unused>::has_entries() const noexcept {
     return log_.base().index && !imported && !waits_to_bootstrap();
 }
 
-// Returns whether this node may vote: it is a founder of the cluster, or the configuration names
-// its data directory (rule M1 in node/README.md).
+// Every vote and every campaign depends on this check. directory_registry.hpp explains the rule.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_vote() const noexcept {
-    const configuration& now = members_.latest();
-    if (directories_.votes_as_founder(who_, now) || directories_.votes_by_name(who_, now))
-        return true;
-    const configuration* before = outgoing_members();
-    return before != nullptr && directories_.votes_by_name(who_, *before);
+    return directories_.may_vote(who_, members_.latest(), outgoing_members());
 }
 
 // Returns whether this node is a would-be founder: it has a bootstrap configuration, but has not
-// completed the cluster's first start (rule M2 in node/README.md). A node that started without a
-// bootstrap configuration is never one. If a configuration in its log lists its id, that
-// configuration refers to an earlier data directory.
+// completed the cluster's first start (rule M2 in node/README.md).
 template <class Unused>
 inline bool basic_consensus<Unused>::waits_to_bootstrap() const noexcept {
-    const configuration& now = members_.latest();
-    return !directories_.is_newcomer() && !may_vote() && now.votes(who_.self) &&
-           now.find(who_.self)->incarnation == 0 && !is_superseded();
+    return !may_vote() && directories_.may_ask_to_found(who_.self, members_.latest());
 }
 
 // Returns whether this node may acknowledge log entries. A node that is still waiting to bootstrap
@@ -66,7 +57,7 @@ inline std::vector<node_id> basic_consensus<Unused>::waits_for() const {
 // Makes this node a founder of the cluster once all other voters have durably recorded its data
 // directory (rule M2 in node/README.md).
 template <class Unused>
-inline void basic_consensus<Unused>::try_join() noexcept {
+inline void basic_consensus<Unused>::try_become_founder() noexcept {
     if (!waits_to_bootstrap() || !bootstrap_.may_found(who_.self, members_.latest(), options_))
         return;
     if (bootstrap_.highest_term() > gate_.term()) become_follower(bootstrap_.highest_term(), {});
@@ -83,7 +74,7 @@ template <class Unused>
 inline void basic_consensus<Unused>::record_campaign(node_id by) noexcept {
     if (options_.founds_cluster || !members_.latest().votes(by)) return;
     bootstrap_.on_campaign_seen();
-    try_join();
+    try_become_founder();
 }
 
 // Gives up bootstrapping the cluster, so that this node waits to be added by a leader. Returns
@@ -134,8 +125,8 @@ inline bool basic_consensus<Unused>::membership_is_current() const noexcept {
 }
 
 // Returns whether to accept a message, given the sender's data directory (rule M3 in
-// node/README.md). A node id is bound to the directory that the configuration names, or else to the
-// first one that this node saw.
+// node/README.md). A node id is bound to the directory in the peer book. Without an entry there,
+// it is bound to the one that the configuration names, or else to the first one that is seen.
 template <class Unused>
 inline bool basic_consensus<Unused>::accepts_sender(const envelope& mail) noexcept {
     // Incarnation 0 means that data directories are not identified, so there is nothing to check.
@@ -239,8 +230,8 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
     introduce asked;
     asked.term = gate_.term();
     // A voter that this node was waiting for may have been removed. No answer would then call
-    // try_join(), so it is called here.
-    if (members_.latest().index <= commit_) try_join();
+    // try_become_founder(), so it is called here.
+    if (members_.latest().index <= commit_) try_become_founder();
     const std::vector<node_id> missing = waits_for();
     for (const node_id each : missing) send_when_durable(each, asked);
     const bool recovers = fence_.up() || snapshots_.needs_install();
@@ -287,7 +278,7 @@ inline void basic_consensus<Unused>::handle_introduction(node_id from,
     if (!waits_to_bootstrap()) return;
     if (*outcome != verdict::registered) return void(forget_first_list());
     if (!members_.latest().votes(from)) return;
-    if (bootstrap_.on_registered(from, who.term, members_.latest())) try_join();
+    if (bootstrap_.on_registered(from, who.term, members_.latest())) try_become_founder();
 }
 
 // Answers a peer's request to record its data directory (rule M5 in node/README.md). The answer

@@ -32,7 +32,7 @@ template <class Unused>
     }
     batch.append = filled.append;
     batch.id = stable_.issue(last);
-    if (gate_.has_changes()) flush_fence_and_reset(batch);
+    if (gate_.has_changes()) issue_state_changes(batch);
 }
 
 // Fills a batch with only the peer book. Its ticket covers no new entry.
@@ -46,8 +46,10 @@ template <class Unused>
     gate_.issue_book_batch(batch.id);
 }
 
+// Tells the durability gate that `batch` carries the current term and vote, and adds the fence and
+// a reset of the log if they have changed.
 template <class Unused>
-[[gnu::noinline]] inline void basic_consensus<Unused>::flush_fence_and_reset(
+[[gnu::noinline]] inline void basic_consensus<Unused>::issue_state_changes(
     persist_batch& batch) noexcept {
     const auto contents = gate_.issue_log_batch(batch.id);
     if (contents.fence) {
@@ -134,7 +136,7 @@ inline void basic_consensus<Unused>::applied(index_t upto) noexcept {
 }
 
 // Returns how many bytes of applied entries may stay in memory. The result is well below
-// `tail_bytes_max`, at which the leader rejects proposals (known bug 41).
+// `tail_bytes_max`, at which the leader rejects proposals.
 template <class Unused>
 inline u64 basic_consensus<Unused>::resident_max() const noexcept {
     return std::min(options_.tail_resident_bytes, options_.tail_bytes_max / 2);

@@ -79,7 +79,7 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
     reply.term = gate_.term();
     const bool kept_by_leader = denies_vote_to(from, asked);
     if (asked.pre) {
-        // A PreVote changes neither the term, the vote nor the timer (known bug 4).
+        // A PreVote changes neither the term, the vote nor the timer.
         reply.granted =
             asked.term > gate_.term() && !kept_by_leader && may_vote() && is_up_to_date(asked.last);
         if (reply.granted) reply.term = asked.term;
@@ -97,7 +97,8 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
         become_follower(asked.term, {});
     }
     reply.term = gate_.term();
-    // Each term has one vote, which goes only to a candidate with an up-to-date log.
+    // Each term has one vote, which goes only to a candidate with an up-to-date log. may_vote()
+    // asks directory_registry, so that a wiped node does not vote again in its predecessor's place.
     const bool free = !gate_.voted_for() || gate_.voted_for() == from;
     const bool follows = role_.template is<follower_state>() && !leader();
     if (free && follows && may_vote() && is_up_to_date(asked.last)) {
@@ -116,14 +117,14 @@ template <class Unused>
 inline void basic_consensus<Unused>::handle_request_vote_reply(node_id from,
                                                                const vote_reply& answer) noexcept {
     candidate_state* running_for = campaigning();
-    // A denial from a later term ends any campaign. It never sets the vote (known bugs 5, 6).
+    // A denial from a later term ends any campaign. It never sets the vote.
     if (!answer.granted && answer.term > gate_.term()) return become_follower(answer.term, {});
     if (running_for == nullptr) return;
     if (answer.pre != running_for->pre || answer.round != running_for->round)
-        return;  // The reply belongs to an earlier campaign (known bug 3).
+        return;  // The reply belongs to an earlier campaign.
     if (!members_.latest().votes(from)) return reject();
     const term_t asked = running_for->pre ? gate_.term().next() : gate_.term();
-    if (answer.granted && answer.term != asked) return reject();  // known bug 2
+    if (answer.granted && answer.term != asked) return reject();
     running_for->votes.cast(from, answer.granted);
     count_votes();
 }
@@ -207,7 +208,7 @@ inline void basic_consensus<Unused>::check_and_append(const append_request& requ
     append_matching(entries, previous.index, request.commit, has_members);
 }
 
-// Skips the entries up to the base, which are committed and therefore match (known bug 56).
+// Skips the entries up to the base, which are committed and therefore match.
 template <class Unused>
 [[gnu::noinline]] inline void basic_consensus<Unused>::append_above_base(
     const append_request& request, const run_view& entries, bool has_members) noexcept {
@@ -236,7 +237,7 @@ template <class Unused>
     const index_t matched = entries.empty() ? previous : entries.last();
     if (!entries.empty() && !store_entries(entries, has_members)) return reject();
     reply_.on_match(matched);
-    // Step 5: advance the commit index, but only over matching entries (known bug 18).
+    // Step 5: advance the commit index, but only over matching entries.
     raise_commit(std::min(commit, matched));
     reply_.schedule_if_advanced(stable_.stable());
     if (!entries.empty() && matched <= stable_.stable()) reply_.schedule();
@@ -244,7 +245,7 @@ template <class Unused>
 }
 
 // Steps 3 and 4: skips the entries that the log has, truncates it at the first conflict, and
-// appends the rest. A delayed request therefore removes nothing (known bug 17). Returns false if
+// appends the rest. A delayed request therefore removes nothing. Returns false if
 // the entries contradict committed ones.
 template <class Unused>
 inline bool basic_consensus<Unused>::store_entries(const run_view& entries,
@@ -267,7 +268,7 @@ template <class Unused>
     }
     if (fresh > entries.last()) return true;  // The log has all of them.
     if (fresh <= last) {
-        // Committed entries are never truncated. Only a faulty leader requests that (known bug 50).
+        // Committed entries are never truncated. Only a faulty leader requests that.
         if (fresh <= commit_ || fresh <= log_.base().index) return false;
         const ticket lent = stable_.issued();
         log_.truncate(fresh, lent);

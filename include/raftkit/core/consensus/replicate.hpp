@@ -238,7 +238,7 @@ inline void basic_consensus<Unused>::reset_progress(progress& each) noexcept {
 template <class Unused>
 inline void basic_consensus<Unused>::flush_peer(leader_state& office, progress& each,
                                                 bool now) noexcept {
-    if (!can_read(each)) [[unlikely]] {
+    if (!supports_level(each)) [[unlikely]] {
         // Exchanged in the middle of a shipment. One that is only disconnected may go on with it.
         const bool connected = programs_->running_at(each.id) != nullptr;
         if (connected) cancel_shipment(each);
@@ -383,7 +383,7 @@ inline void basic_consensus<Unused>::loaded(request_id id, error status,
             each.become_snapshotting();
         each.load_paused = bool(status);  // asked again at the next heartbeat
         count_failed_loads(each, status);
-        if (status || !can_read(each)) return;
+        if (status || !supports_level(each)) return;
         if (is_congested(each.id)) return;  // The entries are read again when the congestion ends.
         if (each.next() <= log_.base().index)
             return;  // compacted while it was read: the log can't say what precedes

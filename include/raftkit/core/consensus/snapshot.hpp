@@ -51,7 +51,7 @@ inline void basic_consensus<Unused>::handle_install_snapshot(node_id from,
         meta->members.members.empty()) {
         return reject();
     }
-    // A snapshot must not contradict a committed entry (known bug 50).
+    // A snapshot must not contradict a committed entry.
     const index_t at = offer.id.at.index;
     const bool known = at >= log_.base().index && at <= commit_;
     if (known && log_.term_at(at) != offer.id.at.term) return reject();
@@ -136,7 +136,7 @@ inline bool basic_consensus<Unused>::lets_fetch(node_id from, term_t term) const
     return running() && term == gate_.term() && members_.latest().find(from) != nullptr;
 }
 
-// A snapshot stores the configuration at its own index, never the latest one (known bug 37).
+// A snapshot stores the configuration at its own index, never the latest one.
 template <class Unused>
 inline result<snapshot_basis> basic_consensus<Unused>::basis_at(index_t at) const noexcept {
     if (at > apply_.applied() || at > stable_.stable() || snapshots_.needs_install())
@@ -245,7 +245,7 @@ inline void basic_consensus<Unused>::snapshot_restored(accepted_install what) no
 template <class Unused>
 inline bool basic_consensus<Unused>::restore_instead(const snapshot_meta* older) noexcept {
     if (!running() || !snapshots_.restores_at_start() || stable_.reset_open()) return false;
-    // The log must contain the snapshot's last entry, with the same term (known bug 55).
+    // The log must contain the snapshot's last entry, with the same term.
     const bool goes_on =
         older == nullptr ? !log_.base().index : log_.terms().contains(older->id.at);
     if (!goes_on) return false;

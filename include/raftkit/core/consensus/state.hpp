@@ -54,7 +54,7 @@ inline basic_consensus<Unused>::basic_consensus(const identity& who, const core:
     announce_members(members_.latest());
     forget_removed();
     if (directories_.forget_unnamed_learners(members_.latest(), who_.self)) book_changed();
-    try_join();
+    try_become_founder();
 }
 
 template <class Unused>
@@ -211,7 +211,8 @@ inline const core::status& basic_consensus<Unused>::status() const noexcept {
         if (s.peer_count == peers_max) break;
         const member* known = members_.latest().find(each.id);
         answering += known != nullptr && votes_incoming(*known) && answers(each);
-        if (known != nullptr && !can_read(each) && programs_->running_at(each.id) != nullptr &&
+        if (known != nullptr && !supports_level(each) &&
+            programs_->running_at(each.id) != nullptr &&
             each.heard_at + options_.election_timeout_min > now_)
             s.needs_upgrade = each.id;
         const u64 lag = s.last.value > each.match().value ? s.last.value - each.match().value : 0;

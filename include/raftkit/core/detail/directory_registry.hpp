@@ -1,11 +1,24 @@
 #pragma once
 // Owns the peer book, which binds each node id to one data directory. Raft assumes that a server
 // never forgets its votes and entries, so a wiped node must not count as the server that it was.
-// The rules M1 to M8 are stated in node/README.md.
+// Each new directory has a random id, the upper bits of the *incarnation* that every message
+// carries. The labels M1 to M8 refer to node/README.md.
 //
 // Invariant: a message never binds an id to another directory, or to an earlier incarnation of the
 // same one. This node's own directory votes only if it founded the cluster, or if a configuration
 // in the log names it.
+//
+// A directory that replaces a wiped one therefore votes only once the log names it:
+//
+// 1. The node grants votes and campaigns only if may_vote() holds. The old configurations that it
+//    replays list its id, but name the earlier directory or none.
+// 2. The node cannot become a founder. The founder's flag was wiped with the book, and
+//    mark_founder() requires that every other voter has registered the new directory. A voter that
+//    knows the earlier one never does, because classify() returns `other_directory`. Only
+//    `first_start_trusted`, with which the operator asserts that the id has never voted, skips this.
+// 3. The peers count no vote or acknowledgement from an `other_directory` either.
+// 4. A leader names the new directory only after the removal of the earlier one is committed. No
+//    quorum then depends on the votes and entries that were lost.
 //
 // The caller persists the book after each change.
 
@@ -50,6 +63,19 @@ public:
 
     // ---- this node's directory
 
+    /// Returns whether this node may grant a vote or campaign (M1). `outgoing` is the previous
+    /// configuration while `latest` may be uncommitted, and null otherwise.
+    bool may_vote(const identity& who, const configuration& latest,
+                  const configuration* outgoing) const noexcept {
+        if (votes_as_founder(who, latest) || votes_by_name(who, latest)) return true;
+        return outgoing != nullptr && votes_by_name(who, *outgoing);
+    }
+    /// Returns whether this directory may ask the other voters to register it as a founder (M2). A
+    /// newcomer may not, because a configuration that lists its id refers to an earlier directory.
+    bool may_ask_to_found(node_id self, const configuration& latest) const noexcept {
+        return !book_.newcomer && !superseded_ && latest.votes(self) &&
+               latest.find(self)->incarnation == 0;
+    }
     /// Returns whether this node may vote as a founder (M1). The `joined` flag alone is no proof,
     /// because version 0.2 also set it on wiped nodes that were replaying old configurations.
     bool votes_as_founder(const identity& who, const configuration& latest) const noexcept {
@@ -62,12 +88,14 @@ public:
         return !superseded_ && self != nullptr && self->incarnation != 0 &&
                same_directory(self->incarnation, who.incarnation);
     }
+    /// Requires that all other voters have registered this directory, or a trusted first start.
     void mark_founder() noexcept {
         RAFTKIT_ASSERT(!book_.newcomer);
         RAFTKIT_ASSERT(!superseded_);
         book_.joined = true;
     }
-    /// Returns whether this directory can no longer found a cluster.
+    /// Returns whether this directory can no longer found a cluster: it started without a bootstrap
+    /// configuration, has discarded that configuration, or has stopped being a voter.
     bool is_newcomer() const noexcept { return book_.newcomer; }
     /// Returns true if the book has changed.
     bool mark_newcomer() noexcept { return !std::exchange(book_.newcomer, true); }
@@ -82,7 +110,8 @@ public:
 
     // ---- the peers' directories
 
-    /// Compares a sender with the directory in the book, or else in the configuration (M3).
+    /// Compares a sender with the directory in the book, or else in the configuration (M3). The
+    /// two agree, because forget_removed() erases a binding that the configuration contradicts.
     sender classify(node_id id, u64 incarnation, const configuration& latest) const noexcept {
         if (id == history_key || is_annotation(incarnation)) return sender::invalid;
         const u64 known = find(id);
