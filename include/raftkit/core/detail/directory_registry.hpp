@@ -15,7 +15,7 @@
 // 2. The node cannot become a founder. The founder's flag was wiped with the book, and
 //    mark_founder() requires that every other voter has registered the new directory. A voter that
 //    knows the earlier one never does, because classify() returns `other_directory`. Only
-//    `first_start_trusted`, with which the operator asserts that the id has never voted, skips this.
+//    `first_start_trusted`, the operator's assurance that the id has never voted, skips this step.
 // 3. The peers count no vote or acknowledgement from an `other_directory` either.
 // 4. A leader names the new directory only after the removal of the earlier one is committed. No
 //    quorum then depends on the votes and entries that were lost.

@@ -1,20 +1,29 @@
 #pragma once
-// The frame: one group commit on disk, atomic, and the whole evidence that the groups before it
-// were durable. Why each field is there is told, with what breaks without it, by
-// storage/wal/README.md. 64 bytes, little-endian, at a sector boundary, then the records of the
-// group:
+// The format of a frame, which stores one group commit atomically, and the nonces that tie a frame
+// to its segment. A frame starts at a sector boundary. This little-endian header of 64 bytes
+// precedes its records (storage/wal/README.md gives the reason for each field):
 //
 //   u32 header_crc (of bytes 4..64) | u32 body_crc (of the records' headers) | u32 bytes
 //   u32 chain | u16 records | u8 kind | u8 flags | u32 durable_delta
 //   u64 number | u64 term | u64 voted_for | u64 last_index | u64 last_term
 //
-// Both checksums are seeded with the nonce of the segment's life and the offset in the file:
-// neither old bytes of a recycled file, nor a copy inside a client's payload, nor a block that the
-// disk put in the wrong place can pass. A header is believed by itself, so that a torn body does
-// not hide it. A payload has its record's own checksum.
+// The header has its own checksum, so it remains usable when the body is torn. Each payload is
+// covered by the checksum of its record.
+//
+// Rule: recovery never accepts a stale frame, although a recycled file is not erased.
+//
+// 1. Both checksums are seeded with the segment's nonce and the frame's offset (place_seed). A
+//    frame with another nonce or offset fails them, as random bytes would. So do a copy of a
+//    frame inside a command, and a block that the disk has misplaced.
+// 2. Every nonce comes from segment_nonce(), which hashes the segment's sequence number. A file is
+//    recycled only under a higher number, so it gets a new nonce. Recovery can discard a segment
+//    whose number is then used again, but that file is deleted and not recycled.
+// 3. The new nonce is durable in the file's first page before the file is renamed to a segment, and
+//    recovery takes the nonce from there.
 
 #include <optional>
 
+#include <raftkit/base/prng.hpp>
 #include <raftkit/core/persist.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -51,6 +60,16 @@ struct frame_header {
     u64 sectors_bytes() const noexcept { return round_up(bytes, sector_bytes); }
 };
 
+/// Returns the nonce of segment `seq`. Clients must not be able to predict `seed`.
+///
+/// The seed is normally the random number that the log generates when it opens. A segment that is
+/// named in advance uses its predecessor's nonce instead, so that recovery can recognize the
+/// segment even if its header is torn. With either seed, `seq` is what makes the nonce new.
+inline u64 segment_nonce(u64 seed, u64 seq) noexcept {
+    u64 mixed = seed + seq * 0xd1342543de82ef95ULL;
+    return prng::scramble(mixed) | 1;
+}
+
 inline u32 place_seed(u64 nonce, u64 offset) noexcept {
     std::byte place[16];
     store_le(place, nonce);
@@ -78,7 +97,8 @@ inline void store_frame_header(std::byte* at, frame_header& header, u64 nonce,
     store_le(at, header.header_crc);
 }
 
-// A header of this life at this place, or nothing. Hostile input is safe.
+/// Returns the header in `from` if it was written with this nonce at this offset, and nothing
+/// otherwise. `from` may contain arbitrary bytes.
 inline std::optional<frame_header> load_frame_header(byte_span from, u64 nonce,
                                                      u64 offset) noexcept {
     if (from.size() < frame_header_bytes) return std::nullopt;

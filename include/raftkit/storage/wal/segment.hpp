@@ -15,7 +15,6 @@
 #include <string>
 #include <string_view>
 
-#include <raftkit/base/prng.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/storage/wal/frame.hpp>
 
@@ -107,13 +106,7 @@ inline std::optional<segment_header> load_segment_header(byte_span from) noexcep
     return header;
 }
 
-// A sequence number names one life of one file, so that a fixed seed repeats no nonce.
-inline u64 segment_nonce(u64 seed, u64 seq) noexcept {
-    u64 mixed = seed + seq * 0xd1342543de82ef95ULL;
-    return prng::scramble(mixed) | 1;
-}
-
-// The nonce follows from the predecessor's: no bytes of a client pass for the copy.
+/// Returns the provisional header of a segment that is named in advance.
 inline segment_header placeholder_after(const segment_header& predecessor, u64 bytes) noexcept {
     segment_header made;
     made.version = placeholder_version;

@@ -49,9 +49,9 @@ public:
         const u64 used = at_.offset + footer_bytes() + frame_header_bytes;
         return header_.bytes > used ? header_.bytes - used : 0;
     }
-    // The next segment is named and the current one sealed; the next header is durable after the
-    // next sync at the latest. Requires: all_durable(). One that was begun is gone on with,
-    // whatever is asked for.
+    /// Names the next segment, gives it a new nonce, and seals the current one. The new header is
+    /// durable after the next sync at the latest. Requires all_durable(). If an earlier call failed
+    /// after naming the segment, this call completes that rotation and ignores its arguments.
     result<void> rotate(const segment_header& checkpoint, u64 frame_bytes) noexcept;
     // A rotation waits in the middle: rotate() ends it.
     bool next_is_named() const noexcept { return next_named_; }
@@ -295,7 +295,7 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
     if (!named) return spoil(named.why());
     if (*named) {
         next_ = next;
-        next_.nonce = placeholder_after(header_, next.bytes).nonce;
+        next_.nonce = segment_nonce(header_.nonce, next.seq);  // Its placeholder has this nonce.
         next_.filled = next_named_ = next_has_placeholder_ = true;
         return enter_next();
     }
