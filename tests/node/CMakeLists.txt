@@ -15,6 +15,22 @@ add_test(NAME node/object_without_snapshots
         "(save|send|receive|restore|store)_job<|sender<|receiver<")
 set_tests_properties(node/object_without_snapshots PROPERTIES LABELS "node;extended")
 
+# The test defines clang's coverage hooks itself, so it cannot be linked with a sanitizer. It is not
+# optimized, because a call must be direct without the optimizer's help.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND TARGET raftkit_tests_main
+        AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    add_executable(raftkit_indirect_calls indirect_calls/count.cpp)
+    target_link_libraries(raftkit_indirect_calls PRIVATE raftkit::raftkit raftkit_tests_main)
+    target_include_directories(raftkit_indirect_calls PRIVATE "${PROJECT_SOURCE_DIR}/tests")
+    target_compile_definitions(raftkit_indirect_calls PRIVATE
+        RAFTKIT_BINARY_DIRECTORY="${PROJECT_BINARY_DIR}")
+    target_compile_options(raftkit_indirect_calls PRIVATE
+        -O0 -fsanitize-coverage=func,trace-pc,indirect-calls)
+    target_link_options(raftkit_indirect_calls PRIVATE -no-pie)
+    add_test(NAME node/indirect_calls COMMAND raftkit_indirect_calls)
+    set_tests_properties(node/indirect_calls PROPERTIES LABELS "node;extended")
+endif()
+
 # One translation unit compiles the standard components, and the others see only declarations.
 file(GLOB parts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/compiled_parts/*.cpp")
 add_executable(raftkit_compiled_parts ${parts})

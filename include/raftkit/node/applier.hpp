@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/clocks.hpp>
@@ -123,11 +124,14 @@ public:
     }
     // Apply context: true if work is left because the slice is over. `clock` null: no slice, no
     // measuring.
+    // Proposals whose `finish` function is `Expected` are completed by a direct call.
+    template <operation::finish_fn Expected = nullptr>
     bool run_step(clock_fn clock, duration slice) noexcept;
     // Both, where the two contexts are one thread.
+    template <operation::finish_fn Expected = nullptr>
     bool step(clock_fn clock, duration slice) noexcept {
         take_staged();
-        return run_step(clock, slice);
+        return run_step<Expected>(clock, slice);
     }
     /// Tells the watches that have missed entries, such as a new one, about the current state. Call
     /// it on the apply thread.
@@ -201,7 +205,9 @@ private:
         }
     };
 
+    template <operation::finish_fn Expected>
     void run(const item& next, clock_fn clock) noexcept;
+    template <operation::finish_fn Expected>
     void apply(const item& next) noexcept;
     bool is_watched() const noexcept { return listeners_ != nullptr && listeners_->has_watches(); }
     void await_replies(const item& next) noexcept {
@@ -244,6 +250,7 @@ operation** applier<Machine>::range(const run_view& entries, bool with_operation
 }
 
 template <class Machine>
+template <operation::finish_fn Expected>
 bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     take_reads();
     serve_reads();
@@ -254,7 +261,7 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     instant now = began;
     while (taken_.next_item < taken_.items.size()) {
         const item& next = taken_.items[taken_.next_item++];
-        run(next, clock);
+        run<Expected>(next, clock);
         serve_reads();
         if (clock == nullptr) continue;
         const instant before = std::exchange(now, clock());
@@ -277,10 +284,11 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
 }
 
 template <class Machine>
+template <operation::finish_fn Expected>
 void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
     const auto time = [clock] { return clock != nullptr ? clock() : instant{}; };
     switch (next.what) {
-        case item::what_t::range: return apply(next);
+        case item::what_t::range: return apply<Expected>(next);
         case item::what_t::capture: {
             const instant began = time();
             capture_now(next);
@@ -312,6 +320,7 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
 }
 
 template <class Machine>
+template <operation::finish_fn Expected>
 void applier<Machine>::apply(const item& next) noexcept {
     const run_view& entries = next.entries;
     if (!failed_) {
@@ -349,7 +358,8 @@ void applier<Machine>::apply(const item& next) noexcept {
             who->finish(*who, {errc::restore_failed, 0, detail::snapshot_errors.replace_incomplete},
                         {});
         } else {
-            who->finish(*who, replies_.refusal_of(at), replies_.reply_of(at));
+            detail::call_expected<Expected>(who->finish, *who, replies_.refusal_of(at),
+                                            replies_.reply_of(at));
         }
     }
 }

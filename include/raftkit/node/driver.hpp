@@ -195,6 +195,10 @@ private:
         using status = detail::status_reporter<notify>;
     };
 
+    static constexpr operation::finish_fn attempt_finish() noexcept {
+        return decltype(requests_.idempotent)::attempt_finish();
+    }
+
     // A host polls an idle group about once a second, when the group has left the CPU's caches.
     // Prefetching lets the cache misses overlap, which poll() would otherwise take one by one.
     void prefetch_if_cold([[maybe_unused]] instant now) const noexcept {
@@ -220,7 +224,7 @@ private:
         // A follower acknowledges entries before it applies any, because its leader is waiting.
         if (more_work_ && !parts_.leads()) (void)run_effects();
         if (std::exchange(parts_.must_publish_status, false)) publish();
-        if (apply_.step(parts_.policies.apply_on)) {
+        if (apply_.template step<attempt_finish()>(parts_.policies.apply_on)) {
             on_apply_progress();
             more_work_ = true;
         }
@@ -455,7 +459,8 @@ private:
     }
 
     void drain_applier() noexcept {
-        while (parts_.queue.has_work()) (void)parts_.queue.step(nullptr, {});
+        while (parts_.queue.has_work())
+            (void)parts_.queue.template step<attempt_finish()>(nullptr, {});
     }
 
     node_status describe() const noexcept {

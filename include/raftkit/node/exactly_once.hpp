@@ -88,6 +88,8 @@ public:
     using image = detail::image_with_section<detail::table_section<Bounds>, image_of<inner>>;
     class restore_writer;
     static constexpr bool takes_request_keys = true;
+    /// The functions of reply_encoding() as constants, so that the node can call them directly.
+    static constexpr detail::reply_codec reply_conversion = conversions::codec;
 
     exactly_once() = default;
     /// Wraps `machine`. The conversion is implicit, so that open() accepts the plain state machine.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/io/detail/known_thread.hpp>
 #include <raftkit/io/waker.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/port/events.hpp>
@@ -86,6 +87,15 @@ public:
         if (submitted_.load(std::memory_order_relaxed) == nullptr) return nullptr;
         return submitted_.exchange(nullptr, std::memory_order_acquire);
     }
+    /// Records that no event loop reads this mailbox any more, and returns the submitted requests.
+    /// If a request is not among them, its submitter sees is_abandoned(). Both are thread-safe.
+    operation* abandon() noexcept {
+        abandoned_.store(true, std::memory_order_seq_cst);
+        return submitted_.exchange(nullptr, std::memory_order_seq_cst);
+    }
+    bool is_abandoned() const noexcept { return abandoned_.load(std::memory_order_seq_cst); }
+    /// Returns the thread of the drive::loop that reads this mailbox. Other drives do not set it.
+    detail::known_thread& reader() noexcept { return reader_; }
     bool take_nudge() noexcept {
         return nudged_.load(std::memory_order_relaxed) && nudged_.exchange(false);
     }
@@ -124,7 +134,9 @@ private:
     std::mutex guard_;
     detail::lean_vector<event> inbound_;
     std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};
+    std::atomic<bool> abandoned_{false};
     std::atomic<operation*> submitted_{nullptr};
+    detail::known_thread reader_;
     waker waker_;
     void (*on_wake_)(void*) noexcept = nullptr;
     void* on_wake_context_ = nullptr;

@@ -18,14 +18,18 @@ RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) 
     const bool needs_request_id = deduplicates && kind == operation::kind::propose;
     request.what = needs_request_id ? operation::kind::propose_once : kind;
     inbox->submit(request);
-    calls->reject_if_stopped(*this);
+    if (inbox->is_abandoned()) calls->reject_if_stopped(*this);
+}
+
+RAFTKIT_INLINE bool host_base::on_loop() noexcept {
+    return inbox->reader().may_be_current() && calls->on_loop(*this);
 }
 
 // Polls the status instead of submitting a request, so the limit holds even if the event loop is
 // waiting for a lock that the caller holds.
 RAFTKIT_INLINE void host_base::wait_until_current() noexcept {
     using node_readiness::state;
-    if (calls->on_loop(*this)) return;
+    if (on_loop()) return;
     const instant deadline = monotonic_now() + seconds(5);
     for (;; sleep_until(monotonic_now() + milliseconds(1))) {
         const state now = status().readiness;

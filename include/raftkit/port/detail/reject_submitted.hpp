@@ -49,7 +49,7 @@ private:
 
 /// Fails the requests in a mailbox that no event loop reads any more. Thread-safe.
 inline void reject_submitted(mailbox& inbox, const char* where) noexcept {
-    for (operation* next = inbox.take_submitted(); next != nullptr;)
+    for (operation* next = inbox.abandon(); next != nullptr;)
         rejection_frame::reject(*std::exchange(next, next->next), where);
 }
 

@@ -16,7 +16,7 @@ template <class Applier>
 class apply_scheduler : private operation {
 public:
     apply_scheduler(node_state& state, Applier& applier) noexcept
-        : operation(&run_on_executor), state_(state), applier_(applier) {}
+        : state_(state), applier_(applier) {}
 
     /// Returns true while a step is running on the executor's thread.
     bool is_running() const noexcept { return running_; }
@@ -27,11 +27,14 @@ public:
 
     /// Lets the applier apply the next committed entries if it has work, either on this thread or
     /// as a job on `executor`. Returns true only if such a step ran on this thread.
+    /// Proposals whose `finish` function is `Expected` are completed by a direct call.
+    template <operation::finish_fn Expected>
     bool step(auto& executor) noexcept {
         if (!is_due()) return false;
         if (detail::applies_in_poll(executor)) {
             if (unfinished_ && slice_used_) return false;
-            unfinished_ = applier_.step(state_.clocks.monotonic, state_.options.apply_slice);
+            unfinished_ = applier_.template step<Expected>(state_.clocks.monotonic,
+                                                           state_.options.apply_slice);
             slice_used_ = unfinished_;
             return true;
         }
@@ -39,6 +42,7 @@ public:
         unfinished_ = false;
         job_slice_ = state_.options.apply_slice;
         applier_.take_staged();
+        finish = &run_on_executor<Expected>;
         executor.run(static_cast<operation&>(*this));
         return false;
     }
@@ -51,10 +55,11 @@ public:
     }
 
 private:
+    template <operation::finish_fn Expected>
     static void run_on_executor(operation& job, error, byte_span) noexcept {
         auto& self = static_cast<apply_scheduler&>(job);
-        self.job_unfinished_ =
-            self.applier_.run_step(self.state_.clocks.monotonic, self.job_slice_);
+        self.job_unfinished_ = self.applier_.template run_step<Expected>(
+            self.state_.clocks.monotonic, self.job_slice_);
         self.state_.port().post(applied{self.applier_.applied(), {}});
     }
 

@@ -68,11 +68,15 @@ struct node_state {
 
     /// Completes `request`. Its callback runs later, in order, on the thread that applies entries.
     void complete(operation& request, error status, buffer reply = {}) noexcept {
+        count_completion(request, status);
+        queue_completion(*this, request, status, std::move(reply));
+    }
+    /// Does the bookkeeping of complete(). The caller must pass `request` to the applier.
+    void count_completion(const operation& request, error status) noexcept {
         RAFTKIT_ASSERT(operations > 0);
         --operations;
         if (status.code == errc::outcome_unknown && request.deadline <= now) ++expired_writes;
         must_publish_status |= changes_status(request.what);
-        queue_completion(*this, request, status, std::move(reply));
     }
     auto completer() noexcept {
         return [this](operation& request, error status) { complete(request, status); };

@@ -110,8 +110,7 @@ struct result_waiter {
 template <class Call, class... Arguments>
 call_result<Call> run_blocking(host_base& host, duration timeout, Arguments&&... arguments) {
     if (!host.process.is_current()) return error{errc::stopped, 0, node_errors.forked};
-    if (host.calls->on_loop(host))
-        return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
+    if (host.on_loop()) return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
     result_waiter<call_result<Call>> waiter;
     running_call<Call, decltype(waiter)&> call(waiter, std::forward<Arguments>(arguments)...);
     call.start(host, timeout);

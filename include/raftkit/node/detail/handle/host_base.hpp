@@ -33,6 +33,8 @@ struct host_calls {
 struct host_base {
     // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
     void submit(operation& request, operation::kind kind) noexcept;
+    // Returns true if the caller runs on the node's event loop. Thread-safe.
+    bool on_loop() noexcept;
     // Waits for a limited time until the node has caught up with a leader. Thread-safe.
     void wait_until_current() noexcept;
     node_status status() noexcept { return calls->status(*this); }

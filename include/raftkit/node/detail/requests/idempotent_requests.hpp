@@ -10,6 +10,7 @@
 // Invariant: once an attempt has been sent, only the session table can establish whether the
 // request was executed. Every other failure then becomes `outcome_unknown`. Event loop only.
 
+#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
@@ -18,16 +19,20 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-template <class Machine, class Proposer, class Peers, class Levels, class Notify>
+/// `Types` names the types of the objects that the constructor receives (see driver.hpp).
+template <class Types, class Proposer>
 class idempotent_requests
-    : public request_forwarder<Proposer, Peers,
-                               idempotent_requests<Machine, Proposer, Peers, Levels, Notify>> {
+    : public request_forwarder<typename Types::machine, Proposer, typename Types::peers,
+                               idempotent_requests<Types, Proposer>> {
 public:
-    idempotent_requests(node_state& state, Machine& machine, Proposer& proposer, Peers& peers,
-                        Levels& levels, Notify notify) noexcept
+    idempotent_requests(node_state& state, typename Types::machine& machine,
+                        typename Types::applier& applier, Proposer& proposer,
+                        typename Types::peers& peers, typename Types::levels& levels,
+                        typename Types::notify notify) noexcept
         : idempotent_requests::request_forwarder(state, proposer, peers, *this),
           state_(state),
           machine_(machine),
+          applier_(applier),
           proposer_(proposer),
           levels_(levels),
           notify_(notify) {}
@@ -184,6 +189,12 @@ private:
         return *std::exchange(request.submitted, nullptr);
     }
 
+    void complete_decided(open_request& request) noexcept {
+        proposal& submitted = release(request);
+        state_.count_completion(submitted, request.status);
+        applier_.finish(submitted, request.status, std::move(request.reply));
+    }
+
     void record_response(u64 number, const open_request& request) noexcept {
         responses_.add_sample(state_.now - request.forwarded_at, state_.options);
         last_answered_ = number;
@@ -212,7 +223,7 @@ private:
         const configuration& members = state_.core->members();
         const instant deadline = request.submitted->deadline;
         if (request.decided_at && request.decided_at <= state_.core->applied())
-            return state_.complete(release(request), request.status, std::move(request.reply));
+            return complete_decided(request);
         if (request.submitted->cancel_asked.load(std::memory_order_relaxed))
             return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
         if (deadline <= state_.now) {
@@ -289,7 +300,8 @@ private:
             // The leader validates typed commands too, but its rejection of a forwarded attempt
             // could be reported only as `outcome_unknown`.
             if (state_.check_command != nullptr && !id.settles) {
-                const error why = state_.check_command(command, state_.core->members().commands);
+                const error why = call_expected<command_check_of<typename Types::machine>>(
+                    state_.check_command, command, state_.core->members().commands);
                 if (why) return fail(request, why);
             }
             forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
@@ -328,10 +340,11 @@ private:
     }
 
     node_state& state_;
-    Machine& machine_;
+    typename Types::machine& machine_;
+    typename Types::applier& applier_;
     Proposer& proposer_;
-    Levels& levels_;
-    Notify notify_;
+    typename Types::levels& levels_;
+    typename Types::notify notify_;
     ring<open_request> open_;  // Indexed by the request number that results carry.
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.

@@ -5,6 +5,7 @@
 // Invariant: a request that the proposer rejects was not executed and never will be, so a proposal
 // is never rejected with `timed_out` or `cancelled`. Event loop only.
 
+#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/detail/requests/clock_writer.hpp>
@@ -17,8 +18,9 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 /// `MayFrame` is false if the state machine can never take request ids. Commands then never need
-/// the header (frame) that carries such an id.
-template <class Admission, bool MayFrame>
+/// the header (frame) that carries such an id. `Machine` lets the proposer call the state machine's
+/// command validator directly.
+template <class Admission, bool MayFrame, class Machine = void>
 class proposer {
 public:
     proposer(node_state& state, Admission& admission, requests& waiting) noexcept
@@ -241,7 +243,8 @@ private:
         if (!state_.leads()) return true;  // The core rejects the command with `not_leader`.
         error why;
         if (state_.check_command != nullptr)
-            why = state_.check_command(command, state_.agreed_commands);
+            why = call_expected<command_check_of<Machine>>(state_.check_command, command,
+                                                           state_.agreed_commands);
         if (why && state_.awaits_agreement)
             why = {errc::not_started, 0, service_errors.agreement_pending};
         if (is_replaying) why = {errc::not_started, 0, node_errors.recovering};
@@ -264,7 +267,8 @@ private:
 
     i64 timestamp() const noexcept {
         const bool wanted = state_.options.stamp_time || state_.machine_needs_time;
-        return wanted && state_.clocks.unix_ns != nullptr ? state_.clocks.unix_ns() : 0;
+        if (!wanted || state_.clocks.unix_ns == nullptr) return 0;
+        return call_expected<&unix_ns>(state_.clocks.unix_ns);
     }
     // The session table needs a timestamp on every entry to expire sessions. Unless the node
     // timestamps commands anyway, one clock reading per event-loop iteration is precise enough.

@@ -10,6 +10,7 @@
 
 #include <string>
 
+#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/core/note.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
@@ -28,12 +29,22 @@ constexpr bool is_table_decision(error status) noexcept {
            (code == errc::outcome_unknown && status.detail == u64(errc::stale_session));
 }
 
-template <class Proposer, class Peers, class Listener>
+/// The reply codec of `Machine`. Its functions are null unless they are known at compile time.
+template <class Machine>
+inline constexpr reply_codec static_reply_codec{};
+template <class Machine>
+    requires requires { Machine::reply_conversion; }
+inline constexpr reply_codec static_reply_codec<Machine> = Machine::reply_conversion;
+
+template <class Machine, class Proposer, class Peers, class Listener>
 class request_forwarder {
 public:
     request_forwarder(node_state& state, Proposer& proposer, Peers& peers,
                       Listener& listener) noexcept
         : state_(state), proposer_(proposer), peers_(peers), listener_(listener) {}
+
+    /// Returns the `finish` function of all attempts, so that the applier can call it directly.
+    static constexpr operation::finish_fn attempt_finish() noexcept { return &on_applied; }
 
     void send(node_id leader, u64 number, byte_span frame, byte_span command,
               instant deadline) noexcept {
@@ -77,7 +88,9 @@ public:
         std::string converted;
         if (state_.reply_converter != nullptr && !status) {
             converted = as_text(reply);
-            if (!state_.reply_converter->to_local(converted)) status = reply_has_pointer;
+            if (!call_expected<expected_codec.to_local>(state_.reply_converter->to_local,
+                                                        converted))
+                status = reply_has_pointer;
             reply = status ? byte_span() : as_bytes(converted);
         }
         listener_.on_attempt_result(from, message.number, status, message.index, reply, false);
@@ -87,6 +100,8 @@ protected:
     bool applies_inline_ = true;  // Entries are applied on the event loop.
 
 private:
+    static constexpr reply_codec expected_codec = static_reply_codec<Machine>;
+
     struct attempt : operation {
         request_forwarder* owner = nullptr;
         node_id from;
@@ -148,7 +163,9 @@ private:
         std::string converted;
         if (state_.reply_converter != nullptr && !status) {
             converted = as_text(reply);
-            if (!state_.reply_converter->to_portable(converted)) status = reply_has_pointer;
+            if (!call_expected<expected_codec.to_portable>(state_.reply_converter->to_portable,
+                                                           converted))
+                status = reply_has_pointer;
             reply = status ? byte_span() : as_bytes(converted);
         }
         const bool fits = reply.size() <= core::passed_bytes_max;

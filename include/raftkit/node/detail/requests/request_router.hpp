@@ -16,6 +16,7 @@ namespace detail {
 /// Takes the place of idempotent_requests if the state machine cannot take request ids.
 struct no_idempotent_requests {
     explicit no_idempotent_requests(auto&&...) noexcept {}
+    static constexpr operation::finish_fn attempt_finish() noexcept { return nullptr; }
     static void start(prng&, bool) noexcept {}
     static void on_forwarded_request(node_id, bool, const core::pass_ask&) noexcept {}
     static void on_forwarded_reply(node_id, const core::pass_tell&) noexcept {}
@@ -32,9 +33,9 @@ template <class Types>
 class request_router {
     using machine_type = typename Types::machine;
     using peers_type = typename Types::peers;
-    using proposer_type = proposer<typename Types::admission, maybe_keyed<machine_type>>;
-    using idempotent_type = idempotent_requests<machine_type, proposer_type, peers_type,
-                                                typename Types::levels, typename Types::notify>;
+    using proposer_type =
+        proposer<typename Types::admission, maybe_keyed<machine_type>, machine_type>;
+    using idempotent_type = idempotent_requests<Types, proposer_type>;
 
 public:
     request_router(node_state& state, machine_type& machine, typename Types::applier& applier,
@@ -44,7 +45,7 @@ public:
                    typename Types::notify notify) noexcept
         : proposals(state, admission, waiting),
           reads(state, applier, peers, waiting),
-          idempotent(state, machine, proposals, peers, duties, notify),
+          idempotent(state, machine, applier, proposals, peers, duties, notify),
           state_(state),
           applier_(applier),
           apply_(apply),

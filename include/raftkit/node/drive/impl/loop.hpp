@@ -121,6 +121,7 @@ template <class Node>
 void loop<Node>::run_here() noexcept {
     RAFTKIT_ASSERT(open_);
     const loop* const outer = std::exchange(runs_, this);
+    node_.inbox().reader().set_to_current();
     while (!node_.closed()) turn();
     ended_.store(true, std::memory_order_seq_cst);
     refuse_late();  // in the same place: who is refused may call stop(), too
