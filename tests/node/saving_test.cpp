@@ -389,6 +389,23 @@ TEST_CASE("a save keeps to its pace beside writes, which do not wait for it") {
     CHECK(slowest <= milliseconds(2));
 }
 
+TEST_CASE("a restart does not wait for the adaptive throttle beside a busy log") {
+    tuned c(3, [](node_options& options) { options.snapshot_chunk_bytes = 4096; });
+    c.start_all();
+    c.elect();
+    c.set_many(4000);
+    const u64 follower = c.follower();
+    c.save(follower);
+    c.at(follower).work.closed = true;
+    REQUIRE(c.start(follower));
+    c.node(follower).policies().throttle.busy_bytes_per_second = 64U << 10;
+    REQUIRE_FALSE(c.set(1, 1));
+    REQUIRE(c.run_until([&] { return c.status(follower).last == c.status(c.leader()).last; }));
+    REQUIRE(c.values(follower).empty());
+    c.at(follower).work.open();
+    CHECK(c.run_until([&] { return c.values(follower).size() == 4000; }, milliseconds(40)));
+}
+
 TEST_CASE("a node without a snapshot store can't be asked for a snapshot") {
     CHECK(saves<keeping<memory_snapshots>>);
     CHECK_FALSE(saves<keeping<no_snapshots>>);

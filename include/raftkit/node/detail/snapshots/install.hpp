@@ -590,8 +590,11 @@ private:
         }
         if (const snapshot_move* tracked = shared_.progress.find(bulk_use::restore))
             shared_.progress.update(bulk_use::restore, tracked->bytes + job_->bytes);
+        // The node serves nothing until it has loaded its snapshot, so that job does not yield to
+        // the log. A fixed limit that the application has chosen still applies.
+        const bool urgent = at_startup_ && detail::adapts_to_log_latency(parts_.policies.throttle);
         if (phase_ == restore_phase::destroying_writer || !job_->filled())
-            return shared_.run_throttled(*job_);
+            return urgent ? shared_.run_now(*job_) : shared_.run_throttled(*job_);
         if (at_startup_) return commit_restore();
         receiver_.restore_ended({}, shared_.actions);
         if (in_place()) commit_restore();  // The core allowed an in-place restore before it began.
