@@ -49,21 +49,22 @@ public:
     /// closed or removed, with `not_found` if the options reopen a group that is not stored, with
     /// `not_member` if members() names a group that was removed from this host, with `foreign` if
     /// join() names another cluster than the stored one, and with `corrupt`, `io` or `stopped`.
-    template <class Machine>
+    template <detail::movable_machine Machine>
     result<replicated<Machine>> open(const group_options& options, Machine machine = {}) {
-        if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
-        return detail::handle_of<Machine>(detail::open_group(loop_, options, machine));
+        return open_replica<Machine>(options, machine);
     }
     /// Opens a group with the options, policies, preset and snapshot store that
     /// group_options::with() returned. A custom store needs <raftkit/groups_custom.hpp>.
-    template <class Machine, class... Chosen>
+    template <detail::movable_machine Machine, class... Chosen>
     result<replicated<Machine>> open(detail::group_options_with<Chosen...> with,
                                      Machine machine = {}) {
-        if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
-        const auto open_with = [&](Chosen&... chosen) {
-            return detail::open_group(loop_, with.options, machine, chosen...);
-        };
-        return detail::handle_of<Machine>(std::apply(open_with, with.chosen));
+        return open_replica<Machine>(with, machine);
+    }
+    /// Opens a group with a state machine that cannot be moved, as raftkit::open() does. `options`
+    /// is a group_options or the result of with().
+    template <detail::immovable Machine, class Options>
+    result<replicated<Machine>> open(Options options, detail::pinned<Machine> machine = {}) {
+        return open_replica<Machine>(options, machine);
     }
 
     /// Returns the groups that are open or stored, ordered by id.
@@ -97,6 +98,22 @@ public:
     void stop() noexcept;
 
 private:
+    template <class Machine, class... Chosen>
+    result<replicated<Machine>> open_replica(const group_options& options,
+                                             detail::movable_form<Machine>& machine,
+                                             Chosen&... chosen) {
+        if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
+        return detail::handle_of<Machine>(detail::open_group(loop_, options, machine, chosen...));
+    }
+    template <class Machine, class... Chosen>
+    result<replicated<Machine>> open_replica(detail::group_options_with<Chosen...>& with,
+                                             detail::movable_form<Machine>& machine) {
+        const auto open_with = [&](Chosen&... chosen) {
+            return open_replica<Machine>(with.options, machine, chosen...);
+        };
+        return std::apply(open_with, with.chosen);
+    }
+
     std::shared_ptr<drive::shared_loop> loop_;
     detail::owning_process process_;
 };

@@ -9,6 +9,7 @@
 #endif
 #define RAFTKIT_IMPL
 #include <raftkit/impl/open_compiled.hpp>
+#include <raftkit/io/detail/suspendable_call.hpp>
 #include <raftkit/open.hpp>
 #include <raftkit/policy/impl/execute.hpp>
 #include <raftkit/policy/impl/thread_executor.hpp>

@@ -56,6 +56,23 @@ result<replicated<Machine>> handle_of(result<host_base*> host) {
     return replicated<Machine>(**host);
 }
 
+template <class Machine, class Policies, class Components>
+result<host_base*> open_with_components(options_with<Policies, Components>& chosen,
+                                        Machine& machine) {
+    if constexpr (std::is_same_v<Components, open_components<>>) {
+        return detail::open_single_node(chosen.options, machine, chosen.policies);
+    } else if constexpr (requires { sizeof(typed_host<Machine>); }) {
+        return typed_host<Machine>::open(chosen.options, machine, chosen.policies,
+                                         chosen.components);
+    } else {
+        static_assert(
+            sizeof(Machine) == 0,
+            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with TLS or a custom "
+            "Storage, Transport or SnapshotStore needs #include <raftkit/open_custom.hpp>");
+        return error{errc::invalid_option};
+    }
+}
+
 }  // namespace detail
 
 /// Starts one node of a durable, replicated `Machine`, and returns its handle. The node keeps its
@@ -69,7 +86,7 @@ result<replicated<Machine>> handle_of(result<host_base*> host) {
 /// Fails with `invalid_option` for a bad option or address, with `busy` if another node uses the
 /// directory, with `foreign` if the directory belongs to another node or cluster, and with
 /// `corrupt`, `incompatible`, `not_found`, `io` or `no_space`. See docs/reference/open.md.
-template <class Machine, class Policies = default_policies>
+template <detail::movable_machine Machine, class Policies = default_policies>
 result<replicated<Machine>> open(open_options options, Machine machine = {},
                                  Policies policies = {}) {
     return detail::handle_of<Machine>(detail::open_single_node(options, machine, policies));
@@ -78,22 +95,22 @@ result<replicated<Machine>> open(open_options options, Machine machine = {},
 /// Starts a node as open(options, machine, policies) does, with the options, policies and
 /// components that open_options::with() returned. The unnamed `int` template parameter keeps the
 /// expression `&open<Machine, Policies>` unambiguous.
-template <class Machine, int = 0, class Policies, class Components>
+template <detail::movable_machine Machine, int = 0, class Policies, class Components>
 result<replicated<Machine>> open(detail::options_with<Policies, Components> chosen,
                                  Machine machine = {}) {
-    using typed_host = detail::typed_host<Machine>;
-    if constexpr (std::is_same_v<Components, detail::open_components<>>) {
-        return detail::handle_of<Machine>(
-            detail::open_single_node(chosen.options, machine, chosen.policies));
-    } else if constexpr (requires { sizeof(typed_host); }) {
-        return detail::handle_of<Machine>(
-            typed_host::open(chosen.options, machine, chosen.policies, chosen.components));
+    return detail::handle_of<Machine>(detail::open_with_components(chosen, machine));
+}
+
+/// Starts a node with a state machine that cannot be moved, for example because it has a mutex.
+/// `options` is an open_options or the result of with(). The state machine is default-constructed,
+/// or constructed from `{std::in_place, arguments...}`.
+template <detail::immovable Machine, class Options>
+result<replicated<Machine>> open(Options options, detail::pinned<Machine> machine = {}) {
+    if constexpr (std::is_base_of_v<open_options, Options>) {
+        default_policies policies{};
+        return detail::handle_of<Machine>(detail::open_single_node(options, machine, policies));
     } else {
-        static_assert(
-            sizeof(Machine) == 0,
-            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with TLS or a custom "
-            "Storage, Transport or SnapshotStore needs #include <raftkit/open_custom.hpp>");
-        return error{errc::invalid_option};
+        return detail::handle_of<Machine>(detail::open_with_components(options, machine));
     }
 }
 

@@ -19,125 +19,18 @@
 
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
+#include <raftkit/node/detail/machines/wrapper.hpp>
 #include <raftkit/typed/command_set.hpp>
-#include <raftkit/typed/detail/schemas.hpp>
+#include <raftkit/typed/detail/serialized_snapshots.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-RAFTKIT_WARNING(large_state_by_value,
-                "`restore` takes a state of more than 1 MiB by value, which can overflow the stack "
-                "when a snapshot is loaded. Declare it as `restore(State&&)`");
 RAFTKIT_WARNING(
     unused_version_of,
     "the node ignores `version_of` unless it is declared as `static u32 version_of(const "
     "Command&)` for a type in the `command_set`; see docs/guides/services.md");
-
-// Provides the snapshots of a typed state machine whose snapshot() returns a copy of its state.
-template <class Machine>
-class serialized_snapshots : public typed_schema_of<Machine> {
-    static_assert(
-        requires(Machine& machine) { machine.restore(std::as_const(machine).snapshot()); },
-        "raftkit: a typed state machine needs `State snapshot() const` and `void "
-        "restore(State&&)`, or else `capture` and `restore` as a full state machine has them; see "
-        "docs/guides/services.md");
-    static_assert(diagnose_machine_extras<Machine>::checked);
-    static_assert(check_members_with_snapshot<Machine, true, writes_copies<Machine>>());
-    using state = simple_copy_of<Machine>;
-    using serializer = serializer_of<Machine>;
-
-public:
-    static constexpr u32 commands = commands_of<Machine>;
-    /// True if equal states give equal bytes, so that a simulation can compare snapshots exactly.
-    static constexpr bool has_canonical_snapshots = std::is_same_v<serializer, typed::binary>;
-
-    serialized_snapshots() = default;
-    explicit serialized_snapshots(Machine machine) : machine_(std::move(machine)) {}
-
-    result<simple_image> capture() const {
-        return simple_image(owned_copy(calls<state>, new state(machine_.snapshot())));
-    }
-    result<simple_restore_writer> restore([[maybe_unused]] const snapshot_meta& of) {
-        const copy_calls* chosen = &calls<state>;
-        if constexpr (lists_snapshot_schemas<Machine>) {
-            if (!of.schema) return error{errc::incompatible, 0, service_errors.schema_not_given};
-            if (*of.schema != Machine::schema)
-                chosen = calls_for(*of.schema, typename Machine::snapshot_schemas{});
-            if (chosen == nullptr)
-                return error{errc::incompatible, 0, snapshot_errors.unsupported_schema, *of.schema};
-        }
-        return simple_restore_writer(&machine_, *chosen);
-    }
-    void on_membership(log_id at, const configuration& now)
-        requires receives_membership<Machine>
-    {
-        machine_.on_membership(at, now);
-    }
-    u64 digest() const noexcept
-        requires digesting_machine<Machine>
-    {
-        return machine_.digest();
-    }
-    const Machine& machine() const noexcept { return machine_; }
-
-protected:
-    Machine& mutable_machine() noexcept { return machine_; }
-
-private:
-    static result<void> write(const void* copy, byte_sink& into) {
-        const state& value = *static_cast<const state*>(copy);
-        // The log is compacted after a snapshot, so one that cannot be restored must not be saved.
-        constexpr bool has_check = requires { serializer::check(value); };
-        if constexpr (has_check) {
-            if (result<void> restorable = serializer::check(value); !restorable) return restorable;
-        }
-        into.bytes().resize(serializer::size(value));
-        serializer::encode(value, into.bytes());
-        if constexpr (has_check) return {};
-        scratch<state> decoded;
-        return serializer::decode(byte_span(into.bytes()), *decoded).why();
-    }
-    // The caller owns `copy`, even after a failure.
-    template <class State>
-    static error read(byte_source& from, void*& copy) {
-        copy = new State{};
-        return serializer::decode(from.read(from.left()), *static_cast<State*>(copy)).why();
-    }
-    template <class State>
-    static void install(void* machine, void* copy) {
-        static_assert(
-            requires(Machine& target) { target.restore(std::declval<State>()); },
-            "raftkit: the state machine lacks `restore(State&&)` for a type in its "
-            "`snapshot_schemas`; see docs/guides/services.md");
-        constexpr bool by_value =
-            requires { static_cast<void (Machine::*)(State)>(&Machine::restore); };
-        warn_if<large_state_by_value, Machine, (by_value && sizeof(State) > 1U << 20)>();
-        static_cast<Machine*>(machine)->restore(std::move(*static_cast<State*>(copy)));
-    }
-    template <class State>
-    static void destroy(void* copy) noexcept {
-        delete static_cast<State*>(copy);
-    }
-    template <class State>
-    static constexpr copy_calls calls{std::is_same_v<State, state> ? &write : nullptr, &read<State>,
-                                      &install<State>, &destroy<State>};
-
-    template <class... Entries>
-    static const copy_calls* calls_for([[maybe_unused]] u32 written,
-                                       typed::schemas<Entries...>) noexcept {
-        static_assert(((Entries::value != Machine::schema &&
-                        typed::schemas<Entries...>::count(Entries::value) == 1) &&
-                       ...),
-                      "raftkit: `snapshot_schemas` must list each schema only once, and must not "
-                      "list the `schema` that the state machine writes");
-        const copy_calls* found = nullptr;
-        ((found = Entries::value == written ? &calls<typename Entries::type> : found), ...);
-        return found;
-    }
-
-    Machine machine_;
-};
 
 // Provides the snapshots of a typed state machine that has `capture` and `restore`. Inheritance
 // also exposes its optional members, such as `capture_delta` and `durable_index`, to the node.
@@ -152,6 +45,32 @@ public:
 
 protected:
     Machine& mutable_machine() noexcept { return *this; }
+};
+
+// Wraps a state machine from which a movable class cannot be derived.
+template <class Machine>
+    requires(std::is_final_v<Machine> || immovable<Machine>)
+class streamed_snapshots<Machine>
+    : public machine_wrapper<Machine, Machine, movable_form<Machine>> {
+    static_assert(check_members_with_capture<Machine>());
+
+public:
+    using machine_wrapper<Machine, Machine, movable_form<Machine>>::machine_wrapper;
+
+    auto capture() { return mutable_machine().capture(); }
+    auto capture_delta(const image_of<Machine>& since)
+        requires captures_deltas<Machine>
+    {
+        return mutable_machine().capture_delta(since);
+    }
+    auto restore(const snapshot_meta& of)
+        requires need::machine_restores<Machine>
+    {
+        return mutable_machine().restore(of);
+    }
+
+protected:
+    Machine& mutable_machine() noexcept { return this->inner_; }
 };
 
 template <class Machine>
@@ -206,6 +125,9 @@ class typed_adapter : public typed_snapshots<Machine> {
                   "newest version in its `command_set`; see docs/guides/services.md");
     static_assert(
         detail::check_version_of<Machine>(static_cast<typename Machine::command_set*>(nullptr)));
+    static_assert(!selects_fork<Machine> || !need::machine_captures<Machine>,
+                  "raftkit: typed::forked needs `snapshot`. A `capture` can return a fork_image "
+                  "instead; see docs/guides/snapshots.md");
 
 public:
     static constexpr command_check check_command = &check_typed_command<Machine>;
@@ -214,7 +136,8 @@ public:
                                       static_cast<typename Machine::command_set*>(nullptr));
 
     typed_adapter() = default;
-    explicit typed_adapter(Machine machine) : typed_snapshots<Machine>(std::move(machine)) {}
+    explicit typed_adapter(movable_form<Machine> machine)
+        : typed_snapshots<Machine>(std::move(machine)) {}
 
     result<void> apply(const command& entry, reply_sink& replies) {
         const auto execute = [&]<class Command>(const Command& typed, u32) {

@@ -1,5 +1,6 @@
 // expect: raftkit: the state machine's `snapshot` returns a type Copy other than std::string, so
-// expect: the state machine needs `static result<void> write(const Copy&, byte_sink&)`; see
+// expect: the state machine needs `using serializer = typed::binary` or
+// expect: `static result<void> write(const Copy&, byte_sink&)`; see
 // expect: docs/guides/state-machines.md
 #include <raftkit/node/simple_machine.hpp>
 

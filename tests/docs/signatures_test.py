@@ -33,7 +33,7 @@ INTERNAL = re.compile(r"operation: .*\b(?:kind|next)\b|replicated: (?:explicit )
 # The pages show these internal types as the plain types that a caller passes.
 PLAIN_TYPES = (("detail :: ", ""), ("any_duration", "duration"), ("raftkit :: chrono_duration auto", "duration"),
                ("chrono_duration auto", "duration"), ("chrono_duration", "class"), ("int = 0 , ", ""),
-               ("auto timeout", "duration timeout"), ("exact_bool", "bool"),
+               ("auto timeout", "duration timeout"), ("exact_bool", "bool"), ("movable_machine", "class"),
                ("std :: invocable < error , std :: string_view >", "class"), ("inline ", ""),
                ("= reply_of < Machine >", "= / * see below * /"), ("const Error & why , const Empty & ...",
                                                                    "const error & why"),

@@ -9,6 +9,7 @@
 #include <raftkit/typed/binary.hpp>
 
 #include "sample_values.hpp"
+#include "snapshot_bytes.hpp"
 
 using namespace raftkit;
 using typed::binary;
@@ -79,6 +80,7 @@ TEST_CASE("check() accepts exactly the generated values that survive a round tri
             binary::decode(sample::encoded(value), decoded) && decoded.events == value.events;
         const error why = binary::check(value).why();
         REQUIRE(survives == !why);
+        REQUIRE(sample::saved(value).why().code == why.code);
         outcomes.insert(why ? why.where : "accepted");
     }
     CHECK(outcomes.size() == 4);

@@ -168,12 +168,13 @@ log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (durable_machine<Machine>) return machine.durable_index();
     return {};
 }
-class simple_image;
+// The base class of the images that hold the result of snapshot().
+struct image_of_copy {};
 // The adapter of a simple or typed state machine that has snapshot() and durable_index(). Its
 // restore() receives no log position, so the node does not treat it as a durable_machine.
 template <class Machine>
 concept adapts_stored_state = requires(const Machine& adapter) {
-    requires std::is_base_of_v<simple_image, image_of<Machine>> && !durable_machine<Machine>;
+    requires std::is_base_of_v<image_of_copy, image_of<Machine>> && !durable_machine<Machine>;
     requires durable_machine<std::remove_cvref_t<decltype(adapter.machine())>>;
 };
 // Returns the durable_index() of a state machine with snapshot(), or {} if it has none.

@@ -93,7 +93,14 @@ public:
 
     exactly_once() = default;
     /// Wraps `machine`. The conversion is implicit, so that open() accepts the plain state machine.
-    exactly_once(Machine machine) : detail::machine_wrapper<Machine>(std::move(machine)) {}
+    exactly_once(detail::movable_form<Machine> machine)
+        : detail::machine_wrapper<Machine>(std::move(machine)) {}
+    /// Constructs a state machine that cannot be moved from `arguments`.
+    template <class... Arguments>
+        requires detail::immovable<Machine>
+    exactly_once(std::in_place_t, Arguments&&... arguments)
+        : exactly_once(
+              detail::pinned<Machine>(std::in_place, std::forward<Arguments>(arguments)...)) {}
 
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. A
     /// lagging member returns an earlier time, which shortens the request's lifetime but is safe.
@@ -225,6 +232,8 @@ private:
     std::vector<index_t> skipped_in_batch_;
     detail::shared_instant latest_expiry_{table_.latest_until()};
 };
+template <class Machine>
+exactly_once(Machine) -> exactly_once<Machine>;
 
 template <class Machine, once::bounds Bounds>
 class exactly_once<Machine, Bounds>::restore_writer {

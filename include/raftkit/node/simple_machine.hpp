@@ -9,7 +9,7 @@
 //       std::string apply(std::string_view command);
 //       Copy snapshot() const;  // on the loop; owns its data. O(1) is advised above 64 MiB
 //       void restore(Copy&&);   // on the loop: a swap
-//       // On the work thread; not needed when Copy is std::string.
+//       // On the work thread; not needed when Copy is std::string, or with a `serializer`.
 //       static result<void> write(const Copy&, byte_sink&);
 //       static result<Copy> read(byte_source&);
 //   };
@@ -35,6 +35,7 @@
 #include <raftkit/concepts/detail/diagnose/state_machine.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
+#include <raftkit/node/detail/machines/pinned.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -100,18 +101,40 @@ auto apply_simple(Machine& machine, const command& entry)
     return machine.apply(as_text(entry.body), entry);
 }
 
+template <class Machine>
+void apply_and_reply(Machine& machine, const command& entry, reply_sink& replies) {
+    using reply = decltype(detail::apply_simple(machine, entry));
+    if constexpr (std::is_void_v<reply>) {
+        detail::apply_simple(machine, entry);
+    } else if constexpr (text_reply<reply>) {
+        const reply made = detail::apply_simple(machine, entry);
+        replies.reply(entry.at.index, as_bytes(std::string_view(made)));
+    } else {
+        const reply made = detail::apply_simple(machine, entry);
+        replies.reply(entry.at.index, std::as_bytes(std::span(&made, 1)));
+    }
+}
+
+// The state is a string or has `write` and `read`. Either takes precedence over a serializer.
+template <class Machine>
+concept converts_own_state =
+    std::same_as<simple_copy_of<Machine>, std::string> ||
+    requires(const simple_copy_of<Machine>& copy, byte_sink& sink, byte_source& source) {
+        { Machine::write(copy, sink) } -> std::same_as<result<void>>;
+        { Machine::read(source) } -> std::same_as<result<simple_copy_of<Machine>>>;
+    };
+template <class Machine>
+concept names_serializer = requires { typename Machine::serializer; };
+template <class Machine>
+concept selects_fork = requires { typename Machine::snapshot_capture::forked_image; };
+
 }  // namespace detail
 
 template <class Machine>
-concept simple_machine =
-    requires(Machine& machine, const command& entry) {
-        { detail::apply_simple(machine, entry) } -> simple_reply;
-        machine.restore(machine.snapshot());
-    } && (std::same_as<simple_copy_of<Machine>, std::string> ||
-          requires(const simple_copy_of<Machine>& copy, byte_sink& sink, byte_source& source) {
-              { Machine::write(copy, sink) } -> std::same_as<result<void>>;
-              { Machine::read(source) } -> std::same_as<result<simple_copy_of<Machine>>>;
-          });
+concept simple_machine = requires(Machine& machine, const command& entry) {
+    { detail::apply_simple(machine, entry) } -> simple_reply;
+    machine.restore(std::declval<simple_copy_of<Machine>>());
+} && (detail::converts_own_state<Machine> || detail::names_serializer<Machine>);
 
 namespace detail {
 
@@ -159,7 +182,7 @@ private:
 };
 
 // The copy becomes bytes at the first call of next(), on the work executor.
-class simple_image {
+class simple_image : public image_of_copy {
 public:
     explicit simple_image(owned_copy of) noexcept;
     simple_image(simple_image&&) noexcept;
@@ -210,8 +233,9 @@ struct diagnose_simple_machine {
         { detail::apply_simple(m, entry) } -> simple_reply;
     };
     static constexpr bool copies = requires(const M& m) { need_value(m.snapshot()); };
-    static constexpr bool restores = requires(M& m) { m.restore(m.snapshot()); };
-    static constexpr bool plain = requires(const M& m) {
+    static constexpr bool restores =
+        requires(M& m) { m.restore(std::declval<simple_copy_of<M>>()); };
+    static constexpr bool plain = names_serializer<M> || requires(const M& m) {
         { m.snapshot() } -> same_value<std::string>;
     };
     static constexpr bool writes = requires(const M& m, byte_sink& into) {
@@ -231,7 +255,8 @@ struct diagnose_simple_machine {
     RAFTKIT_SAY_SIMPLE(
         !copies || plain || writes,
         "the state machine's `snapshot` returns a type Copy other than std::string, so the state "
-        "machine needs `static result<void> write(const Copy&, byte_sink&)`");
+        "machine needs `using serializer = typed::binary` or `static result<void> write(const "
+        "Copy&, byte_sink&)`");
     RAFTKIT_SAY_SIMPLE(!copies || plain || reads,
                        "the state machine's `snapshot` returns a type Copy other than std::string, "
                        "so the state machine needs `static result<Copy> read(byte_source&)`");
@@ -269,6 +294,9 @@ class simple_adapter : public detail::schema_of<Machine> {
     static constexpr bool ignores_write =
         std::same_as<simple_copy_of<Machine>, std::string> && detail::writes_copies<Machine>;
     static_assert(detail::check_members_with_snapshot<Machine, false, ignores_write>());
+    static_assert(!detail::selects_fork<Machine>,
+                  "raftkit: typed::forked needs a state that a `serializer` encodes, rather than a "
+                  "std::string or `write` and `read`; see docs/guides/snapshots.md");
 
 public:
     using copy = simple_copy_of<Machine>;
@@ -279,36 +307,27 @@ public:
     static constexpr u32 commands = detail::commands_of<Machine>;
 
     simple_adapter() = default;
-    explicit simple_adapter(Machine machine) : machine_(std::move(machine)) {}
+    explicit simple_adapter(detail::movable_form<Machine> machine) : machine_(std::move(machine)) {}
 
     void apply(const command& asked, reply_sink& replies) {
-        using reply = decltype(detail::apply_simple(machine_, asked));
-        if constexpr (std::is_void_v<reply>) {
-            detail::apply_simple(machine_, asked);
-        } else if constexpr (text_reply<reply>) {
-            const reply made = detail::apply_simple(machine_, asked);
-            replies.reply(asked.at.index, as_bytes(std::string_view(made)));
-        } else {
-            const reply made = detail::apply_simple(machine_, asked);
-            replies.reply(asked.at.index, std::as_bytes(std::span(&made, 1)));
-        }
+        detail::apply_and_reply<Machine>(machine_, asked, replies);
     }
     result<image> capture() const {
-        return image(detail::owned_copy(copies, new copy(machine_.snapshot())));
+        return image(detail::owned_copy(copies, new copy(machine().snapshot())));
     }
     result<restore_writer> restore(const snapshot_meta&) {
-        return restore_writer(&machine_, copies);
+        return restore_writer(&static_cast<Machine&>(machine_), copies);
     }
 
     u64 digest() const noexcept
         requires digesting_machine<Machine>
     {
-        return machine_.digest();
+        return machine().digest();
     }
     void on_membership(log_id at, const configuration& now)
         requires detail::receives_membership<Machine>
     {
-        machine_.on_membership(at, now);
+        static_cast<Machine&>(machine_).on_membership(at, now);
     }
 
     const Machine& machine() const noexcept { return machine_; }
@@ -340,7 +359,43 @@ private:
         },
         [](void* made) noexcept { delete static_cast<copy*>(made); }};
 
-    Machine machine_;
+    detail::movable_form<Machine> machine_;
+};
+template <class Machine>
+explicit simple_adapter(Machine) -> simple_adapter<Machine>;
+
+namespace detail {
+
+// typed_commands.hpp defines the specialization that is used. This primary template only reports
+// that the header was not included.
+template <class Machine>
+class serialized_snapshots : public simple_adapter<std::conditional_t<true, no_machine, Machine>> {
+public:
+    serialized_snapshots() {
+        static_assert(sizeof(Machine) == 0,
+                      "raftkit: a state machine with a `serializer` needs #include "
+                      "<raftkit/typed_commands.hpp>");
+    }
+    explicit serialized_snapshots(movable_form<Machine>) : serialized_snapshots() {}
+    const Machine& machine() const noexcept;
+    Machine& mutable_machine() noexcept;
+};
+
+}  // namespace detail
+
+/// Adapts a state machine with string commands whose `serializer` encodes its state.
+template <simple_machine Machine>
+    requires(!detail::converts_own_state<Machine>)
+class simple_adapter<Machine> : public detail::serialized_snapshots<Machine> {
+public:
+    static constexpr bool needs_time =
+        !detail::applies_text<Machine> || detail::declares_needs_time<Machine>;
+
+    using detail::serialized_snapshots<Machine>::serialized_snapshots;
+
+    void apply(const command& entry, reply_sink& replies) {
+        detail::apply_and_reply(this->mutable_machine(), entry, replies);
+    }
 };
 
 // In the place of a machine that lacks something: no other error follows the one that says what, so
@@ -350,7 +405,7 @@ template <class Machine>
 class simple_adapter<Machine> : public simple_adapter<detail::no_machine> {
 public:
     simple_adapter() { (void)sizeof(detail::machine_diagnosis<Machine>); }
-    explicit simple_adapter(Machine) : simple_adapter() {}
+    explicit simple_adapter(detail::movable_form<Machine>) : simple_adapter() {}
     const Machine& machine() const noexcept;
 };
 

@@ -17,6 +17,14 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail::binary_format {
 template <u32 Version, class T>
 inline constexpr u32 added_in<typed::added<Version, T>> = Version;
+
+/// Returns the reason why a value cannot be restored, given the outcome of decoding it as a trial.
+inline error trial_result(error decoding, bool kept_capacities) noexcept {
+    const error lossy{errc::incompatible, 0, serialization_errors.lossy_container};
+    if (!decoding) return kept_capacities ? error{} : lossy;
+    if (std::string_view(decoding.where) == lossy.where) return lossy;
+    return {errc::incompatible, 0, serialization_errors.unreadable_keys};
+}
 }  // namespace detail::binary_format
 
 namespace typed {
@@ -60,7 +68,8 @@ struct binary {
     /// more than 128 nested containers, and with `incompatible` if a container cannot be rebuilt.
     ///
     /// The function encodes and decodes the value, unless all of its containers are strings,
-    /// vectors, or sets and maps whose keys are integers or strings.
+    /// vectors, deques, or sets and maps whose keys are integers, enums, strings, instants, or
+    /// tuples of those.
     template <class T>
     static result<void> check(const T& value) {
         using raftkit::detail::serialization_errors;
@@ -71,10 +80,8 @@ struct binary {
         encode(value, bytes);
         raftkit::detail::scratch<T> decoded;
         const error why = decode(bytes, *decoded).why();
-        const error lossy{errc::incompatible, 0, serialization_errors.lossy_container};
-        if (!why) return measure(*decoded).capacities() == original.capacities() ? error{} : lossy;
-        if (std::string_view(why.where) == lossy.where) return lossy;
-        return error{errc::incompatible, 0, serialization_errors.unreadable_keys};
+        return raftkit::detail::binary_format::trial_result(
+            why, !why && measure(*decoded).capacities() == original.capacities());
     }
 
 private:

@@ -96,7 +96,9 @@ auto make_process(member_state& member, const node_options& options, machine_che
                    other_host = member.host();
     auto log = make_part<role::storage>(storage_host, all...);
     auto store = make_part<role::snapshots>(store_host, all...);
-    watched_machine<Machine> machine(make_part<role::machine>(other_host, all...), checks, member);
+    watched_machine<Machine> machine(
+        raftkit::detail::make_movable([&] { return make_part<role::machine>(other_host, all...); }),
+        checks, member);
     const auto report_unchecked_syncs = [&](const std::string& part) {
         member.in->log.not_checked(
             "whether the " + part +

@@ -87,7 +87,8 @@ public:
         }
     };
 
-    watched_machine(Machine machine, machine_checks<Machine> checks, member_state& member)
+    watched_machine(raftkit::detail::movable_form<Machine> machine, machine_checks<Machine> checks,
+                    member_state& member)
         : raftkit::detail::machine_wrapper<Machine>(std::move(machine)),
           checks_(checks),
           shared_(member.in),

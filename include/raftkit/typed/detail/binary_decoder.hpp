@@ -15,17 +15,38 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail::binary_format {
 
 /// Decodes one value. Each private function returns false after it has recorded an error.
+///
+/// With a `Source`, which is the byte_input of streams.hpp, the decoder reads from a stream. A
+/// corrupt count then cannot be compared with the input's size, so containers grow only as their
+/// elements arrive.
+template <class Source = void>
 class decoder {
+    static constexpr bool streams = !std::is_void_v<Source>;
+
 public:
     explicit decoder(byte_span from) noexcept : from_(from) {}
+    explicit decoder(Source* source) noexcept : source_(source), from_(source->window()) {}
 
+    /// Decodes a value that must be the last one of the input.
     template <class T>
     result<void> decode(T& value) {
-        if (take(value) && left() != 0) fail(serialization_errors.trailing_bytes);
+        if (decode_next(value) && !at_end()) fail(serialization_errors.trailing_bytes);
         return failure_;
     }
+    /// Decodes a value that other bytes may follow.
+    template <class T>
+    result<void> decode_next(T& value) {
+        take(value);
+        return failure_;
+    }
+    bool at_end() noexcept { return left() == 0 && !refill(); }
 
 private:
+    /// A half-open range of offsets in the input.
+    struct extent {
+        u64 begin = 0, end = 0;
+    };
+
     template <class T>
     bool take(const T& /*value*/) {
         reject_type<const T>();
@@ -77,16 +98,50 @@ private:
     }
 
     std::size_t left() const noexcept { return from_.size() - at_; }
+    u64 offset() const noexcept { return discarded_ + at_; }
+    byte_span bytes_of(extent part) const noexcept {
+        return from_.subspan(part.begin - discarded_, part.end - part.begin);
+    }
+    bool has_all_input() const noexcept {
+        if constexpr (streams) return source_->is_complete();
+        return true;
+    }
+
+    /// Waits for more input. Returns false, without recording an error, if there is none.
+    bool refill() noexcept {
+        if constexpr (streams) {
+            if (has_all_input()) return false;
+            const std::size_t unneeded = std::min(offset(), retain_from_) - discarded_;
+            source_->advance(unneeded);
+            from_ = source_->window();
+            discarded_ += unneeded;
+            at_ -= unneeded;
+        }
+        return left() != 0;
+    }
 
     [[gnu::cold]] bool fail(const char* where) noexcept {
-        failure_ = error{errc::incompatible, 0, where, at_};
+        failure_ = error{errc::incompatible, 0, where, offset()};
         return false;
     }
 
     bool take_bytes(void* into, std::size_t count) noexcept {
-        if (count > left()) return fail(serialization_errors.truncated);
+        if (count > left()) {
+            if constexpr (streams) return take_across_windows(static_cast<std::byte*>(into), count);
+            return fail(serialization_errors.truncated);
+        }
         if (count != 0) std::memcpy(into, from_.data() + at_, count);
         at_ += count;
+        return true;
+    }
+
+    [[gnu::noinline]] bool take_across_windows(std::byte* into, std::size_t count) noexcept {
+        for (std::size_t done = 0; done < count;) {
+            if (at_end()) return fail(serialization_errors.truncated);
+            const std::size_t part = std::min(count - done, left());
+            take_bytes(into + done, part);
+            done += part;
+        }
         return true;
     }
 
@@ -195,13 +250,12 @@ private:
         u64 count = 0;
         if (!take_varint(count)) return false;
         // Every element takes at least one byte.
-        if (count > left()) return fail(serialization_errors.truncated);
+        if (count > left() && has_all_input()) return fail(serialization_errors.truncated);
         if (++depth_ > depth_max) return fail(serialization_errors.too_deep);
         const u64 stored = count;
         all.clear();
         if constexpr (byte_string<T>) {
-            all.resize(count);
-            if (u64(all.size()) == stored) take_bytes(all.data(), count);
+            if (!take_string(all, count)) return false;
         } else if constexpr (sequence<T>) {
             for (; count != 0; --count) {
                 scratch<typename T::value_type> element;
@@ -209,21 +263,40 @@ private:
                 all.push_back(std::move(*element));
             }
         } else {
-            for (byte_span sort_key; count != 0; --count) {
+            const u64 retained = retain_from_;
+            for (extent sort_key{offset(), offset()}; count != 0; --count) {
+                if constexpr (sorted_by_bytes<T>) retain_from_ = std::min(retained, sort_key.begin);
                 if (!take_entry(all, sort_key)) return false;
             }
+            retain_from_ = retained;
         }
         --depth_;
         return u64(all.size()) == stored || fail(serialization_errors.lossy_container);
     }
 
+    template <class T>
+    bool take_string(T& all, u64 count) {
+        if constexpr (streams && requires { all.reserve(count); }) {
+            if (count > left() && count <= source_->size_hint()) all.reserve(count);
+        }
+        for (u64 done = 0; done < count;) {
+            if (at_end()) return fail(serialization_errors.truncated);
+            const u64 size = std::min<u64>(count, done + left());
+            all.resize(size);
+            if (u64(all.size()) != size) return fail(serialization_errors.lossy_container);
+            take_bytes(all.data() + done, size - done);
+            done = size;
+        }
+        return true;
+    }
+
     /// Adds one element to a set or map. `previous` holds the sort key of the preceding element.
     template <class T>
-    bool take_entry(T& all, byte_span& previous) {
-        const std::size_t start = at_, old_size = all.size();
+    bool take_entry(T& all, extent& previous) {
+        const u64 start = offset(), old_size = all.size();
         scratch<typename T::key_type> key;
         if (!take(*key)) return false;
-        const std::size_t key_end = at_;
+        const u64 key_end = offset();
         typename T::iterator inserted;
         if constexpr (map<T>) {
             scratch<typename T::mapped_type> mapped;
@@ -235,8 +308,9 @@ private:
         if (all.size() == old_size) return fail(serialization_errors.duplicate_key);
         bool in_order = false;
         if constexpr (sorted_by_bytes<T>) {
-            const byte_span sort_key = from_.subspan(start, (unordered<T> ? at_ : key_end) - start);
-            in_order = previous.empty() || compare_encodings(previous, sort_key) <= 0;
+            const extent sort_key{start, unordered<T> ? offset() : key_end};
+            in_order = previous.begin == previous.end ||
+                       compare_encodings(bytes_of(previous), bytes_of(sort_key)) <= 0;
             previous = sort_key;
         } else {
             in_order = inserted == --all.end();
@@ -268,8 +342,11 @@ private:
         }
     }
 
+    Source* source_ = nullptr;
     byte_span from_;
     std::size_t at_ = 0;
+    u64 discarded_ = 0;          // The number of bytes that precede `from_` in the input.
+    u64 retain_from_ = ~u64{0};  // The offset of the first sort key that is still to be compared.
     u32 depth_ = 0;
     error failure_;
 };

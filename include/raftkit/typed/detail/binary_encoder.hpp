@@ -37,9 +37,8 @@ struct encoded_element {
     std::size_t size;
 };
 
-/// Sorts adjacent encoded elements in place, keeping the order of those with equal sort keys.
-inline void sort_elements(std::vector<encoded_element>& elements, mutable_byte_span all) {
-    if (elements.size() < 2) return;
+/// Sorts the descriptors of the elements in one buffer, keeping the order of equal sort keys.
+inline void order_elements(std::vector<encoded_element>& elements) noexcept {
     std::qsort(elements.data(), elements.size(), sizeof(encoded_element),
                [](const void* first, const void* second) {
                    const byte_span a = static_cast<const encoded_element*>(first)->sort_key;
@@ -47,6 +46,12 @@ inline void sort_elements(std::vector<encoded_element>& elements, mutable_byte_s
                    const int order = compare_encodings(a, b);
                    return order != 0 ? order : int{a.data() > b.data()} - int{a.data() < b.data()};
                });
+}
+
+/// Sorts adjacent encoded elements in place, keeping the order of those with equal sort keys.
+inline void sort_elements(std::vector<encoded_element>& elements, mutable_byte_span all) {
+    if (elements.size() < 2) return;
+    order_elements(elements);
     const std::vector<std::byte> unsorted(all.begin(), all.end());
     byte_writer sorted(all);
     for (const encoded_element& each : elements) {
@@ -55,11 +60,17 @@ inline void sort_elements(std::vector<encoded_element>& elements, mutable_byte_s
 }
 
 /// Traverses a value. If `Writes` is true, the encoder writes the value's bytes. Otherwise it only
-/// measures their number, the value's version and its depth.
-template <bool Writes>
+/// measures their number, the value's version and its depth. With a `Sink`, which is the block_sink
+/// of binary_stream.hpp, the encoder writes to a stream instead of a buffer.
+template <bool Writes, class Sink = std::nullptr_t>
 class encoder {
+    template <bool, class>
+    friend class encoder;
+    static constexpr bool streams = !std::is_null_pointer_v<Sink>;
+
 public:
     explicit encoder(mutable_byte_span into = {}) noexcept : into_(into) {}
+    explicit encoder(Sink& sink) noexcept : sink_(&sink) {}
 
     std::size_t size() const noexcept { return size_; }
     u32 version() const noexcept { return version_; }
@@ -124,8 +135,15 @@ public:
     }
 
 private:
-    void put_bytes(const void* from, std::size_t count) noexcept {
-        if constexpr (Writes) {
+    bool is_stopped() const noexcept {
+        if constexpr (streams) return sink_->is_stopped();
+        return false;
+    }
+
+    void put_bytes(const void* from, std::size_t count) noexcept(!streams) {
+        if constexpr (streams) {
+            sink_->write(from, count);
+        } else if constexpr (Writes) {
             RAFTKIT_ASSERT(count <= into_.size() - size_);
             if (count != 0) std::memcpy(into_.data() + size_, from, count);
         }
@@ -133,13 +151,13 @@ private:
     }
 
     template <class Unsigned>
-    void put_varint(Unsigned number) noexcept {
+    void put_varint(Unsigned number) noexcept(!streams) {
         for (; number >= 0x80; number >>= 7) put(static_cast<u8>(number | 0x80));
         put(static_cast<u8>(number));
     }
 
     template <class Unsigned, class Signed>
-    void put_signed(Signed number) noexcept {
+    void put_signed(Signed number) noexcept(!streams) {
         const Unsigned doubled = static_cast<Unsigned>(number) << 1;
         put_varint(number < 0 ? ~doubled : doubled);
     }
@@ -154,6 +172,8 @@ private:
         put_varint(std::size(all));
         if constexpr (byte_string<T>) {
             put_bytes(std::data(all), std::size(all));
+        } else if constexpr (streams && sorted_by_bytes<T>) {
+            stream_sorted(all);
         } else if constexpr (Writes && sorted_by_bytes<T>) {
             std::vector<encoded_element> elements;
             elements.reserve(all.size());
@@ -165,13 +185,42 @@ private:
             }
             sort_elements(elements, into_.subspan(first, size_ - first));
         } else if constexpr (associative<T>) {
-            for (const auto& each : all) put_entry<T>(each);
+            for (const auto& each : all) {
+                if (is_stopped()) return;
+                put_entry<T>(each);
+            }
         } else if constexpr (sequence<T>) {
             // Naming the type converts the proxy that std::vector<bool> returns.
-            for (auto at = all.begin(); at != all.end(); ++at) put<typename T::value_type>(*at);
+            for (auto at = all.begin(); at != all.end() && !is_stopped(); ++at)
+                put<typename T::value_type>(*at);
         } else {
-            for (const auto& each : all) put(each);
+            for (const auto& each : all) {
+                if (is_stopped()) return;
+                put(each);
+            }
         }
+    }
+
+    template <class T>
+    void stream_sorted(const T& all) {
+        typename Sink::sorter sorted(*sink_);
+        encoder<false> measured;
+        measured.depth_ = depth_;
+        for (const auto& each : all) {
+            if (is_stopped()) return;
+            measured.size_ = 0;
+            const std::size_t key_size = measured.template put_entry<T>(each),
+                              size = measured.size_;
+            encoder<true> element(sorted.add(size, unordered<T> ? size : key_size));
+            element.depth_ = depth_;
+            element.template put_entry<T>(each);
+            size_ += size;
+        }
+        sorted.finish();
+        version_ = std::max(version_, measured.version_);
+        capacities_ += measured.capacities_;
+        too_deep_ |= measured.too_deep_;
+        needs_trial_ |= measured.needs_trial_;
     }
 
     /// Writes one element of a set or map, and returns the position after its key.
@@ -209,6 +258,7 @@ private:
     }
 
     mutable_byte_span into_;
+    Sink* sink_ = nullptr;
     std::size_t size_ = 0;
     u32 version_ = 0;
     u32 depth_ = 0;

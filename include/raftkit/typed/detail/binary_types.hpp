@@ -1,10 +1,11 @@
 #pragma once
-// Classifies the types that typed::binary can serialize. Containers and the types of <chrono> are
-// recognized by their members, so that their headers need not be included.
+// Classifies the types that typed::binary can serialize. Most containers and the types of <chrono>
+// are recognized by their members, so that their headers need not be included.
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <deque>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -94,13 +95,21 @@ concept byte_string =
 /// stored. It is restored correctly only if a default member initializer sets that capacity.
 template <class T>
 concept bounded = sequence<T> && requires(T all) { all.set_capacity(all.capacity()); };
+/// A key that is decoded exactly as it was, and whose usual order is a strict weak order.
+template <class T>
+inline constexpr bool is_exact_key =
+    integer<T> || fixed_enum<T> || among<T, std::string, duration, instant> ||
+    is_instance<T, ordinal>;
+template <class... Each, template <class...> class Tuple>
+    requires tuple<Tuple<Each...>>
+inline constexpr bool is_exact_key<Tuple<Each...>> = (is_exact_key<Each> && ...);
 /// A container that the decoder is known to rebuild. Any other container may drop elements, or have
 /// keys that compare differently after decoding, so binary::check() decodes it to find out.
 template <class T>
-concept always_rebuilt =
-    is_instance<T, std::vector> || is_instance<T, std::basic_string> ||
-    ((is_copy_on_write<T> || requires { typename T::node_type; }) &&
-     (integer<typename T::key_type> || std::is_same_v<typename T::key_type, std::string>));
+concept always_rebuilt = is_instance<T, std::vector> || is_instance<T, std::deque> ||
+                         is_instance<T, std::basic_string> ||
+                         ((is_copy_on_write<T> || requires { typename T::node_type; }) &&
+                          is_exact_key<typename T::key_type>);
 
 template <class Member>
 inline constexpr std::size_t container_size_of = ~std::size_t{0};

@@ -26,7 +26,7 @@ class typed_adapter;
 template <class Machine>
 class timer_adapter : public simple_adapter<no_machine> {
 public:
-    explicit timer_adapter(Machine) {
+    explicit timer_adapter(movable_form<Machine>) {
         static_assert(sizeof(Machine) == 0,
                       "raftkit: a state machine with `on_due` needs #include <raftkit/timers.hpp>");
     }
@@ -40,7 +40,7 @@ using untimed_machine = std::conditional_t<
     std::conditional_t<typed_machine<Machine>, typed_adapter<Machine>, simple_adapter<Machine>>>;
 
 // The state machine that the node runs. It is `Machine` itself if that needs no adapter.
-template <class Machine>
+template <class Form, class Machine = typename unpinned<Form>::type>
 using adapted_machine =
     std::conditional_t<has_timers<Machine>, timer_adapter<Machine>, untimed_machine<Machine>>;
 

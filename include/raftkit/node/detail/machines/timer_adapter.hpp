@@ -85,7 +85,8 @@ public:
     };
 
     timer_adapter() = default;
-    explicit timer_adapter(Machine machine) : machine_wrapper<Machine, inner>(std::move(machine)) {}
+    explicit timer_adapter(movable_form<Machine> machine)
+        : machine_wrapper<Machine, inner>(std::move(machine)) {}
 
     auto apply(command entry, reply_sink& replies)
         requires(!batch_machine<inner>)

@@ -11,7 +11,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 /// Owns `Machine` inside its adapter `Inner`. The derived class adds apply() and the snapshots.
-template <class Machine, class Inner = adapted_machine<Machine>>
+/// `Stored` is `Inner`, or a type that converts to a reference to it.
+template <class Machine, class Inner = adapted_machine<Machine>, class Stored = Inner>
 class machine_wrapper : public schema_of<Inner> {
 public:
     using machine_type = Machine;
@@ -25,25 +26,27 @@ public:
     static constexpr command_check check_command = declared_capabilities<Inner>.check_command;
 
     machine_wrapper() = default;
-    explicit machine_wrapper(Machine&& wrapped) : inner_(std::move(wrapped)) {}
+    explicit machine_wrapper(movable_form<Machine>&& wrapped) : inner_(std::move(wrapped)) {}
 
     /// Returns the wrapped state machine.
-    const Machine& machine() const noexcept { return detail::unwrap_machine<Machine>(inner_); }
+    const Machine& machine() const noexcept {
+        return detail::unwrap_machine<Machine, Inner>(inner_);
+    }
 
     u64 digest() const noexcept
         requires digesting_machine<Inner>
     {
-        return inner_.digest();
+        return static_cast<const Inner&>(inner_).digest();
     }
     log_id durable_index() const noexcept
         requires durable_machine<Inner>
     {
-        return inner_.durable_index();
+        return static_cast<const Inner&>(inner_).durable_index();
     }
     void on_membership(log_id at, const configuration& now)
         requires membership_machine<Inner>
     {
-        inner_.on_membership(at, now);
+        static_cast<Inner&>(inner_).on_membership(at, now);
     }
     error on_clock(const entry_view& entry)
         requires clocked_machine<Inner>
@@ -63,7 +66,7 @@ public:
     const reply_codec* reply_encoding() const noexcept { return detail::reply_codec_of(inner_); }
 
 protected:
-    Inner inner_;
+    Stored inner_;
 };
 
 }  // namespace detail

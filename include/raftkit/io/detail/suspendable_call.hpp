@@ -1,0 +1,37 @@
+#pragma once
+// A function call that can suspend itself at any depth of recursion. A helper thread holds the
+// call's stack. That thread runs only while the caller waits for it, so the two sides can share
+// data without further synchronization, and their interleaving is deterministic.
+
+#include <raftkit/base/result.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+class suspendable_call {
+public:
+    suspendable_call() = default;
+    suspendable_call(suspendable_call&&) = delete;
+    ~suspendable_call() { RAFTKIT_ASSERT(!is_active()); }
+
+    /// Prepares the call `body(context)`, which begins at the first resume(). Fails if the system
+    /// cannot start a thread. Requires !is_active().
+    result<void> prepare(void (*body)(void*) noexcept, void* context) noexcept;
+    /// Returns true if the call has been prepared and has not returned.
+    bool is_active() const noexcept { return helper_ != nullptr; }
+    /// Runs the body until it suspends itself or returns. Requires is_active().
+    void resume() noexcept;
+    /// Waits for the next resume(). Only the body may call this function.
+    void suspend() noexcept;
+
+private:
+    struct helper;
+    helper* helper_ = nullptr;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
+
+#if RAFTKIT_BODIES
+#include <raftkit/io/detail/impl/suspendable_call.hpp>
+#endif
