@@ -16,10 +16,33 @@ if("CXX" IN_LIST raftkit_languages AND NOT TARGET raftkit_compiled)
         set_target_properties(raftkit_${raftkit_name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
         target_compile_options(raftkit_${raftkit_name} PRIVATE
             $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
-        # Unlike an alias, an imported target need not be in the export set of a library that links it.
-        add_library(raftkit::${raftkit_name} INTERFACE IMPORTED GLOBAL)
-        set_target_properties(raftkit::${raftkit_name} PROPERTIES
-            INTERFACE_LINK_LIBRARIES raftkit_${raftkit_name} SYSTEM OFF)
+        add_library(raftkit::${raftkit_name} ALIAS raftkit_${raftkit_name})
     endforeach()
+
+    # CMake exports a library only if the targets that it links are in some export set. These rules
+    # provide that set. They install nothing, because no build has their configuration, and because
+    # find_package(raftkit) defines both targets again for the library's users.
+    function(raftkit_make_compiled_exportable)
+        set(targets raftkit_compiled raftkit_compiled_groups)
+        set(usage "")
+        foreach(target IN LISTS targets)
+            foreach(property IN ITEMS LINK_LIBRARIES INCLUDE_DIRECTORIES LINK_DIRECTORIES SOURCES)
+                get_property(value TARGET ${target} PROPERTY INTERFACE_${property})
+                list(APPEND usage ${value})
+            endforeach()
+        endforeach()
+        # A dependency that the project has added might not be exportable, which would be an error.
+        if(NOT usage STREQUAL "raftkit::raftkit;raftkit_compiled")
+            return()
+        endif()
+        set(never DESTINATION lib CONFIGURATIONS raftkit_never)
+        install(TARGETS ${targets} EXPORT raftkitCompiled ARCHIVE ${never})
+        install(EXPORT raftkitCompiled ${never})
+    endfunction()
+    get_target_property(raftkit_is_imported raftkit::raftkit IMPORTED)
+    if(raftkit_is_imported OR RAFTKIT_INSTALL)
+        cmake_language(DEFER DIRECTORY "${CMAKE_SOURCE_DIR}" CALL raftkit_make_compiled_exportable)
+    endif()
+    unset(raftkit_is_imported)
 endif()
 unset(raftkit_languages)

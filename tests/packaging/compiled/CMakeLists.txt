@@ -6,12 +6,13 @@ set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 if(WAY STREQUAL "find_package")
     find_package(raftkit REQUIRED)
 else()
+    set(RAFTKIT_INSTALL ON)
     add_subdirectory("${RAFTKIT_SOURCE}" raftkit EXCLUDE_FROM_ALL)
 endif()
 
-if(NOT TARGET raftkit::compiled_groups)
-    message(FATAL_ERROR "the target raftkit::compiled_groups is missing")
-endif()
+# Both names must refer to the archives themselves.
+file(GENERATE OUTPUT archives.txt
+     CONTENT "$<TARGET_FILE:raftkit::compiled> $<TARGET_FILE:raftkit::compiled_groups>")
 
 add_library(service SHARED other.cpp)
 target_link_libraries(service PUBLIC raftkit::compiled)
