@@ -114,7 +114,7 @@ public:
     result<void> outcome(error why, byte_span) {
         if (why) return why;
         auto* const policy =
-            static_cast<Policy*>(admin_->find_policy(attempts.host(), type_name<Policy>()));
+            static_cast<Policy*>(admin_->find_policy(attempts.host(), &type_name<Policy>));
         if (policy == nullptr) return error{errc::invalid_option, 0, service_errors.policy_type};
         if constexpr (requires { policy->validate(); }) {
             static_assert(std::copyable<Policy>,

@@ -227,6 +227,11 @@ elseif(CASE STREQUAL "other_compiler")
     write_units()
     run(${LAUNCHER} "${other}" -std=c++20 "-I${SOURCE}/include" ${warnings}
         -fno-exceptions -fno-rtti -c two.cpp -o two.o)
+    set(token -std=c++20 -O2 -fvisibility=hidden -fvisibility-inlines-hidden "-I${SOURCE}/include"
+        "${CMAKE_CURRENT_LIST_DIR}/type_token.cpp")
+    run("${other}" ${token} -DLIBRARY -fPIC -shared -o libtoken.so)
+    run("${COMPILER}" ${token} "${WORK}/libtoken.so" -o token)
+    run("${WORK}/token")
 
 elseif(CASE STREQUAL "without_packages")  # the library needs nothing; what is skipped is named
     run("${CMAKE_COMMAND}" -S "${SOURCE}" -B raftkit ${tools} -DRAFTKIT_BUILD_BENCHMARKS=ON

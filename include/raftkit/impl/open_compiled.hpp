@@ -2,7 +2,6 @@
 // open() in precompiled mode. The caller's translation unit erases the types of the state machine
 // and the policies, and passes them to impl.cpp, which creates the host.
 
-#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -29,7 +28,7 @@ struct erased_policies {
     const policy_calls* calls;
     // The logger inside the policies' observer, or null if there is none.
     presets::log_lines* log;
-    void* (*find)(void* object, std::string_view type) noexcept;
+    void* (*find)(void* object, type_token type) noexcept;
 };
 
 template <class Policies>
@@ -78,7 +77,7 @@ public:
                       {policies.object.get(), *policies.calls}),
           policies_(std::move(policies)) {}
 
-    void* find_policy(std::string_view type) noexcept {
+    void* find_policy(type_token type) noexcept {
         return policies_.find(policies_.object.get(), type);
     }
 

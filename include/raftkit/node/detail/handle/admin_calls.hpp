@@ -3,7 +3,6 @@
 // does not know: its snapshot store, its driver and its policies.
 
 #include <optional>
-#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -29,8 +28,8 @@ struct admin_calls {
     void (*open_snapshot)(host_base&, snapshot_opening&) noexcept;
     // Null if the state machine cannot hold two states.
     void (*replace_state)(host_base&, reader_proxy&, operation&) noexcept;
-    // Returns the policy whose type_name() is `type`, or null.
-    void* (*find_policy)(host_base&, std::string_view type) noexcept;
+    // Returns the policy of the type `type`, or null.
+    void* (*find_policy)(host_base&, type_token type) noexcept;
 };
 
 // Carries out a snapshot_opening for a node with the store `Store`, and then deletes itself.
@@ -57,18 +56,18 @@ struct typed_opening : opened_snapshot<Store> {
 };
 
 template <class Policy>
-void* match_policy(Policy& policy, std::string_view type) noexcept {
+void* match_policy(Policy& policy, type_token type) noexcept {
     if constexpr (requires { requires Policy::wraps_application_observer; }) {
         return detail::match_policy(policy.application, type);
     } else if constexpr (std::is_const_v<Policy>) {
         return nullptr;
     } else {
-        return type == type_name<Policy>() ? __builtin_addressof(policy) : nullptr;
+        return is_same_type(type, &type_name<Policy>) ? __builtin_addressof(policy) : nullptr;
     }
 }
 // The executors, the quota and the archive are omitted, because other threads use them.
 template <class Policies>
-void* find_policy_in(void* policies, std::string_view type) noexcept {
+void* find_policy_in(void* policies, type_token type) noexcept {
     Policies& all = *static_cast<Policies*>(policies);
     void* const matches[] = {
         detail::match_policy(all.trigger, type),   detail::match_policy(all.compaction, type),
@@ -93,7 +92,7 @@ constexpr admin_calls make_admin_calls() noexcept {
             static_cast<Node*>(host.node)->replace_state(from, request);
         };
     }
-    calls.find_policy = [](host_base& host, std::string_view type) noexcept {
+    calls.find_policy = [](host_base& host, type_token type) noexcept {
         Node& typed = *static_cast<Node*>(host.node);
         if constexpr (requires { typename Node::policies_type; }) {
             return detail::find_policy_in<typename Node::policies_type>(&typed.policies(), type);
