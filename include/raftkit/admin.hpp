@@ -81,7 +81,7 @@ private:
 template <class Reader>
 class replace_state_call : public basic_call<operation> {
 public:
-    replace_state_call(const admin_calls* admin, Reader& reader)
+    replace_state_call(const admin_calls* admin, Reader&& reader)
         : basic_call(kind::serving), admin_(admin), reader_(std::move(reader)) {
         waits_for_leader = true;
     }
@@ -109,7 +109,7 @@ private:
 template <class Policy, class Edit>
 class update_policy_call : public basic_call<operation> {
 public:
-    update_policy_call(const admin_calls* admin, Edit& edit)
+    update_policy_call(const admin_calls* admin, Edit&& edit)
         : basic_call(kind::job), admin_(admin), edit_(std::move(edit)) {}
     result<void> outcome(error why, byte_span) {
         if (why) return why;
@@ -161,9 +161,7 @@ inline result<std::string> write_export(pinned_snapshot& snapshot, const std::st
 template <std::destructible Machine>
 struct administration<Machine> {
     static auto open_snapshot(host_base& host, any_duration timeout, auto&... done) {
-        static_assert(!stateless_machine<Machine>,
-                      "raftkit: a witness has no state, so open or export the snapshot of another "
-                      "member");
+        diagnose_witness();
         if constexpr (sizeof...(done) == 0) {
             return run_blocking<open_snapshot_call>(host, timeout, table(host));
         } else {
@@ -179,10 +177,7 @@ struct administration<Machine> {
     }
     template <class Reader>
     static auto replace_state(host_base& host, Reader& reader, duration timeout, auto&... done) {
-        static_assert(snapshot_reader<Reader>,
-                      "raftkit: the first argument of replace_state() must be a snapshot reader, "
-                      "such as the value in the result of open_backup()");
-        static_assert(diagnose_replacement<adapted_machine<Machine>>::checked);
+        diagnose_reader<Reader>();
         return run<replace_state_call<Reader>>(host, reader, timeout, done...);
     }
     template <class Policy, class Edit>
@@ -190,13 +185,44 @@ struct administration<Machine> {
         return run<update_policy_call<Policy, Edit>>(host, edit, timeout, done...);
     }
 
+    static auto async_open_snapshot(host_base& host, duration timeout, auto* resume_on) {
+        diagnose_witness();
+        return detail::make_awaitable<open_snapshot_call>(host, timeout, resume_on, table(host));
+    }
+    template <class Reader>
+    static auto async_replace_state(host_base& host, Reader& reader, duration timeout,
+                                    auto* resume_on) {
+        diagnose_reader<Reader>();
+        return detail::make_awaitable<replace_state_call<Reader>>(host, timeout, resume_on,
+                                                                  table(host), std::move(reader));
+    }
+    template <class Policy, class Edit>
+    static auto async_update_policy(host_base& host, Edit edit, duration timeout, auto* resume_on) {
+        return detail::make_awaitable<update_policy_call<Policy, Edit>>(
+            host, timeout, resume_on, table(host), std::move(edit));
+    }
+
 private:
+    // The deduced return types make the compiler report these errors before any others.
+    static auto diagnose_witness() {
+        static_assert(!stateless_machine<Machine>,
+                      "raftkit: a witness has no state, so open or export the snapshot of another "
+                      "member");
+    }
+    template <class Reader>
+    static auto diagnose_reader() {
+        static_assert(snapshot_reader<Reader>,
+                      "raftkit: the first argument of replace_state() must be a snapshot reader, "
+                      "such as the value in the result of open_backup()");
+        static_assert(diagnose_replacement<adapted_machine<Machine>>::checked);
+    }
     template <class Call>
     static auto run(host_base& host, auto& argument, duration timeout, auto&... done) {
         if constexpr (sizeof...(done) == 0) {
-            return detail::run_blocking<Call>(host, timeout, table(host), argument);
+            return detail::run_blocking<Call>(host, timeout, table(host), std::move(argument));
         } else {
-            detail::run_with_callback<Call>(host, timeout, done..., table(host), argument);
+            detail::run_with_callback<Call>(host, timeout, done..., table(host),
+                                            std::move(argument));
         }
     }
     static const admin_calls* table(const host_base& host) noexcept {

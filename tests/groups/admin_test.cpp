@@ -120,6 +120,20 @@ TEST_CASE("the state of one group moves to others without blocking, and through 
     CHECK(must(must(site[1].open<words>(restored)).read(text, hang_timeout)) == "\nmoved\nlater\n");
 }
 
+TEST_CASE("the administrative calls can be awaited") {
+    using node_tests::by_coroutine;
+    sole_host site;
+    site.start(1);
+    replicas<> source = site.create(1, {1}), target = site.create(2, {1});
+    source.add("moved");
+    pinned_snapshot pinned = must(by_coroutine(source[1].async_open_snapshot(hang_timeout)));
+    must(by_coroutine(target[1].async_replace_state(std::move(pinned), hang_timeout)));
+    CHECK(target.applies(1, "moved"));
+    must(by_coroutine(source[1].async_update_policy<retention::newest>(
+        [](auto& kept) { kept.count = 7; }, hang_timeout)));
+    CHECK(policy_of<retention::newest>(source[1]).count == 7);
+}
+
 TEST_CASE("a host warns that a group does not use capture_delta()") {
     const testing_support::stderr_capture log;
     sole_host site;

@@ -307,8 +307,8 @@ public:
         return detail::subscriber<Machine, Callback>::watch_leadership(*host_, std::move(callback));
     }
 
-    // The following functions require <raftkit/admin.hpp>. They are thread-safe. Those without
-    // `done` block, so they fail with `invalid_option` on the event loop.
+    // The following functions require <raftkit/admin.hpp>. They are thread-safe. Their blocking
+    // forms fail with `invalid_option` on the event loop.
 
     /// Saves a snapshot as snapshot() does, and returns its reader as a result<pinned_snapshot>.
     /// Also fails with `not_found` if the node has applied nothing or its store keeps no snapshots.
@@ -318,6 +318,11 @@ public:
     template <class Done>
     void open_snapshot(detail::any_duration timeout, Done done) {
         admin_functions::open_snapshot(*host_, timeout, done);
+    }
+    /// Returns an awaitable that yields the result of open_snapshot().
+    template <class Scheduler = void>
+    auto async_open_snapshot(detail::any_duration timeout, Scheduler* resume_on = nullptr) {
+        return admin_functions::async_open_snapshot(*host_, timeout, resume_on);
     }
     /// Calls open_snapshot(), and then copies the snapshot into the new or empty `directory`, on
     /// the calling thread. Returns the path of the durable copy, for `begin_with` or open_backup().
@@ -339,6 +344,12 @@ public:
     void replace_state(Reader reader, detail::any_duration timeout, Done done) {
         admin_functions::replace_state(*host_, reader, timeout, done);
     }
+    /// Returns an awaitable that yields the result of replace_state().
+    template <class Reader, class Scheduler = void>
+    auto async_replace_state(Reader reader, detail::any_duration timeout,
+                             Scheduler* resume_on = nullptr) {
+        return admin_functions::async_replace_state(*host_, reader, timeout, resume_on);
+    }
     /// Calls `edit(Policy&)` on the event loop to change this node's policy of type `Policy`. The
     /// change is neither replicated nor stored. Requires <raftkit/admin.hpp>.
     ///
@@ -352,6 +363,14 @@ public:
     template <class Policy, class Edit, class Done>
     void update_policy(Edit edit, detail::any_duration timeout, Done done) {
         admin_functions::template update_policy<Policy>(*host_, edit, timeout, done);
+    }
+    /// Returns an awaitable that yields the result of update_policy().
+    template <class Policy, class Edit, class Scheduler = void>
+    auto async_update_policy(Edit&& edit, detail::any_duration timeout,
+                             Scheduler* resume_on = nullptr) {
+        detail::check_awaited_temporary<Edit>();
+        return admin_functions::template async_update_policy<Policy>(
+            *host_, std::forward<Edit>(edit), timeout, resume_on);
     }
 
 private:
