@@ -194,6 +194,25 @@ TEST_CASE("a node with an unlimited close_timeout saves its final snapshot") {
     CHECK(app.node->status().snapshots_saved == 1);
 }
 
+TEST_CASE("a host's stop() limits each group by that group's close_timeout") {
+    hosts site(1);
+    site.use_long_election_timeouts();
+    site.common.node.close_timeout = std::chrono::hours::max();
+    group_host& host = site.start(1);
+    const hooked stuck{[](byte_sink& into) { (void)eventually([&] { return into.cancelled(); }); }};
+    auto hurried = must(host.open(group_options(1).members({1}), stuck));
+    auto unlimited = must(host.open(group_options(2).members({1}), hooked{}));
+    must(hurried.execute("word", hang_timeout));
+    must(unlimited.execute("word", hang_timeout));
+    node_options changed = host.node_defaults();
+    changed.close_timeout = milliseconds(300);
+    must(hurried.reconfigure(changed));
+
+    host.stop();
+    CHECK(hurried.status().snapshots_saved == 0);
+    CHECK(unlimited.status().snapshots_saved == 1);
+}
+
 TEST_CASE("callbacks that retry on a stopped node do not nest, and may make blocking calls") {
     application<words> app;
     must(app.start());

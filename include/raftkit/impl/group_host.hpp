@@ -11,6 +11,7 @@
 #include <raftkit/groups.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
+#include <raftkit/node/detail/handle/stop_timeout.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -32,18 +33,14 @@ RAFTKIT_INLINE result<void> hosted_group::start(const initial_watch& watcher) {
     return added;
 }
 
-RAFTKIT_INLINE void hosted_group::set_stop_timeout(const node_options& options) noexcept {
-    stop_timeout_.store(stop_timeout_of(options));
-}
-
 RAFTKIT_INLINE void hosted_group::stop() noexcept {
-    loop_->stop(hosted_, stop_timeout_.load());
+    loop_->stop(hosted_, configured_stop_timeout);
     loop_->join(hosted_);
 }
 
 RAFTKIT_INLINE void hosted_group::destroy() noexcept {
     if (job_scope::is_active()) {
-        loop_->stop(hosted_, stop_timeout_.load());
+        loop_->stop(hosted_, configured_stop_timeout);
         return destroy_in_background([this] { destroy(); });
     }
     stop();
@@ -56,9 +53,7 @@ RAFTKIT_INLINE void hosted_group::destroy() noexcept {
 RAFTKIT_INLINE result<void> hosted_group::reconfigure(node_options next) noexcept {
     next.who.group = who_.group;
     next.who.cluster = who_.cluster;
-    const result<void> accepted = reconfigure_node_(node_.get(), next);
-    if (accepted) set_stop_timeout(next);
-    return accepted;
+    return reconfigure_node_(node_.get(), next);
 }
 
 RAFTKIT_INLINE const host_calls& hosted_group::table() noexcept {
@@ -120,7 +115,7 @@ RAFTKIT_INLINE group_host::~group_host() {
     if (!process_.is_current()) {
         std::construct_at(&loop_);
     } else if (loop_->here() || detail::job_scope::is_active()) {
-        loop_->stop(detail::stop_timeout_of(node_defaults()));
+        loop_->stop(detail::configured_stop_timeout);
         auto* const moved = new group_host(std::move(loop_));
         detail::destroy_in_background([moved] { delete moved; });
     } else {
@@ -160,7 +155,7 @@ RAFTKIT_INLINE error group_host::failure() const noexcept { return loop_->failur
 
 RAFTKIT_INLINE void group_host::stop() noexcept {
     if (!process_.is_current()) return;
-    loop_->stop(detail::stop_timeout_of(node_defaults()));
+    loop_->stop(detail::configured_stop_timeout);
     loop_->join();
 }
 

@@ -12,6 +12,7 @@
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/handle/admin_calls.hpp>
+#include <raftkit/node/detail/handle/stop_timeout.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/drive/loop.hpp>

@@ -2,7 +2,6 @@
 // The object behind the handle that group_host::open() returns, and the templates that build its
 // node. Everything that does not depend on the node's type is defined in impl/group_host.hpp.
 
-#include <atomic>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -47,19 +46,15 @@ private:
           loop_(loop),
           who_(options.who),
           hosted_(typed),
-          node_(std::move(owner)) {
-        set_stop_timeout(options);
-    }
+          node_(std::move(owner)) {}
 
     static const host_calls& table() noexcept;
-    void set_stop_timeout(const node_options& options) noexcept;
     void stop() noexcept;
     void destroy() noexcept;
     result<void> reconfigure(node_options next) noexcept;
 
     std::shared_ptr<drive::shared_loop> loop_;
     const identity who_;
-    std::atomic<duration> stop_timeout_;
     result<void> (*reconfigure_node_)(void*, const node_options&) noexcept = nullptr;
     // The node's destructor waits for its snapshot job, which may still be waking `hosted_`.
     hosting::hosted_node hosted_;

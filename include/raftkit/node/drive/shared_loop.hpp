@@ -83,7 +83,7 @@ public:
     /// Thread-safe, and never waits for the loop. Fails as hosting::scheduler::add() does.
     result<void> add(hosting::hosted_node& node);
     /// Starts to close `node`, which has `timeout` to transfer leadership and save a last snapshot.
-    /// Thread-safe and idempotent.
+    /// The largest duration selects the limit in the node's options. Thread-safe and idempotent.
     void stop(hosting::hosted_node& node, duration timeout) noexcept;
     /// Waits until `node` has closed. Thread-safe. Returns at once on the event loop.
     void join(const hosting::hosted_node& node) noexcept;

@@ -121,11 +121,6 @@ Node make_node(Parts&& parts, Machine&& machine, Policies&& policies, Store stor
                 std::forward<Policies>(policies));
 }
 
-// Returns how long stop() lets a node transfer leadership and save its final snapshot.
-inline duration stop_timeout_of(const node_options& options) noexcept {
-    return options.close_timeout + options.election_timeout_min;
-}
-
 // Opens the snapshot in `directory`, without the snapshots that it builds on.
 result<file_snapshots::reader> open_stored_snapshot(const std::string& directory);
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/errors/hosts.hpp>
+#include <raftkit/node/detail/handle/stop_timeout.hpp>
 #include <raftkit/node/hosting/scheduler.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -333,7 +334,11 @@ RAFTKIT_INLINE void scheduler::poll_group(hosted_node& node, duration apply_slic
     // close() comes after poll(), because the node of an idle group has an outdated time until
     // then.
     if (node.close_timeout_ns_.load() >= 0) {
-        calls.close(node.node_, now_ + duration{node.close_timeout_ns_.exchange(-1)});
+        const duration timeout{node.close_timeout_ns_.exchange(-1)};
+        calls.close(node.node_, now_ + timeout);
+        // The first call has applied any reconfigured options, and a second one shortens the deadline.
+        if (timeout == detail::configured_stop_timeout)
+            calls.close(node.node_, now_ + detail::stop_timeout_of(node.options()));
         deadline = now_;
     }
 
