@@ -11,6 +11,7 @@
 #include <raftkit/groups.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
+#include <raftkit/node/detail/handle/exit_halt.hpp>
 #include <raftkit/node/detail/handle/stop_timeout.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -34,11 +35,13 @@ RAFTKIT_INLINE result<void> hosted_group::start(const initial_watch& watcher) {
 }
 
 RAFTKIT_INLINE void hosted_group::stop() noexcept {
+    if (exit_halt::halt_if_exiting(*loop_)) return;
     loop_->stop(hosted_, configured_stop_timeout);
     loop_->join(hosted_);
 }
 
 RAFTKIT_INLINE void hosted_group::destroy() noexcept {
+    if (exit_halt::halt_if_exiting(*loop_)) return;
     if (job_scope::is_active()) {
         loop_->stop(hosted_, configured_stop_timeout);
         return destroy_in_background([this] { destroy(); });
@@ -65,7 +68,10 @@ RAFTKIT_INLINE const host_calls& hosted_group::table() noexcept {
         },
         [](host_base& self) noexcept { return static_cast<hosted_group&>(self).hosted_.status(); },
         [](host_base& self) noexcept { return static_cast<hosted_group&>(self).hosted_.members(); },
-        [](host_base& self) noexcept { return static_cast<hosted_group&>(self).loop_->here(); },
+        [](host_base& self) noexcept {
+            const drive::shared_loop& loop = *static_cast<hosted_group&>(self).loop_;
+            return loop.here() || exit_halt::has_halted(&loop);
+        },
         [](host_base& self, const node_options& next) noexcept {
             return static_cast<hosted_group&>(self).reconfigure(next);
         }};
@@ -111,8 +117,8 @@ RAFTKIT_INLINE group_host& group_host::operator=(group_host&& other) noexcept {
 }
 RAFTKIT_INLINE group_host::~group_host() {
     if (loop_ == nullptr) return;
-    // A forked child overwrites its reference without releasing it, so the loop is never destroyed.
-    if (!process_.is_current()) {
+    // Overwriting the reference without releasing it ensures that the loop is never destroyed.
+    if (!process_.is_current() || detail::exit_halt::halt_if_exiting(*loop_)) {
         std::construct_at(&loop_);
     } else if (loop_->here() || detail::job_scope::is_active()) {
         loop_->stop(detail::configured_stop_timeout);
@@ -154,7 +160,7 @@ RAFTKIT_INLINE const node_options& group_host::node_defaults() const noexcept {
 RAFTKIT_INLINE error group_host::failure() const noexcept { return loop_->failure(); }
 
 RAFTKIT_INLINE void group_host::stop() noexcept {
-    if (!process_.is_current()) return;
+    if (!process_.is_current() || detail::exit_halt::halt_if_exiting(*loop_)) return;
     loop_->stop(detail::configured_stop_timeout);
     loop_->join();
 }

@@ -12,6 +12,7 @@
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/handle/admin_calls.hpp>
+#include <raftkit/node/detail/handle/exit_halt.hpp>
 #include <raftkit/node/detail/handle/stop_timeout.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/detail/startup/node_setup.hpp>
@@ -84,11 +85,13 @@ private:
         if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);
     }
     static void stop(host_base& base) noexcept {
+        if (exit_halt::halt_if_exiting(of(base).loop_)) return;
         of(base).loop_.stop(of(base).stop_timeout_.load());
         of(base).loop_.join();
     }
     static void destroy(host_base& base) noexcept {
-        // This happens if a callback or a snapshot function calls exit() and the handle is static.
+        if (exit_halt::halt_if_exiting(of(base).loop_)) return;
+        // A callback or a snapshot function is destroying the handle, and the node waits for both.
         if (on_loop(base) || job_scope::is_active()) {
             of(base).loop_.stop(of(base).stop_timeout_.load());
             return detail::destroy_in_background([&base] { destroy(base); });
@@ -103,7 +106,9 @@ private:
     static const configuration* members(host_base& base) noexcept {
         return of(base).node_.members();
     }
-    static bool on_loop(host_base& base) noexcept { return of(base).loop_.here(); }
+    static bool on_loop(host_base& base) noexcept {
+        return of(base).loop_.here() || exit_halt::has_halted(&of(base).loop_);
+    }
     static result<void> reconfigure(host_base& base, const node_options& next) noexcept {
         const result<void> accepted = of(base).node_.reconfigure(next);
         if (accepted) of(base).stop_timeout_.store(stop_timeout_of(next));
