@@ -1,11 +1,14 @@
 // update_policy() and watch() must recognize a type that another compiler has named. One compiler
 // builds this file as a shared library with -DLIBRARY, and the other one as the program.
-#include <raftkit/node/detail/handle/initial_watch.hpp>
+#include <raftkit/base/error.hpp>
+#include <raftkit/node/detail/handle/type_token.hpp>
 
 using raftkit::detail::is_same_type, raftkit::detail::type_name, raftkit::detail::type_token;
 
-template <class Count, class Failure = raftkit::error>
-struct policy {};
+template <class Count, class Failure, class Text>
+struct custom {};
+template <class Count>
+using policy = custom<Count, const raftkit::error*, std::string>;
 
 [[gnu::visibility("default")]] type_token token_from_library();
 

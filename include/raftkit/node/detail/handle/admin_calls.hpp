@@ -9,7 +9,7 @@
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/detail/compiled/reader.hpp>
 #include <raftkit/node/detail/handle/host_base.hpp>
-#include <raftkit/node/detail/handle/initial_watch.hpp>
+#include <raftkit/node/detail/handle/type_token.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -3,30 +3,14 @@
 // include.
 
 #include <memory>
-#include <string_view>
 
 #include <raftkit/base/detail/errors/service.hpp>
+#include <raftkit/node/detail/handle/type_token.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 struct host_base;
-
-// Returns a text that names the type `T`. The function is exported so that shared libraries agree
-// on its address, even with hidden visibility.
-template <class T>
-[[gnu::visibility("default")]] constexpr std::string_view type_name() noexcept {
-    return __PRETTY_FUNCTION__;
-}
-
-// Identifies a type `T` without RTTI, as `&type_name<T>`.
-using type_token = std::string_view (*)() noexcept;
-
-// Compilers spell a type differently, but give type_name<T> the same symbol. The texts are needed
-// only for a library that does not share its symbols, such as one that dlopen() has loaded.
-inline bool is_same_type(type_token first, type_token second) noexcept {
-    return first == second || first() == second();
-}
 
 /// A watch that open() registers before it starts the event loop.
 struct initial_watch {
