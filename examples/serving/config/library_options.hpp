@@ -2,8 +2,8 @@
 // Derives the library's options from the server's. Every accepted command line must give valid
 // options, so options that depend on others are adjusted here.
 
-#include <raftkit/node/open_options.hpp>
 #include <raftkit/node/options.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/wal/options.hpp>
 
 #include <serving/options.hpp>
