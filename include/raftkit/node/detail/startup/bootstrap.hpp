@@ -12,6 +12,7 @@
 
 #include <array>
 
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/startup/startup.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/detail/load.hpp>
@@ -67,7 +68,7 @@ public:
     error read_disk() {
         if (disk_) return {};
         result<disk_contents> found = startup_.read_disk();
-        if (found) disk_ = std::move(*found);
+        if (found) disk_ = make_owned<disk_contents>(std::move(*found));
         return found.why();
     }
     const recovered_log& log() const noexcept { return disk_->log; }
@@ -75,17 +76,17 @@ public:
     /// Repairs corruption as far as the corruption policy allows, computes state(), and returns the
     /// stored snapshots. read_disk() must have succeeded before this call.
     result<std::vector<snapshot_manifest>> recover() {
-        RAFTKIT_ASSERT(disk_.has_value());
+        RAFTKIT_ASSERT(disk_.get() != nullptr);
         disk_contents found = std::move(*disk_);
         disk_.reset();
         start_log_after_import(found);
         result<core::recovered> planned = startup_.plan(found);
         if (!planned) return planned.why();
-        recovered_ = std::move(*planned);
+        recovered_ = make_owned<core::recovered>(std::move(*planned));
         return std::move(found.listing);
     }
     const core::recovered& state() const noexcept { return *recovered_; }
-    core::recovered take_state() noexcept { return *std::exchange(recovered_, std::nullopt); }
+    core::recovered take_state() noexcept { return std::move(*std::exchange(recovered_, {})); }
 
     /// Returns the two writes that must be durable before a node that starts for the first time
     /// sends any message. The first records whether the node lacks a bootstrap configuration, and
@@ -187,8 +188,9 @@ private:
 
     Parts& parts_;
     startup<Parts> startup_;
-    std::optional<disk_contents> disk_;
-    std::optional<core::recovered> recovered_;
+    // Only open() needs these large objects, so a running node does not keep space for them.
+    owned<disk_contents> disk_;
+    owned<core::recovered> recovered_;
     error import_error_;
     bool after_import_ = false;
 };
