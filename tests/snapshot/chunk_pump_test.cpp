@@ -153,3 +153,13 @@ TEST_CASE("an error of the image reaches the caller as it is") {
     chunk_pump<text_image> pump(64);
     CHECK(pump.pull(image).why().code == errc::io);
 }
+
+TEST_CASE("the pump stops reading an image once its job is cancelled") {
+    text_image image{{text_of(1000)}, 7};
+    chunk_pump<text_image> pump(64);
+    std::atomic<bool> cancelled{false};
+    const detail::job_scope scope(cancelled);
+    REQUIRE(bool(pump.pull(image)));
+    cancelled = true;
+    CHECK(pump.pull(image).why().code == errc::cancelled);
+}

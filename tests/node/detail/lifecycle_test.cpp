@@ -22,6 +22,13 @@ struct unused_policies {
     } observer, throttle;
 };
 
+void let_transfer_expire(lone_node& node) {
+    while (node.core->status().transfer_target) {
+        node.pass(node.options.heartbeat_interval);
+        node.acknowledge_all();
+    }
+}
+
 }  // namespace
 
 TEST_CASE("the core's tickets follow those of the bootstrap records") {
@@ -104,9 +111,13 @@ TEST_CASE("a witness that leads transfers leadership to a voter other than the p
     role_change followed;
     followed.role = role_kind::follower;
     followed.leader = {3};
-    duty.on_role_change(followed);
-    duty.advance();
-    CHECK(node.core->status().transfer_target == node_id{2});
+    // A change of role also makes the witness forget its last target.
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        duty.on_role_change(followed);
+        duty.advance();
+        CHECK(node.core->status().transfer_target == node_id{2});
+        let_transfer_expire(node);
+    }
 }
 
 TEST_CASE("a witness tries the reachable voters in turn while its transfers fail") {
@@ -120,10 +131,7 @@ TEST_CASE("a witness tries the reachable voters in turn while its transfers fail
     for (const u64 expected : {3U, 2U, 3U}) {
         duty.advance();
         REQUIRE(node.core->status().transfer_target == node_id{expected});
-        while (node.core->status().transfer_target) {
-            node.pass(node.options.heartbeat_interval);
-            node.acknowledge_all();
-        }
+        let_transfer_expire(node);
     }
     node.core->peer_changed({2}, false);
     duty.advance();
