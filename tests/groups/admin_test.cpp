@@ -2,6 +2,10 @@
 
 #include <raftkit/admin.hpp>
 
+#include <filesystem>
+#include <fstream>
+#include <memory>
+
 #include <raftkit/groups_custom.hpp>
 #include <raftkit/policy/presets.hpp>
 #include <raftkit/storage/memory_storage.hpp>
@@ -42,6 +46,10 @@ void check_preset(replicated<words>& node) {
     CHECK(policy_of<retention::newest>(node).count == 4);
     CHECK(policy_of<save_counter>(node).saves == 1);
 }
+
+struct counted_reader : pinned_snapshot {
+    std::shared_ptr<int> token;
+};
 
 struct sole_host : hosts {
     sole_host() : hosts(1) { use_long_election_timeouts(); }
@@ -132,6 +140,41 @@ TEST_CASE("the administrative calls can be awaited") {
     must(by_coroutine(source[1].async_update_policy<retention::newest>(
         [](auto& kept) { kept.count = 7; }, hang_timeout)));
     CHECK(policy_of<retention::newest>(source[1]).count == 7);
+}
+
+TEST_CASE("an export rejects a directory that holds anything but the lock of a failed export") {
+    sole_host site;
+    site.start(1);
+    replicas<> source = site.create(1, {1});
+    source.add("word");
+    const std::filesystem::path target = site.directory(9);
+    std::filesystem::create_directory(target);
+    REQUIRE(std::ofstream(target / "notes.txt").good());
+    check_error(source[1].export_snapshot(target.string(), hang_timeout).why(),
+                errc::invalid_option, "empty");
+    std::filesystem::rename(target / "notes.txt", target / snapshot_disk::store_lock_name);
+    must(source[1].export_snapshot(target.string(), hang_timeout));
+}
+
+TEST_CASE("replace_state() waits for a leader, and destroys its reader before it completes") {
+    hosts site(2);
+    site.use_long_election_timeouts();
+    auto leaderless = must(site.start(1).open<words>(group_options(2).members({1, 2})));
+    replicas<> source = site.create(1, {1});
+    source.add("word");
+    const auto token = std::make_shared<int>();
+    counted_reader reader{must(source[1].open_snapshot(hang_timeout)), token};
+    const duration timeout = milliseconds(100);
+    const instant began = monotonic_now();
+    const result<void> replaced = by_callback<void>([&](auto done) {
+        leaderless.replace_state(std::move(reader), timeout,
+                                 [&token, done](result<void> outcome) mutable {
+                                     CHECK(token.use_count() == 1);
+                                     done(outcome);
+                                 });
+    });
+    CHECK_FALSE(replaced);
+    CHECK(monotonic_now() - began >= timeout);
 }
 
 TEST_CASE("a host warns that a group does not use capture_delta()") {

@@ -163,6 +163,13 @@ TEST_CASE("an empty directory stores no entry before its history id is durable")
 TEST_CASE("a trusted founder stores no entry before the leader's history id is durable") {
     site one(100);
     one.found_without(3);
+    SUBCASE("at their first contact") {}
+    SUBCASE("if it has registered the leader's directory before a restart") {
+        one.crash(3);
+        auto& known = one.at(3).disk.peers.incarnations;
+        known.emplace(known.begin(), node_id{one.leader()}, one.status(one.leader()).incarnation);
+        REQUIRE(one.start(3));
+    }
     REQUIRE(one.status(3).history != one.status(1).history);
     one.at(3).disk.late = true;
     one.cut_off(3, false);
@@ -185,6 +192,26 @@ TEST_CASE("running clusters stay apart although each trusts a founder that it ha
     one.run(seconds(5));
     CHECK(one.status(3).last == last);
     CHECK(one.status(one.elect()).foreign_peer == node_id{3});
+}
+
+TEST_CASE("a trusted founder's history id is provisional if its first leader is an older release") {
+    site one(100);
+    one.found_without(3);
+    const u64 leader = one.leader(), history = one.status(3).history;
+    REQUIRE(history != detail::as_provisional(history));
+    one.crash(3 - leader);
+    // An older release sends no claims, and denies each claim as a PreVote.
+    one.at(leader).heard.carry_message = [&](envelope mail) {
+        if (detail::claim_in(mail.body)) {
+            vote_reply denial;
+            denial.round = detail::claim_round;
+            mail.body = denial;
+        }
+        one.node(leader).transport().inproc_transport::send(mail);
+    };
+    one.cut_off(3, false);
+    REQUIRE(one.run_until([&] { return bool(one.status(3).commit); }));
+    CHECK(one.status(3).history == detail::as_provisional(history));
 }
 
 TEST_CASE("trusted founders of an older release accept each other when they first meet") {
