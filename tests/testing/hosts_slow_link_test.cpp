@@ -22,6 +22,7 @@ struct request : proposal {
         };
     }
 
+    std::vector<std::byte> bytes;
     bool is_done = false, has_succeeded = false;
 };
 
@@ -54,6 +55,23 @@ struct busy_link {
             for (u64 id = 1; id <= 3; ++id) count += group->seat({id}).node().status().elections;
         }
         return count;
+    }
+
+    // Makes each leader on host 1 write 1,000 bytes every 25 ms.
+    void load_host_1(duration length) {
+        for (duration passed; passed < length; passed = passed + milliseconds(25)) {
+            for (const auto& group : hosts.groups()) {
+                sim_replica& replica = group->seat({1});
+                if (!replica.leads()) continue;
+                request& write = requests.emplace_back(replica);
+                write.bytes =
+                    register_command(register_op::set, 1, 1'000'000 + requests.size(), 1000);
+                write.command = byte_span(write.bytes);
+                replica.node().propose(write);
+                replica.nudge();
+            }
+            hosts.run_for(milliseconds(25));
+        }
     }
 
     std::vector<std::byte> command = register_command(register_op::set, 1, 1, 4'000'000);
@@ -99,6 +117,22 @@ TEST_CASE("groups with writes move their leaders away from a host whose inbound 
         CHECK_FALSE(leads_on_host_1(group));
         CHECK(group->reported_leader() != nullptr);
     }
+    CHECK(link.hosts.failure() == "");
+}
+
+TEST_CASE("other groups' small writes explain late replies only while they are being committed") {
+    busy_link link(false);
+    link.hosts.run_for(seconds(8));
+    const u64 campaigns = link.campaigns();
+    for (const u64 to : {2U, 3U}) link.hosts.net().limit({1}, {to}, {50'000});
+    link.load_host_1(seconds(10));
+    CHECK(link.campaigns() == campaigns);
+
+    link.hosts.net().limit({{1}, {2}, {3}}, {1'250'000, milliseconds(10)});
+    link.hosts.run_for(seconds(15));
+    for (const u64 from : {2U, 3U}) link.hosts.net().limit({from}, {1}, {600});
+    link.load_host_1(seconds(5));
+    for (const auto& group : link.hosts.groups()) CHECK_FALSE(group->seat({1}).leads());
     CHECK(link.hosts.failure() == "");
 }
 

@@ -53,7 +53,7 @@ public:
     basic_consensus(basic_consensus&&) = delete;
     ~basic_consensus() {
         log_.tail().count_in(nullptr);
-        count_in_host(0);
+        uncount_in_host();
     }
 
     // Inputs. Each one changes the state and may add to the pending effects.
@@ -158,7 +158,7 @@ public:
     /// Returns true if the oldest unconfirmed round may still be queued behind entries.
     bool entries_precede_oldest_round() const noexcept;
     /// Estimates how many bytes of entries have delayed the requested round so far.
-    /// With `single_message`, at most the largest message of this group counts.
+    /// With `single_message`, at most one message of each group counts.
     u64 bytes_ahead_of_heartbeat(bool single_message) const noexcept;
     /// Returns true if a peer's replies may be waiting behind other bytes that keep arriving.
     bool receives_large_message() const noexcept;
@@ -264,8 +264,8 @@ private:
         read_queue reads;
         detail::leader_lease lease;
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;
-        instant send_at = never;     // When entries that pacing has held back are due.
-        u64 other_groups_bytes = 0;  // In flight when the requested round began.
+        instant send_at = never;              // When entries that pacing has held back are due.
+        shared_blocks::traffic other_groups;  // As of the start of the requested round.
         bool heartbeat_due = false;
         bool times_rounds = false;     // Every heartbeat begins a ReadIndex round.
         bool round_requested = false;  // The bytes ahead of the next round are to be recorded.
@@ -401,14 +401,17 @@ private:
     bool is_congested(node_id id) const noexcept {
         return !congested_.empty() && detail::is_among(id, congested_);
     }
-    void count_in_host(u64 bytes) noexcept {
-        if (bytes != counted_in_host_)
-            shared_->recount_uncommitted(std::exchange(counted_in_host_, bytes), bytes);
+    void uncount_in_host() noexcept {
+        const shared_blocks::traffic none{.committed = counted_in_host_.committed};
+        if (counted_in_host_.uncommitted != 0)
+            shared_->recount(std::exchange(counted_in_host_, none), none);
     }
     bool host_memory_is_full() const noexcept { return shared_ != nullptr && shared_->is_full(); }
 
     // consensus/detail/health.hpp
     void mark_requested_round(leader_state& office) noexcept;
+    void count_in_host(u64 newly_committed = 0) noexcept;
+    u64 other_groups_bytes(const leader_state& office, bool large_only) const noexcept;
 
     // consensus/detail/lease.hpp
     void renew_lease(leader_state& office) noexcept;
@@ -501,7 +504,7 @@ private:
     bool had_request_ = false;
     instant last_request_at_ = long_ago;
     detail::lean_vector<node_id> congested_;
-    u64 counted_in_host_ = 0;  // This group's part of shared_blocks::uncommitted_bytes().
+    shared_blocks::traffic counted_in_host_;  // This group's part of the host's traffic.
 
     // Output. The core fills one set of effects while the node carries out the other.
     error stopped_;

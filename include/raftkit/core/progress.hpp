@@ -33,6 +33,8 @@ public:
     u64 bytes() const noexcept { return bytes_; }
     /// Returns when the oldest message in flight was sent, or `never`.
     instant oldest_sent_at() const noexcept { return sent_.empty() ? never : sent_.front().at; }
+    /// Returns the size of the oldest message in flight, or 0.
+    u64 oldest_bytes() const noexcept { return sent_.empty() ? 0 : sent_.front().bytes; }
     /// Returns the time until which new entries are collected into one AppendEntries, so that the
     /// window does not fill up within a round trip. Requires fits().
     instant next_send_at(u32 messages_max) const noexcept {
@@ -57,7 +59,7 @@ public:
     /// Returns how many of the bytes before the marked heartbeat the link can have been carrying:
     /// those that have been acknowledged, and the oldest message that has not.
     u64 bytes_moved() const noexcept {
-        return std::min(marked_bytes_, freed_bytes_ + (sent_.empty() ? 0 : sent_.front().bytes));
+        return std::min(marked_bytes_, freed_bytes_ + oldest_bytes());
     }
     void free_through(index_t stored) noexcept {
         while (!sent_.empty() && sent_.front().last <= stored) {

@@ -30,6 +30,13 @@ public:
         u32 begin = 0, end = 0;
     };
 
+    /// The bytes of the entries that leaders replicate.
+    struct traffic {
+        u64 uncommitted = 0;
+        u64 large = 0;      ///< The part of `uncommitted` that is in one large message per group.
+        u64 committed = 0;  ///< A running total.
+    };
+
     explicit shared_blocks(shared_block_limits limits = {}) noexcept : limits_(limits) {}
     shared_blocks(shared_blocks&&) = delete;
     ~shared_blocks() {
@@ -78,12 +85,17 @@ public:
         bytes_ -= held.capacity;
     }
 
-    /// Returns the size of the entries that the host's leaders are replicating. The groups share
-    /// connections, so these bytes can delay the heartbeats of any group.
-    u64 uncommitted_bytes() const noexcept { return uncommitted_bytes_; }
-    /// Changes one group's part of uncommitted_bytes().
-    void recount_uncommitted(u64 before, u64 now) noexcept {
-        uncommitted_bytes_ = uncommitted_bytes_ - before + now;
+    /// Returns the traffic of all groups except the one whose part is `own`. The groups share
+    /// connections, so that traffic can delay the group's heartbeats.
+    traffic traffic_without(const traffic& own) const noexcept {
+        return {total_.uncommitted - own.uncommitted, total_.large - own.large,
+                total_.committed - own.committed};
+    }
+    /// Changes one group's part of the traffic.
+    void recount(const traffic& before, const traffic& now) noexcept {
+        const traffic others = traffic_without(before);
+        total_ = {others.uncommitted + now.uncommitted, others.large + now.large,
+                  others.committed + now.committed};
     }
 
 private:
@@ -97,7 +109,8 @@ private:
     u32 used_ = 0;
     flat_map<const block*, u32>
         holders_;  // Never iterated, because its order depends on addresses.
-    u64 bytes_ = 0, uncommitted_bytes_ = 0;
+    u64 bytes_ = 0;
+    traffic total_;
 };
 
 }  // namespace core

@@ -105,7 +105,7 @@ template <class Unused>
 inline void basic_consensus<Unused>::release_memory() noexcept {
     if (shared_ == nullptr || !running()) return;
     builder_.end_batch();
-    count_in_host(leads() && commit_ < log_.last_index() ? uncommitted_bytes_ : 0);
+    count_in_host();
     (filling_ == turns_ ? turns_[1] : turns_[0]).loads.clear();
     gate_.release_memory();
     if (log_.tail().empty()) return;

@@ -124,6 +124,7 @@ inline void basic_consensus<Unused>::emit_apply(const run_view& range) noexcept 
     add_view(out().apply, range);
     out().has |= effects::applying;
     uncommitted_bytes_ -= std::min<u64>(uncommitted_bytes_, range.bytes);
+    if (shared_ != nullptr && leads()) count_in_host(range.bytes);
 }
 
 template <class Unused>

@@ -134,7 +134,7 @@ inline void basic_consensus<Unused>::stop(error why) noexcept {
     gate_.drop_messages();
     reply_.cancel();
     log_.tail().count_in(nullptr);
-    count_in_host(0);
+    uncount_in_host();
     touch();
 }
 

@@ -21,8 +21,34 @@ template <class Unused>
     leader_state& office) noexcept {
     office.round_requested = false;
     for (progress& each : office.peers) each.mark_heartbeat();
-    if (shared_ != nullptr)
-        office.other_groups_bytes = shared_->uncommitted_bytes() - counted_in_host_;
+    if (shared_ != nullptr) office.other_groups = shared_->traffic_without(counted_in_host_);
+}
+
+template <class Unused>
+[[gnu::noinline]] inline void basic_consensus<Unused>::count_in_host(u64 newly_committed) noexcept {
+    shared_blocks::traffic own{.committed = counted_in_host_.committed + newly_committed};
+    const leader_state* office = leading();
+    if (office != nullptr && commit_ < log_.last_index()) {
+        own.uncommitted = uncommitted_bytes_;
+        for (const progress& each : office->peers) {
+            const u64 bytes = std::min(each.window().oldest_bytes(), uncommitted_bytes_);
+            if (bytes >= detail::link_activity::bytes_per_sign)
+                own.large = std::max(own.large, bytes);
+        }
+    }
+    shared_->recount(std::exchange(counted_in_host_, own), own);
+}
+
+// Returns how many of the other groups' bytes before the requested round a link can have been
+// carrying. A backlog of small messages counts only as it is committed.
+template <class Unused>
+inline u64 basic_consensus<Unused>::other_groups_bytes(const leader_state& office,
+                                                       bool large_only) const noexcept {
+    if (shared_ == nullptr) return 0;
+    const shared_blocks::traffic& then = office.other_groups;
+    const shared_blocks::traffic now = shared_->traffic_without(counted_in_host_);
+    const u64 committed = large_only ? 0 : now.committed - then.committed;
+    return std::min(then.uncommitted, std::max(then.large, now.large + committed));
 }
 
 // An idle leader sends no heartbeats of its own, so it would never repeat a round that was lost.
@@ -51,7 +77,7 @@ template <class Unused>
 inline bool basic_consensus<Unused>::entries_precede_oldest_round() const noexcept {
     const leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
-    if (office->other_groups_bytes >= detail::link_activity::bytes_per_sign) return true;
+    if (office->other_groups.uncommitted >= detail::link_activity::bytes_per_sign) return true;
     const progress* best = nullptr;
     for (const progress& each : office->peers) {
         const bool is_late = each.read_round <= office->reads.confirmed() &&
@@ -76,7 +102,7 @@ inline u64 basic_consensus<Unused>::bytes_ahead_of_heartbeat(bool single_message
         if (single_message) bytes = std::min(bytes, each.window().largest_marked());
         return ~(bytes + (each.is_probing() ? probe_bytes_max : 0));
     });
-    return own + office->other_groups_bytes;
+    return own + other_groups_bytes(*office, single_message);
 }
 
 template <class Unused>
