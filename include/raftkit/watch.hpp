@@ -234,7 +234,7 @@ public:
         };
         return {attach, std::make_shared<Callback>(std::move(callback)), &type_name<Machine>};
     }
-    /// Creates a watch of the `Adapted` at `machine`, which is the state machine that the node runs.
+    /// Creates a watch of the `Adapted` at `machine`, the state machine that the node runs.
     template <class Adapted>
     static shared_listener* make_watch(const void* machine, Callback callback) {
         return event_source<Machine, Adapted, Callback>::make(machine, std::move(callback));

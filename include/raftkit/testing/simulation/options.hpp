@@ -32,8 +32,8 @@ struct simulation_options {
     /// existing file is overwritten.
     std::string timeline{};
     /// Whether the faults include removing a member and adding it again. By default they do only
-    /// for a typed state machine or one with timers, or with use::wipe, because the invariants of a test that was
-    /// written for version 0.2 may assume a fixed membership.
+    /// for a typed state machine or one with timers, or with use::wipe, because the invariants of
+    /// a test that was written for version 0.2 may assume a fixed membership.
     std::optional<bool> changes_membership{};
     /// Whether the faults include setting a node's wall clock a year ahead or a year behind. By
     /// default they do only for a typed state machine or one with timers.
