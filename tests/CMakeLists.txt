@@ -10,12 +10,13 @@ add_custom_target(raftkit_main_tests)
 # ThreadSanitizer builds raftkit_threaded_tests and runs the label `threads`. Of threaded_layers, it compiles
 # only the files that start threads: those that include <thread>, and those that threaded_tests lists.
 add_custom_target(raftkit_threaded_tests)
-set(threaded_layers base io node policy snapshot storage transport)
+set(threaded_layers base io node policy snapshot storage transport typed)
 set(threaded_tests
     "io/(resolver|thread)"
     "node/(drive/loop|first_start|fixed_state_machine|open)"
     "storage/conformance"
-    "transport/tcp/connect")
+    "transport/tcp/connect"
+    "typed/binary_stream")
 list(JOIN threaded_tests "|" threaded_tests)
 
 # Most test files take far longer to compile than to run, so the preset `tests` does not optimize them.

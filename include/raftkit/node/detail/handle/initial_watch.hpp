@@ -6,6 +6,7 @@
 
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/handle/type_token.hpp>
+#include <raftkit/node/detail/machines/pinned.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -15,7 +16,7 @@ struct host_base;
 /// A watch that open() registers before it starts the event loop.
 struct initial_watch {
     /// Returns an error if the watch was created for a state machine other than `Machine`.
-    template <class Machine>
+    template <class Form, class Machine = typename unpinned<Form>::type>
     error check_type() const noexcept {
         if (attach == nullptr || is_same_type(machine_type, &type_name<Machine>)) return {};
         return {errc::invalid_option, 0, service_errors.watcher_type};
