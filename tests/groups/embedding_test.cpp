@@ -233,17 +233,41 @@ TEST_CASE("callbacks that retry on a stopped node do not nest, and may make bloc
     CHECK(attempts == 7);
 }
 
-TEST_CASE("latest_until() waits for a node that is not ready, but only once in an outage") {
+TEST_CASE("latest_until() waits once after a restart, and not in a new cluster or a short outage") {
+    using machine = exactly_once<words>;
     hosts site(2);
-    const auto options = single_node_options(site, 1).with(trigger::entries{1000});
-    auto first = must(open<exactly_once<words>>(options));
-    const auto time_of_call = [&] {
-        const instant began = monotonic_now();
-        (void)first.latest_until();
-        return monotonic_now() - began;
+    bool is_hosted = false;
+    SUBCASE("single node") {}
+    SUBCASE("hosted group") {
+        is_hosted = true;
+        site.start(1);
+        site.start(2);
+    }
+    replicas<machine> nodes;
+    const auto start = [&](u64 id) {
+        const auto options = single_node_options(site, id).with(trigger::entries{1000});
+        nodes.put(id, is_hosted ? site[id].open<machine>(group_options(1).members({1, 2}))
+                                : open<machine>(options));
     };
-    CHECK(time_of_call() >= seconds(5));
-    CHECK(time_of_call() < seconds(5));
+    const auto call_waits = [&] {
+        const instant began = monotonic_now();
+        (void)nodes[1].latest_until();
+        return monotonic_now() - began >= seconds(5);
+    };
+    start(1);
+    CHECK_FALSE(call_waits());
+
+    start(2);
+    nodes.add("word");
+    REQUIRE(eventually([&] { return nodes[1].status().ready(); }));
+    nodes.erase(2);
+    REQUIRE(eventually([&] { return nodes[1].status().outdated_since != never; }));
+    CHECK_FALSE(call_waits());
+
+    nodes.erase(1);
+    start(1);
+    CHECK(call_waits());
+    CHECK_FALSE(call_waits());
 }
 
 TEST_CASE("latest_until() of a restarted node reflects the entries that it has yet to apply") {

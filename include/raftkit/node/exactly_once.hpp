@@ -105,6 +105,8 @@ public:
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe. A
     /// lagging member returns an earlier time, which shortens the request's lifetime but is safe.
     instant latest_until() const noexcept { return latest_expiry_.get(); }
+    /// How far latest_until() is ahead of log time.
+    static constexpr duration request_window = Bounds.window;
     /// Returns the codec that converts replies before they are forwarded to another member, or null
     /// if they need no conversion. Thread-safe. Applications do not need to call it.
     const detail::reply_codec* reply_encoding() const noexcept {

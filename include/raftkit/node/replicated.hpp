@@ -174,13 +174,12 @@ public:
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe.
     /// Exists only for exactly_once<Machine>.
     ///
-    /// A node that is starting or has lost contact with the cluster could return a time that has
-    /// passed. Except on the event loop, the call therefore waits up to 5 seconds for such a node
-    /// to catch up. After one timeout, calls do not wait again during the same outage.
+    /// A node that has restarted, is joining, or has been out of contact for half of bounds::window could return a time that has passed. Except on the event loop, the call waits up to 5 seconds for such a node to catch up, once per outage. It does not wait for an ordinary election.
     instant latest_until() const noexcept
         requires detail::keyed_machine<Machine>
     {
-        host_->wait_until_current();
+        if constexpr (requires { Machine::request_window; })
+            host_->wait_until_current(Machine::request_window / 2);
         return user_machine().latest_until();
     }
 

@@ -27,14 +27,14 @@ RAFTKIT_INLINE bool host_base::on_loop() noexcept {
 
 // Polls the status instead of submitting a request, so the limit holds even if the event loop is
 // waiting for a lock that the caller holds.
-RAFTKIT_INLINE void host_base::wait_until_current() noexcept {
+RAFTKIT_INLINE void host_base::wait_until_current(duration tolerance) noexcept {
     using node_readiness::state;
     if (on_loop()) return;
     const instant deadline = monotonic_now() + seconds(5);
     for (;; sleep_until(monotonic_now() + milliseconds(1))) {
-        const state now = status().readiness;
-        if (now == state::ready || now == state::not_voting) return gave_up_waiting.store(false);
-        if (now == state::stopped || gave_up_waiting.load()) return;
+        const node_status now = status();
+        if (monotonic_now() < now.outdated_since + tolerance) return gave_up_waiting.store(false);
+        if (now.readiness == state::stopped || gave_up_waiting.load()) return;
         if (monotonic_now() >= deadline) return gave_up_waiting.store(true);
     }
 }

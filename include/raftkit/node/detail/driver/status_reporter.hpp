@@ -44,6 +44,7 @@ public:
         if (state_.clocks.monotonic() - due <= node_readiness::lag_max) return status;
         status.health = node_health::state::blocked;
         status.readiness = node_readiness::state::catching_up;
+        status.outdated_since = due;
         return status;
     }
     /// Records when the next poll() is due.
@@ -167,9 +168,24 @@ public:
         if (facts.by_phase == state::ready && (replayed_all || readiness_.is_caught_up()))
             caught_up_after_start_ = true;
         into.caught_up_after_start = caught_up_after_start_;
+        into.outdated_since = update_outdated_since(into.readiness, facts);
     }
 
 private:
+    instant update_outdated_since(node_readiness::state now,
+                                  const readiness_facts& facts) const noexcept {
+        if (now == node_readiness::state::ready || now == node_readiness::state::not_voting) {
+            was_current_ = true;
+            return outdated_since_ = never;
+        }
+        // Only a founder without data and without a backlog can assume that the cluster is new.
+        const bool is_new =
+            !recovered_last_ && state_.options.bootstrap && facts.leader_commit <= facts.applied;
+        if (!was_current_ && !is_new) outdated_since_ = core::long_ago;
+        if (!was_current_) return outdated_since_;
+        return outdated_since_ = earliest(outdated_since_, earliest(leader_heard_at_, state_.now));
+    }
+
     const node_state& state_;
     Notify notify_;
     std::atomic<const void*> polling_thread_{nullptr};
@@ -182,7 +198,8 @@ private:
     mutable readiness_tracker readiness_;
     mutable instant leader_heard_at_ = never;
     index_t recovered_last_;
-    mutable bool caught_up_after_start_ = false;
+    mutable bool caught_up_after_start_ = false, was_current_ = false;
+    mutable instant outdated_since_ = never;
 };
 
 }  // namespace detail
