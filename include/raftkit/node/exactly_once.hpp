@@ -128,7 +128,8 @@ public:
     /// Returns the index of the last command that was not executed, because it was a duplicate or
     /// had expired.
     index_t last_skipped() const noexcept { return last_skipped_; }
-    /// Returns whether the latest call of apply() skipped its command at index `at`. Watches omit such commands.
+    /// Returns whether the latest call of apply() skipped its command at index `at`. Watches omit
+    /// such commands.
     bool was_skipped(index_t at) const noexcept {
         return at == last_skipped_ ||
                std::binary_search(skipped_in_batch_.begin(), skipped_in_batch_.end(), at);

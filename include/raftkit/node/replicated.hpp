@@ -174,7 +174,10 @@ public:
     /// Returns the expiry time to store in request_key::until for a new request. Thread-safe.
     /// Exists only for exactly_once<Machine>.
     ///
-    /// A node that has restarted, is joining, or has been out of contact for half of bounds::window could return a time that has passed. Except on the event loop, the call waits up to 5 seconds for such a node to catch up, once per outage. It does not wait for an ordinary election.
+    /// A node that has restarted, is joining, or has been out of contact for half of bounds::window
+    /// could return a time that has passed. Except on the event loop, the call waits up to 5
+    /// seconds for such a node to catch up, once per outage. It does not wait for an ordinary
+    /// election.
     instant latest_until() const noexcept
         requires detail::keyed_machine<Machine>
     {

@@ -88,8 +88,9 @@ struct node_status : core::status {
     u64 history = 0;
     /// A node of another history that was in contact with this node in the last 30 seconds, or 0.
     node_id foreign_peer;
-    /// The monotonic time since which this node has not been current with a leader, or `never` while
-    /// it is. It is in the distant past if the node may have missed entries before it was opened.
+    /// The monotonic time since which this node has not been current with a leader, or `never`
+    /// while it is. It is in the distant past if the node may have missed entries before it was
+    /// opened.
     instant outdated_since{-never.ns};
 
     node_status() noexcept = default;

@@ -35,8 +35,8 @@ struct host_base {
     void submit(operation& request, operation::kind kind) noexcept;
     // Returns true if the caller runs on the node's event loop. Thread-safe.
     bool on_loop() noexcept;
-    // If the node has been outdated for `tolerance`, waits for a limited time until it has caught up
-    // with a leader. Thread-safe.
+    // If the node has been outdated for `tolerance`, waits for a limited time until it has caught
+    // up with a leader. Thread-safe.
     void wait_until_current(duration tolerance) noexcept;
     node_status status() noexcept { return calls->status(*this); }
     const configuration* members() noexcept { return calls->members(*this); }

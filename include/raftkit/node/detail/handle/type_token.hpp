@@ -20,7 +20,8 @@ using type_token = std::string_view (*)() noexcept;
 
 #define RAFTKIT_TOKEN_TEXT(token) #token
 #define RAFTKIT_EXPANDED_TEXT(macro) RAFTKIT_TOKEN_TEXT(macro)
-// Returns the type's name without spaces and inline namespaces, and with clang's names for integers.
+// Returns the type's name without spaces and inline namespaces, and with clang's names for
+// integers.
 inline std::string portable_name(type_token type) {
     const std::string_view text = type();
     const std::size_t begin = text.find("T = ") + 4, end = text.rfind("; ");

@@ -336,7 +336,8 @@ RAFTKIT_INLINE void scheduler::poll_group(hosted_node& node, duration apply_slic
     if (node.close_timeout_ns_.load() >= 0) {
         const duration timeout{node.close_timeout_ns_.exchange(-1)};
         calls.close(node.node_, now_ + timeout);
-        // The first call has applied any reconfigured options, and a second one shortens the deadline.
+        // The first call has applied any reconfigured options, and a second one shortens the
+        // deadline.
         if (timeout == detail::configured_stop_timeout)
             calls.close(node.node_, now_ + detail::stop_timeout_of(node.options()));
         deadline = now_;
