@@ -17,8 +17,9 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 /// An argument of open_options::with() that makes the node save deltas between full snapshots, in
-/// its data directory. The state machine must have capture_delta(). `Merge` is the optional second
-/// argument of `chained`. See docs/guides/snapshot-stores.md.
+/// its data directory. The state machine must have capture_delta(), or a typed state that holds
+/// copy-on-write containers. `Merge` is the optional second argument of `chained`. See
+/// docs/guides/snapshot-stores.md.
 template <class Merge = no_merge>
 struct incremental_snapshots {
     /// Tells open() to call wrap().

@@ -77,6 +77,21 @@ TEST_CASE(
     CHECK(c.events.size() == 2);
 }
 
+TEST_CASE("typed deltas are enabled only if the leader saves them and every member reads them") {
+    for (const bool wanted : {false, true}) {
+        leader_of_three c(0);
+        c.own.traits = core::trait_typed_deltas;
+        c.wants_typed_deltas = wanted;
+        c.announce(2, c.own);
+        c.announce(3, capabilities_with(0, 2));
+        (void)c.commands_after(seconds(11));
+        CHECK(c.agreed_traits == 0);
+        c.announce(3, c.own);
+        (void)c.commands_after(seconds(11));
+        CHECK(c.agreed_traits == (wanted ? core::trait_typed_deltas : 0));
+    }
+}
+
 TEST_CASE(
     "ra #493, #663: a minority with an older command version holds it back until it is removed") {
     leader_of_three c(5);

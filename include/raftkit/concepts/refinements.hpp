@@ -168,6 +168,9 @@ log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (durable_machine<Machine>) return machine.durable_index();
     return {};
 }
+// The library's adapter provides capture_delta(), whose output needs core::trait_typed_deltas.
+template <class Machine>
+concept typed_delta_machine = requires { requires Machine::captures_typed_deltas; };
 // The base class of the images that hold the result of snapshot().
 struct image_of_copy {};
 // The adapter of a simple or typed state machine that has snapshot() and durable_index(). Its

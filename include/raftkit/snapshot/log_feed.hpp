@@ -53,8 +53,8 @@ template <class Machine>
 error check_commands(const configuration& agreed) noexcept {
     if (!clocked_machine<Machine> && (agreed.traits & core::trait_timers) != 0)
         return {errc::incompatible, 0, service_errors.log_timers};
-    const u32 supported =
-        core::trait_timers | (keyed_machine<Machine> ? core::traits_of_exactly_once : 0);
+    const u32 supported = core::trait_timers | core::trait_typed_deltas |
+                          (keyed_machine<Machine> ? core::traits_of_exactly_once : 0);
     if ((agreed.traits & ~supported) != 0)
         return {errc::incompatible, 0, membership_errors.log_idempotent};
     if (agreed.commands <= commands_of<Machine>) return {};

@@ -9,6 +9,7 @@
 
 #include <raftkit/typed/detail/binary_types.hpp>
 #include <raftkit/typed/detail/cow_container.hpp>
+#include <raftkit/typed/detail/delta_capture.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

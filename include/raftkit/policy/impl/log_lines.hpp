@@ -171,11 +171,12 @@ RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
 }
 RAFTKIT_INLINE void log_lines::on(const core::level_changed& now) noexcept {
     log_line(level::all, 0,
-             "level=%u commands=%u%s%s%s: every member must run software that supports this "
+             "level=%u commands=%u%s%s%s%s: every member must run software that supports this "
              "feature level and command version",
              now.level, now.commands, (now.traits & core::trait_keyed) != 0 ? " keyed=yes" : "",
              (now.traits & core::trait_portable_replies) != 0 ? " portable_replies=yes" : "",
-             (now.traits & core::trait_timers) != 0 ? " timers=yes" : "");
+             (now.traits & core::trait_timers) != 0 ? " timers=yes" : "",
+             (now.traits & core::trait_typed_deltas) != 0 ? " typed_deltas=yes" : "");
 }
 RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
     const auto who = log_text::n(now.id.value);

@@ -40,6 +40,7 @@ public:
         return failure_;
     }
     bool at_end() noexcept { return left() == 0 && !refill(); }
+    u64 offset() const noexcept { return discarded_ + at_; }
 
 private:
     /// A half-open range of offsets in the input.
@@ -98,7 +99,6 @@ private:
     }
 
     std::size_t left() const noexcept { return from_.size() - at_; }
-    u64 offset() const noexcept { return discarded_ + at_; }
     byte_span bytes_of(extent part) const noexcept {
         return from_.subspan(part.begin - discarded_, part.end - part.begin);
     }

@@ -134,12 +134,13 @@ public:
         }
     }
 
-private:
+    /// Returns true if the stream accepts no more bytes.
     bool is_stopped() const noexcept {
         if constexpr (streams) return sink_->is_stopped();
         return false;
     }
 
+private:
     void put_bytes(const void* from, std::size_t count) noexcept(!streams) {
         if constexpr (streams) {
             sink_->write(from, count);

@@ -81,6 +81,8 @@ public:
         return old;
     }
 
+    /// Returns the address of the root of the tree to which `any` belongs.
+    static const void* root_of(const iterator& any) noexcept { return any.tree_->root_; }
     /// Advances two iterators, which refer to one shared element, past the largest subtree that
     /// contains the element in both trees. Without such a subtree, they advance by one element.
     static void skip_shared(iterator& a, iterator& b) noexcept {

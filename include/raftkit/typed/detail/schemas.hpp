@@ -33,6 +33,10 @@ struct schemas {
 
 namespace detail {
 
+template <class T>
+concept any_container =
+    binary_format::has_allocator_argument<T> || binary_format::is_copy_on_write<T>;
+
 /// Holds if `Other` is the same kind of type as `State`, but may give the same bytes another
 /// meaning.
 template <class Other, class State>
@@ -40,8 +44,7 @@ concept confusable_with =
     !std::is_same_v<Other, State> && sizeof(Other) != 0 &&
     ((std::is_arithmetic_v<Other> && std::is_arithmetic_v<State>) ||
      (binary_format::tuple<Other> && binary_format::tuple<State>) ||
-     (binary_format::has_allocator_argument<Other> &&
-      binary_format::has_allocator_argument<State> && !binary_format::byte_string<Other>) ||
+     (any_container<Other> && any_container<State> && !binary_format::byte_string<Other>) ||
      (binary_format::plain_struct<Other> && binary_format::plain_struct<State>)) &&
     (binary_format::misreading<>::is_possible<Other, State>());
 

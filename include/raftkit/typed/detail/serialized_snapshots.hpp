@@ -7,6 +7,7 @@
 
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/typed/detail/binary_stream.hpp>
+#include <raftkit/typed/detail/delta_reader.hpp>
 #include <raftkit/typed/detail/schemas.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -16,6 +17,19 @@ namespace detail {
 RAFTKIT_WARNING(large_state_by_value,
                 "`restore` takes a state of more than 1 MiB by value, which can overflow the stack "
                 "when a snapshot is loaded. Declare it as `restore(State&&)`");
+
+namespace binary_format {
+// Defined in delta_capture.hpp, which the header of the copy-on-write containers includes.
+template <class State, class Writer>
+class delta_capture;
+template <class State>
+class delta_image;
+}  // namespace binary_format
+
+template <class Machine>
+concept has_copy_on_write_state =
+    std::is_same_v<serializer_of<Machine>, typed::binary> && !selects_fork<Machine> &&
+    (binary_format::holds_copy_on_write<simple_copy_of<Machine>>());
 
 /// Decodes a state while its chunks arrive. After commit(), the writer holds whatever `restore`
 /// has left in its argument, and the node destroys that on the work executor.
@@ -27,8 +41,14 @@ public:
         : machine_(machine),
           install_(install),
           state_(new State{}),
-          reader_(binary_format::read_stream(*static_cast<State*>(state_.get()), size_hint)) {}
+          reader_(
+              [into = static_cast<State*>(state_.get())](byte_input& from) {
+                  const binary_format::decoder<byte_input> values(&from);
+                  return binary_format::delta_reader(values).read_chain(*into);
+              },
+              size_hint) {}
 
+    const void* state() const noexcept { return state_.get(); }
     result<void> write(const chunk& part) {
         reader_.write(part.bytes.bytes());
         return part.end ? reader_.finish() : error{};
@@ -58,13 +78,21 @@ class serialized_snapshots<Machine> : public typed_schema_of<Machine> {
     using state = simple_copy_of<Machine>;
     using serializer = serializer_of<Machine>;
     static constexpr bool streams = std::is_same_v<serializer, typed::binary>;
+    using delta_image = binary_format::delta_image<state>;
+    using delta_capture = binary_format::delta_capture<state, streamed_restore_writer>;
+    using state_writer =
+        std::conditional_t<streams, streamed_restore_writer, simple_restore_writer>;
+    struct no_deltas {
+        using restore_writer = state_writer;
+    };
+    using deltas = std::conditional_t<has_copy_on_write_state<Machine>, delta_capture, no_deltas>;
 
 public:
     static constexpr u32 commands = commands_of<Machine>;
     /// True if equal states give equal bytes, so that a simulation can compare snapshots exactly.
     static constexpr bool has_canonical_snapshots = streams;
-    using restore_writer =
-        std::conditional_t<streams, streamed_restore_writer, simple_restore_writer>;
+    static constexpr bool captures_typed_deltas = has_copy_on_write_state<Machine>;
+    using restore_writer = typename deltas::restore_writer;
 
     serialized_snapshots() = default;
     explicit serialized_snapshots(movable_form<Machine> machine) : machine_(std::move(machine)) {}
@@ -78,6 +106,8 @@ public:
                     return write_to(*copy_state(), to);
                 }
             });
+        } else if constexpr (captures_typed_deltas) {
+            return result<delta_image>(deltas_.capture(copy_state(), nullptr));
         } else if constexpr (streams) {
             return result<streamed_image>(streamed_image(
                 [copy = copy_state()](byte_output to) { return write_to(*copy, to); }));
@@ -85,6 +115,11 @@ public:
             return result<simple_image>(
                 simple_image(owned_copy(calls<state>, copy_state().release())));
         }
+    }
+    result<delta_image> capture_delta(const delta_image& since) const
+        requires has_copy_on_write_state<Machine>
+    {
+        return deltas_.capture(copy_state(), &since);
     }
     result<restore_writer> restore(const snapshot_meta& of) {
         if constexpr (lists_snapshot_schemas<Machine>) {
@@ -161,7 +196,12 @@ private:
 
     template <class State>
     restore_writer writer_for([[maybe_unused]] const snapshot_meta& of) {
-        if constexpr (streams) {
+        if constexpr (captures_typed_deltas) {
+            state_writer inner(&mutable_machine(), &install<State>, std::type_identity<State>(),
+                               of.bytes);
+            const void* decoded = std::is_same_v<State, state> ? inner.state() : nullptr;
+            return {deltas_, std::move(inner), static_cast<const state*>(decoded)};
+        } else if constexpr (streams) {
             return {&mutable_machine(), &install<State>, std::type_identity<State>(), of.bytes};
         } else {
             return {&mutable_machine(), calls<State>};
@@ -183,6 +223,7 @@ private:
     }
 
     movable_form<Machine> machine_;
+    [[no_unique_address]] mutable deltas deltas_;
 };
 
 }  // namespace detail

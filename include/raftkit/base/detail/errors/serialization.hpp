@@ -10,6 +10,8 @@ namespace detail {
 // clang-format off
 inline constexpr struct serialization_error_group : error_group {
     cause duplicate_key{"typed/binary: duplicate key", "a set or map repeats a key before byte #"};
+    cause invalid_delta{"typed/binary: invalid delta",
+        "the change before byte # of an incremental snapshot does not match the state before it"};
     message lossy_container{"typed/binary: lossy container",
         "a container loses elements or its fixed capacity when it is decoded",
         "Replace it with a standard container such as std::deque, which reads the same bytes"};

@@ -103,12 +103,14 @@ struct node_state {
 
     // Constant properties of the state machine.
     bool is_witness = false, machine_needs_time = false, machine_has_timers = false;
+    bool wants_typed_deltas = false;  // The state machine captures them, and the store chains them.
     command_check check_command = nullptr;  // Null unless the state machine is typed.
     // Converts replies to and from the encoding in which they are sent to other nodes. Null if
     // replies need no conversion.
     const reply_codec* reply_converter = nullptr;
 
     u32 agreed_commands = 0;  // The command version of the last committed configuration.
+    u32 agreed_traits = 0;    // The traits of the last committed configuration.
     // True while a new leader may be about to enable its typed commands or its timers. Requests
     // wait meanwhile, instead of failing or seeing a stopped clock. level_keeper sets this flag.
     bool awaits_agreement = false;

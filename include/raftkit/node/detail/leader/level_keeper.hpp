@@ -8,7 +8,7 @@
 //   Newer commands, traits, or `care.takes_back`          After `level_after` without interruption.
 //   Commands or `care.takes_back` in a new cluster        At once, as no downgrade can be wanted.
 //   Traits, if no member has ever lacked them             With the first request that needs them.
-//   Timers, if no member has ever lacked them             At once.
+//   Timers or typed deltas, under the same condition      At once.
 //
 // Invariant: the leader raises nothing unless it is connected to every member.
 
@@ -31,8 +31,7 @@ public:
 
     void on_announcement(const core::about& announced) noexcept {
         const u32 missing = own_.traits & ~u32{announced.traits};
-        const u32 required =
-            state_.machine_has_timers ? core::trait_keyed | core::trait_timers : core::trait_keyed;
+        const u32 required = core::trait_keyed | traits_needed_at_start();
         met_older_version_ |= (missing & required) != 0;
         peer_wants_traits_ |= announced.wants_traits;
     }
@@ -126,6 +125,10 @@ private:
     bool is_new_cluster() const noexcept {
         return state_.founded_here && !state_.core->members().index;
     }
+    u32 traits_needed_at_start() const noexcept {
+        return (state_.machine_has_timers ? core::trait_timers : 0U) |
+               (state_.wants_typed_deltas ? core::trait_typed_deltas : 0U);
+    }
     bool raises_on_demand() const noexcept { return is_new_cluster() && !met_older_version_; }
 
     // Returns true if the state machine's typed commands or timers are not enabled yet, but may
@@ -145,11 +148,14 @@ private:
     // Returns the traits (optional state machine features) that this node asks the cluster to
     // enable. A witness supports all traits and asks for none. The process-independent encoding of
     // replies is requested only if it differs from their raw bytes, so that clusters which do not
-    // need it can still admit nodes of version 0.2.
+    // need it can still admit nodes of version 0.2. Typed deltas are requested only if this node
+    // would save them.
     u32 own_traits() const noexcept {
         if (own_.traits == 0xffff) return 0;
-        const bool converts = state_.reply_converter != nullptr;
-        return converts ? own_.traits : own_.traits & ~u32{core::trait_portable_replies};
+        u32 wanted = own_.traits;
+        if (state_.reply_converter == nullptr) wanted &= ~u32{core::trait_portable_replies};
+        if (!state_.wants_typed_deltas) wanted &= ~u32{core::trait_typed_deltas};
+        return wanted;
     }
 
     void update_agreed() noexcept {
@@ -163,6 +169,7 @@ private:
             return;
         agreed_ = {now->level, now->commands, now->traits};
         state_.agreed_commands = now->commands;
+        state_.agreed_traits = now->traits;
         notify_(agreed_);
     }
 
@@ -211,7 +218,8 @@ private:
             all.common.commands > now.commands || (for_autopilot && all.common.level > 1);
         const bool new_traits = (all.common.traits & ~now.traits) != 0;
         if (all.unknown || (!needed && !new_traits)) return;
-        const bool traits_wanted = wants_traits_ || peer_wants_traits_ || state_.machine_has_timers;
+        const bool traits_wanted =
+            wants_traits_ || peer_wants_traits_ || traits_needed_at_start() != 0;
         const bool at_once = (needed && is_new_cluster() && state_.now < new_cluster_until_) ||
                              (new_traits && traits_wanted && raises_on_demand());
         // The call fails harmlessly if another change is in progress.

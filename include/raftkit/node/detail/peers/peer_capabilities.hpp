@@ -33,6 +33,7 @@ public:
         own_.traits = detail::capabilities_of(machine).takes_request_ids
                           ? core::traits_of_exactly_once
                           : u16{0};
+        own_.traits |= core::trait_typed_deltas;
         if (state_.machine_has_timers) own_.traits |= core::trait_timers;
         if (state_.is_witness) own_.traits = witness_traits;
         if constexpr (has_extensions) {

@@ -203,6 +203,8 @@ private:
     const image* choose_delta_base() noexcept {
         delta_of_ = {};
         if constexpr (incremental) {
+            if (parts_.wants_typed_deltas && (parts_.agreed_traits & core::trait_typed_deltas) == 0)
+                return nullptr;
             const kept_snapshots::entry* newest = shared_.saves.kept().newest();
             if (newest == nullptr || shared_.needs_repair_save) return nullptr;
             const snapshot_meta& base_meta = newest->manifest.meta;

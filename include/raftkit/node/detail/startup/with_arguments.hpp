@@ -96,9 +96,11 @@ using open_store = std::conditional_t<stateless_machine<Machine> && !metadata_st
 template <class Machine, class Store>
 constexpr const char* store_warning() noexcept {
     static_assert(!store_wrapper<Store> || incremental_machine<Machine>,
-                  "raftkit: incremental_snapshots needs a state machine with capture_delta(); see "
+                  "raftkit: incremental_snapshots needs a state machine with capture_delta(), or a "
+                  "typed state that holds a cow_map or a cow_set; see "
                   "docs/guides/snapshot-stores.md");
     if (!std::is_same_v<Store, default_component> || !incremental_machine<Machine>) return nullptr;
+    if (typed_delta_machine<Machine>) return nullptr;
     return "the state machine has capture_delta(), but this node saves only full snapshots. "
            "To save incremental snapshots, include <raftkit/open_custom.hpp> and pass "
            "options.with(raftkit::incremental_snapshots{}) to open()";
