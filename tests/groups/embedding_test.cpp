@@ -148,6 +148,27 @@ TEST_CASE("a forked child destroys its handles, and holds neither the directory 
     must(restarted);
 }
 
+TEST_CASE("a forked child cannot open a group, and leaves a host without groups connected") {
+    hosts site(2);
+    site.start_all();
+    const group_options options = group_options(1).members({1, 2});
+    const pid_t child = ::fork();
+    if (child == 0) {
+        ::alarm(30);
+        for (const u64 id : {1U, 2U}) {
+            group_host inherited = std::move(site[id]);
+            if (inherited.open<words>(options).why().code != errc::stopped) ::_exit(1);
+        }
+        ::_exit(::raise(SIGKILL));  // A sanitizer could replace the status of a normal exit.
+    }
+    REQUIRE(child > 0);
+    int status = 0;
+    REQUIRE(::waitpid(child, &status, 0) == child);
+    REQUIRE(WIFSIGNALED(status));
+    REQUIRE(WTERMSIG(status) == SIGKILL);
+    site.create(1, {1, 2}).add("word");
+}
+
 TEST_CASE("a callback can destroy the handles, as exit() does") {
     application<hooked> app;
     auto token = std::make_shared<int>();
