@@ -293,7 +293,8 @@ public:
     /// state, unless nothing has been applied yet. Requires <raftkit/watch.hpp>.
     ///
     /// Thread-safe, and does not block. The callback runs on the event loop until the returned
-    /// watch::subscription is destroyed. It must not block or throw.
+    /// watch::subscription is destroyed. It must not block or throw. A batch state machine keeps
+    /// its batches if the callback takes a watch::batched_event instead.
     template <class Callback>
     [[nodiscard]] auto watch(Callback callback) {
         return detail::subscriber<Machine, Callback>::watch_entries(*host_, std::move(callback));
