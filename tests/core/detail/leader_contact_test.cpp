@@ -44,6 +44,7 @@ TEST_CASE_FIXTURE(contact_fixture, "a promise lasts for one timeout after the le
 
 TEST_CASE_FIXTURE(contact_fixture, "a promise ends early if no lease depends on it") {
     settings.lease_reads = false;
+    contact = detail::leader_contact(settings);
     contact.on_start(at(1000), settings);
     contact.on_message(at(1000));
     SUBCASE("in a new term") { contact.on_new_term(settings); }
@@ -83,4 +84,12 @@ TEST_CASE_FIXTURE(contact_fixture, "a revoked lease stays revoked after a suspen
     lease.discard(1);
     lease.on_round_confirmed(2, at(1000));
     CHECK_FALSE(lease.has_started());
+}
+
+TEST_CASE_FIXTURE(contact_fixture, "turning leases off does not let a new term end a promise") {
+    contact.on_message(at(1000));
+    settings.lease_reads = false;
+    contact.on_options_changed(settings);
+    contact.on_new_term(settings);
+    CHECK(promise_ends_at(1100));
 }

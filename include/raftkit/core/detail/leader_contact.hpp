@@ -21,7 +21,8 @@ namespace detail {
 class leader_contact {
 public:
     explicit leader_contact(const core::options& options) noexcept
-        : shortest_timeout_(options.election_timeout_min),
+        : had_leases_(options.lease_reads),
+          shortest_timeout_(options.election_timeout_min),
           longest_timeout_(options.election_timeout_min) {}
 
     /// A node that starts may have made a promise just before it stopped.
@@ -29,10 +30,12 @@ public:
         if (options.lease_reads) promised_until_ = now + promise_length(options);
     }
     /// The peers may still use any earlier timeout, so a lease counts on the shortest one since the
-    /// start, and a promise lasts for the longest.
+    /// start, and a promise lasts for the longest. The leader may also still use leases after this
+    /// node has turned them off.
     void on_options_changed(const core::options& options) noexcept {
         shortest_timeout_ = std::min(shortest_timeout_, options.election_timeout_min);
         longest_timeout_ = std::max(longest_timeout_, options.election_timeout_min);
+        had_leases_ |= options.lease_reads;
     }
 
     /// Records an AppendEntries or InstallSnapshot from the leader of the current term.
@@ -52,7 +55,7 @@ public:
     }
     /// Ends the contact but keeps the promise, because the old leader may still use its lease.
     void on_new_term(const core::options& options) noexcept {
-        if (options.lease_reads && established_)
+        if (had_leases_ && established_)
             promised_until_ = std::max(promised_until_, heard_at_ + promise_length(options));
         established_ = false;
     }
@@ -80,6 +83,7 @@ private:
         return options.lease_reads ? longest_timeout_ : options.election_timeout_min;
     }
 
+    bool had_leases_;
     bool established_ = false;
     instant heard_at_{};
     link_activity activity_;
