@@ -8,6 +8,7 @@
 #include <raftkit/timers.hpp>
 #include <raftkit/typed/forked.hpp>
 #include <raftkit/typed_commands.hpp>
+#include <raftkit/watch.hpp>
 
 #include <compiled/support/group.hpp>
 #include <groups/support/hosts.hpp>
@@ -79,7 +80,10 @@ TEST_CASE_TEMPLATE("a state machine with a mutex restarts from its snapshot", Ma
 
 TEST_CASE("an immovable state machine is constructed from arguments") {
     const node_tests::group one(1);
-    auto node = must(open<captured_text>(one.options(1), {std::in_place, "initial"}));
+    open_options options = one.options(1);
+    options.watch<captured_text>([](const watch::event<captured_text>&) {});
+    auto node =
+        must(open<captured_text>(options.with(throttle::none{}), {std::in_place, "initial"}));
     CHECK(must(node.read_local([](const captured_text& now) { return now.text; }, hang_timeout)) ==
           "initial");
     const exactly_once<captured_text> wrapped = {std::in_place, "wrapped"};

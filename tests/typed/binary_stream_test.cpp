@@ -2,10 +2,13 @@
 // does a bounded amount of work for each chunk.
 
 #include <doctest/doctest.h>
+#include <pthread.h>
 
 #include <atomic>
 #include <map>
 #include <unordered_map>
+
+#include <support/sanitizer.hpp>
 
 #include "sample_values.hpp"
 #include "snapshot_bytes.hpp"
@@ -131,3 +134,27 @@ TEST_CASE("a writer decodes chunks as they arrive, and may be dropped at any tim
     *writer = machine.restore({}).value();
     CHECK(machine.machine().state.empty());
 }
+
+#if defined(__GLIBC__) && !RAFTKIT_TEST_SANITIZED
+TEST_CASE("a large state is saved and restored even if no thread can be started") {
+    struct oversized_stacks {
+        oversized_stacks() {
+            pthread_getattr_default_np(&attributes);
+            pthread_attr_getstacksize(&attributes, &usual);
+            use(std::size_t{1} << 60);
+        }
+        ~oversized_stacks() { use(usual); }
+        void use(std::size_t stack_bytes) {
+            pthread_attr_setstacksize(&attributes, stack_bytes);
+            pthread_setattr_default_np(&attributes);
+        }
+        pthread_attr_t attributes{};
+        std::size_t usual = 0;
+    } no_threads;
+    REQUIRE_FALSE(detail::suspendable_call().prepare([](void*) noexcept {}, nullptr));
+    const auto state = filled<table>(3 * window);
+    typed::adapter<holder<table>> restored;
+    REQUIRE_FALSE(sample::restore(restored, sample::saved(state).value()));
+    CHECK((restored.machine().state == state));
+}
+#endif
