@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <optional>
+
 #include <support/network_cluster.hpp>
 
 using namespace network_tests;
@@ -52,6 +54,48 @@ TEST_CASE("a node whose disk cannot hold its snapshots is not ready until the di
     }
     CHECK(nodes.run_until([&] { return write_succeeds(nodes); }));
     CHECK(nodes.run_until([&] { return nodes.status(nodes.leader()).ready(); }));
+}
+
+TEST_CASE("the membership can change although no disk can hold another snapshot") {
+    struct : membership_change {
+        std::optional<error> outcome;
+    } removal;
+    network_cluster nodes(finite_disks(3 * state_bytes), 16U << 10);
+    node_id large;
+    SUBCASE("the leader rejects the writes") {
+        for (int count = 0; count < 300; ++count) write_succeeds(nodes);
+        REQUIRE(nodes.requests().back().result.detail == u64(errc::no_space));
+    }
+    SUBCASE("the change waits behind a write that only the leader has space for") {
+        large = nodes.leader();
+        nodes.seat(large).disk().set_capacity(sim_disk::unlimited);
+    }
+    const auto has_space = [&](node_id id) {
+        const node_status now = nodes.status(id);
+        return id != large &&
+               (now.snapshots_failed == 0 || now.health != node_health::state::no_space);
+    };
+    for (int count = 0; raftkit::detail::some_of(nodes.all, has_space); ++count) {
+        REQUIRE(count < 300);
+        write_succeeds(nodes);
+    }
+    const node_id leader = nodes.leader();
+    const request& blocked = nodes.write(leader, 7000);
+    nodes.run(milliseconds(200));
+    REQUIRE_FALSE(blocked.succeeded());
+
+    removal.next = *nodes.seat(leader).node().members();
+    // The follower with the shorter log may need a snapshot, so it cannot be part of a quorum.
+    const node_id one = nodes.other_than(leader, 0), other = nodes.other_than(leader, 1);
+    core::remove_member(removal.next,
+                        nodes.status(one).last < nodes.status(other).last ? one : other);
+    removal.finish = [](operation& done, error why, byte_span) noexcept {
+        static_cast<decltype(removal)&>(done).outcome = why;
+    };
+    nodes.seat(leader).node().change_members(removal);
+    nodes.seat(leader).nudge();
+    REQUIRE(nodes.run_until([&] { return removal.outcome.has_value(); }, seconds(3)));
+    CHECK(removal.outcome->code == errc::ok);
 }
 
 TEST_CASE("a leader without a quorum leaves space for the entries that overwrite its own") {

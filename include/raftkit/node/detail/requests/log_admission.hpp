@@ -11,6 +11,7 @@
 #include <raftkit/core/run.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/readiness.hpp>
+#include <raftkit/snapshot/coordinator.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -39,10 +40,12 @@ public:
         return has_space_for(bytes) || fits_on_disk(bytes);
     }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
-    bool storage_can_hold([[maybe_unused]] u64 bytes) const noexcept {
-        if (snapshot_needs_space()) return false;
-        if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
-        return true;
+    bool storage_can_hold(u64 bytes) const noexcept {
+        return !snapshot_needs_space() && storage_is_ready_for(bytes);
+    }
+    /// Returns true if only the space that is reserved for the next snapshot can hold `bytes`.
+    bool fits_in_snapshot_reserve(u64 bytes) const noexcept {
+        return snapshot_needs_space() && storage_is_ready_for(batch_bytes_ + bytes);
     }
     /// Returns the `where` of the error for `bytes` that has_space_for() has rejected. That is
     /// `disk_full`, unless a host's disk is too small or only its budget rejects the bytes.
@@ -102,7 +105,8 @@ public:
         if (request.entries.bytes == 0) return std::nullopt;
         const bool was_full = state_.now < full_until_;
         const bool fits = has_space_for(request.entries.bytes) ||
-                          fits_beyond_budget(request, request.entries.bytes);
+                          fits_beyond_budget(request, request.entries.bytes) ||
+                          may_use_snapshot_reserve(request);
         // After rejecting an AppendEntries for lack of space, also reject the ones pipelined behind
         // it for one heartbeat interval, even if they would fit.
         if (!fits) full_until_ = state_.now + state_.options.heartbeat_interval;
@@ -134,8 +138,31 @@ public:
     }
 
 private:
+    bool storage_is_ready_for([[maybe_unused]] u64 bytes) const noexcept {
+        if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
+        return true;
+    }
     bool snapshot_needs_space() const noexcept {
         return snapshots_ && snapshots_->scheduler.needs_remaining_space();
+    }
+
+    // A follower stores a membership change even if the next snapshot needs the space. The change
+    // may also wait behind rejected entries, where the follower cannot see it. If the leader has
+    // committed nothing for an election timeout, and no running save is about to free space, the
+    // follower therefore accepts all entries that the leader has at that time.
+    [[gnu::cold]] bool may_use_snapshot_reserve(const append_request& request) noexcept {
+        const run_view& all = request.entries;
+        if (!fits_in_snapshot_reserve(all.bytes)) return false;
+        if (request.commit != stalled_commit_ || request.commit >= request.last) {
+            stalled_commit_ = request.commit;
+            stalled_since_ = state_.now;
+        }
+        if (state_.now >= stalled_since_ + state_.options.election_timeout_min &&
+            snapshots_->saves().phase() != save_phase::saving)
+            needed_upto_ = request.last;
+        if (all.first <= needed_upto_) return true;
+        return all.count == 1 && check_run(all.span(), all.first, all.term, all.count).sound &&
+               (*all.begin()).kind == entry_kind::membership;
     }
 
     // Returns true if the storage has a budget, and `bytes` more bytes fit if it is ignored.
@@ -206,6 +233,10 @@ private:
     u64 reserved_bytes_ = 0;  // The bytes that are known to fit, including batch_bytes_.
     u64 missing_bytes_ = 0;   // The size of the smallest rejected proposal, or 0.
     instant recheck_at_{}, full_until_{}, rejected_at_ = core::long_ago;
+    // The leader's commit index, and the time since which the leader has been waiting to raise it.
+    index_t stalled_commit_;
+    instant stalled_since_{};
+    index_t needed_upto_;  // The entries up to this index may use the next snapshot's space.
 };
 
 }  // namespace detail

@@ -55,7 +55,9 @@ public:
             return {appends ? errc::busy : errc::timed_out, 0, node_errors.timed_out,
                     u64(errc::timed_out)};
         }
-        if (appends && !idempotent && state_.leads() && !admission_.has_space_for(bytes))
+        // A membership change is the operator's way to replace a disk that is too small.
+        if (appends && !idempotent && state_.leads() && !admission_.has_space_for(bytes) &&
+            (kind == propose || !admission_.fits_in_snapshot_reserve(bytes)))
             return {errc::busy, 0, admission_.shortage_cause(bytes, request_errors.no_space),
                     u64(errc::no_space)};
         if (reads && state_.phase != node_phase::serving)
