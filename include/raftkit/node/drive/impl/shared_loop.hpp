@@ -55,13 +55,14 @@ public:
             if (const error why = snapshot_disk::make_durable_directory(files, directory).why())
                 return why;
         }
-        if (const error why =
-                hosting::open_with_snapshots(scheduler_, posix_files{}, snapshot_root_).why())
-            return why;
-        if (!log_->set_aside_in().empty()) {
+        const error failure =
+            hosting::open_with_snapshots(scheduler_, posix_files{}, snapshot_root_).why();
+        if (!failure && !log_->set_aside_in().empty()) {
             monitor_.log("the log was corrupt and has been salvaged. The original is kept in " +
                          log_->set_aside_in());
         }
+        free_space_.report_corrupt_logs();
+        if (failure) return failure;
         free_space_.measure();
         listening_at_ = network_->listening_at();
         is_open_ = true;
@@ -183,7 +184,8 @@ private:
 
     void check_disk_and_workers(instant now) noexcept {
         next_check_ = now + check_interval;
-        free_space_.start();
+        const hosting::shared_log_counters log = log_->counters();
+        free_space_.start(log.disk_rejections + log.budget_rejections);
         const detail::work_pool::running_job job = workers_->oldest_job();
         if (job.began > now - check_interval) return;
         const std::string time = std::to_string(seconds_since(job.began)) + " s";
@@ -242,7 +244,9 @@ private:
     std::mutex joining_;
     thread thread_;
     std::unique_ptr<detail::work_pool, detail::work_pool::release> workers_{new detail::work_pool};
-    detail::free_space_probe free_space_{snapshot_root_, monitor_, executor_of(0)};
+    detail::free_space_probe free_space_{
+        detail::anchored_path<posix_files>(scheduler_.options().directory), monitor_,
+        executor_of(0)};
 };
 
 RAFTKIT_INLINE shared_loop::shared_loop(const host_options& options)

@@ -1,6 +1,7 @@
 #pragma once
-// Measures the free space on a host's disk. The periodic measurements run on a snapshot thread,
-// because the call can block on a network file system.
+// Measures the free space on a host's disk, and reports the corrupt logs that take space there.
+// The periodic measurements run on a snapshot thread, because the calls can block on a network file
+// system.
 
 #include <atomic>
 #include <string>
@@ -24,23 +25,42 @@ public:
 
     // Measures on the calling thread.
     void measure() noexcept {
-        const result<u64> bytes = posix_files{}.free_bytes(directory_);
+        const result<u64> bytes = posix_files{}.free_bytes(directory_ + "/snap");
         monitor_.set_free_bytes(bytes ? *bytes : unmeasured);
     }
-    // Starts a measurement, unless the previous one is still running.
-    void start() noexcept {
-        if (!is_running_.exchange(true)) executor_.run(*this);
+    // Logs each original that a salvage has kept. The host cannot delete one, because it cannot
+    // know whether a group that is not open has an intact replica elsewhere.
+    void report_corrupt_logs() noexcept {
+        const auto names = posix_files{}.list(directory_);
+        if (!names) return;
+        for (const std::string& name : *names) {
+            if (!name.starts_with("log.damaged-")) continue;
+            monitor_.log(directory_ + "/" + name +
+                         " holds a corrupt log that was salvaged, and takes disk space that the "
+                         "host never frees. Move it to another disk, or delete it once every group "
+                         "of this host has opened and caught up with a leader");
+        }
+    }
+    // Starts a measurement, unless the previous one is still running. `rejections` is the number of
+    // times that the log has lacked space. If it has risen, corrupt logs are reported too.
+    void start(u64 rejections) noexcept {
+        if (is_running_.exchange(true)) return;
+        lacks_space_ = std::exchange(rejections_, rejections) != rejections;
+        executor_.run(*this);
     }
 
 private:
     static void run(operation& job, error why, byte_span /*reply*/) noexcept {
         auto& self = static_cast<free_space_probe&>(job);
         if (!why) self.measure();
+        if (!why && self.lacks_space_) self.report_corrupt_logs();
         self.is_running_.store(false);
     }
 
-    const std::string directory_;
+    const std::string directory_;  // The host's data directory.
     hosting::monitor& monitor_;
+    u64 rejections_ = 0;
+    bool lacks_space_ = false;
     std::atomic<bool> is_running_{false};
     hosting::shared_executor executor_;  // Its destructor waits for the job, so it comes last.
 };
