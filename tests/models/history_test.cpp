@@ -19,6 +19,7 @@ namespace {
 
 constexpr const char* never_mix = "a directory holds the entries of one history";
 constexpr const char* only_wiped_stop = "only a wiped founder is stopped";
+constexpr const char* only_wiped_give_up = "only a wiped founder has reason to give up";
 constexpr const char* members_accepted = "a member accepts its leader";
 constexpr const char* never_stopped = "no founder is stopped";
 constexpr const char* own_founders = "a founder registers only its own cluster";
@@ -33,7 +34,8 @@ enum class flaw : u8 {
     ids_only,
     any_address,
     any_founder,
-    adopts_late
+    adopts_late,
+    never_trusts
 };
 
 // The directories 0 and 1 have each founded a cluster as node 1. Directory 2 founds a third one if
@@ -71,7 +73,7 @@ struct running_model {
         if (has == flaw::ids_only) return own.history == theirs.history;
         return detail::share_history(own, incarnation_of(self), theirs, incarnation_of(peer));
     }
-    bool proves_replacement(const directory& voter, u8 address) const {
+    static detail::rejection_details rejection_by(const directory& voter, u8 address) {
         detail::directory_evidence evidence;
         const u64 expected = incarnation_of(voter.known);
         evidence.on_reached(expected, std::to_string(voter.reached_at));
@@ -79,7 +81,7 @@ struct running_model {
         evidence.book = &book;
         evidence.is_voter = evidence.had_leader = true;
         const u64 details = evidence.details_for(expected, std::to_string(address));
-        return has == flaw::any_address || detail::rejection_details::unpack(details).replaced;
+        return detail::rejection_details::unpack(details);
     }
 
     // Any address may be wrong, so each running founder can have contact with each joining node.
@@ -126,14 +128,20 @@ struct running_model {
         // An older release discards the id, and the next upgrade may derive another one.
         step("downgrade ", other.entries_of != none, [&] { other.history = u8(10 + joiner); });
         step("reach ", other.known == founder, [&] { other.reached_at = address; });
-        step("reject ", other.known != none && other.known != founder,
-             [&] { leader.stopped = proves_replacement(other, address); });
+        step("reject ", other.known != none && other.known != founder, [&] {
+            leader.stopped = has == flaw::any_address || rejection_by(other, address).replaced;
+        });
     }
 
     const char* broken(const state& now) const {
         if (now.mixed != 0) return never_mix;
         if (now.all[0].stopped != 0 || now.all[1].stopped != 0) return only_wiped_stop;
         if (expects_no_stop && now.all[2].stopped != 0) return never_stopped;
+        for (const directory& voter : {now.all[3], now.all[4]}) {
+            // The founder at address 1 is never wiped.
+            if (voter.known != none && voter.known != 1 && rejection_by(voter, 1).confirmed)
+                return only_wiped_give_up;
+        }
         for (u8 founder = 0; founder < 3; ++founder) {
             const u8 member = now.all[founder].known;
             if (member != none && now.all[member].entries_of == founder &&
@@ -207,7 +215,8 @@ struct trusted_model {
         const auto claim_of = [&](u8 of) {
             history_claim made{now.history[of] | detail::final_history_bit};
             made.listing = peer_listing::unmet_voter;
-            made.settled = now.settled[of] != 0 && has != flaw::any_founder;
+            made.settled =
+                has == flaw::never_trusts || (now.settled[of] != 0 && has != flaw::any_founder);
             return *detail::claim_in(detail::as_message(made));
         };
         return detail::share_history(claim_of(self), incarnation_of(self), claim_of(peer),
@@ -258,6 +267,10 @@ TEST_CASE("H2, H3: trusted founders with committed entries accept only their own
     models::must_hold(trusted_model{}, 60);
     models::must_break(trusted_model{flaw::any_founder}, never_mix);
     models::must_break(trusted_model{flaw::adopts_late}, members_accepted);
+}
+
+TEST_CASE("H2: a trusted founder that rejected unmet voters could not join its own cluster") {
+    models::must_break(trusted_model{flaw::never_trusts}, members_accepted);
 }
 
 TEST_CASE("M8: a former peer stops a wiped founder, and without the address any cluster could") {

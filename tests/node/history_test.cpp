@@ -333,6 +333,59 @@ TEST_CASE("a would-be founder that has dialled a running cluster by mistake does
     CHECK(!running.at(1).disk.peers.newcomer);
 }
 
+TEST_CASE("a would-be founder gives up only if one wrong address cannot explain its rejection") {
+    site one(100);
+    one.enable_healing();
+    REQUIRE(one.start(1));
+    const auto gives_up_after = [&](detail::rejection_details details) {
+        peer_refused rejection{{2}, refusal_reason::other_incarnation, true};
+        rejection.peer_details = details.pack();
+        one.run(seconds(1));
+        one.at(1).heard.refusals.push_back(rejection);
+        one.run(seconds(1));
+        return one.at(1).disk.peers.newcomer;
+    };
+    REQUIRE_FALSE(gives_up_after({.history = 7}));
+    SUBCASE("an unrelated cluster has dialled it") {
+        for (u64 id = 2; id <= 3; ++id) REQUIRE(one.start(id));
+        CHECK(one.run_until([&] { return one.status(1).ready(); }));
+    }
+    SUBCASE("the same cluster answers at a configured address") {
+        REQUIRE_FALSE(gives_up_after({.history = 7, .incoming = true}));
+        CHECK(gives_up_after({.history = 7}));
+    }
+    SUBCASE("the peer has reached another directory at this address") {
+        CHECK(gives_up_after({.history = 7, .confirmed = true}));
+    }
+    SUBCASE("the peer runs an older release") { CHECK(gives_up_after({})); }
+}
+
+TEST_CASE("a would-be founder ignores a leaderless leftover that has dialled it") {
+    site trial(100), one(200);
+    trial.found(1);
+    one.at(1).heard.dialled_address.reset();
+    REQUIRE(one.start(1));
+    one.take_disk(trial, 2);
+    one.run(milliseconds(100));
+    // A node without a leader rejects an unexpected directory once, and then admits it.
+    one.at(2).heard.refusals.push_back({{1}, refusal_reason::other_incarnation, false});
+    one.run(seconds(5));
+    CHECK(!one.at(1).disk.peers.newcomer);
+    CHECK(one.at(1).disk.peers.find({2}) == 0);
+}
+
+TEST_CASE("a node that has rejected a connection of an unrelated cluster names both histories") {
+    site one(100);
+    one.found(1);
+    peer_refused answer{{2}, refusal_reason::other_incarnation, false};
+    answer.peer_details = detail::rejection_details{.history = 7}.pack();
+    one.at(1).heard.refusals.push_back(answer);
+    one.run(seconds(1));
+    CHECK(one.has_reported(1, 7));
+    CHECK(one.has_reported(1, one.status(1).history));
+    CHECK(one.status(1).foreign_peer == node_id{2});
+}
+
 TEST_CASE("a founder that cannot dial its peers registers them once all agree on the founders") {
     site one(100);
     one.at(1).heard.dialled_address.reset();

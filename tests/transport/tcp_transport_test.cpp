@@ -179,6 +179,37 @@ TEST_CASE("a peer that came back with another data directory is refused, whoever
     REQUIRE(net.until([&] { return a.states == "2+"; }));
 }
 
+TEST_CASE("both nodes learn the other's history id when a data directory is rejected") {
+    const peer_book book;
+    detail::directory_evidence own, other;
+    own.book = other.book = &book;
+    own.history = 5;
+    other.history = 6;
+    network net;
+    tcp_node& a = net.add(who(1));
+    tcp_node& unrelated = net.add(who(2, 1, 777));
+    a.transport.use_evidence(own);
+    unrelated.transport.use_evidence(other);
+    a.transport.know({2}, who(2).incarnation);
+    u64 at_its_address = 0;
+    SUBCASE("the rejected node dials") { net.connect(unrelated, 1, a); }
+    SUBCASE("the rejected node is dialled") {
+        net.connect(a, 2, unrelated);
+        at_its_address = who(2, 1, 777).incarnation;
+    }
+    const auto has_learned = [](const tcp_node& node, u64 history) {
+        return detail::some_of(node.refusals, [&](const peer_refused& each) {
+            return detail::rejection_details::unpack(each.peer_details).history == history;
+        });
+    };
+    REQUIRE(net.until([&] { return has_learned(a, 6) && has_learned(unrelated, 5); }));
+    CHECK(a.refusals[0].answered_as == at_its_address);
+    CHECK(a.states.empty());
+    CHECK(a.transport.counters().garbage == 0);
+    a.transport.know({2}, 0);
+    REQUIRE(net.until([&] { return a.states == "2+"; }));
+}
+
 TEST_CASE("learning of another directory ends the connection of the old one") {
     two_nodes net;
     net.a.transport.know({2}, who(2).incarnation | 5);  // the same, fenced: stays

@@ -65,7 +65,7 @@ struct peer_refused {
     u64 cluster = 0;        // the peer's, where that is the reason
     u64 answered_as = 0;    // the incarnation that we refused, if we had dialled it at its address
     const char* text = "";  // says more than `why`, if it is not empty; valid during the call
-    /// The peer's evidence for rejecting this node's data directory, in an internal encoding, or 0.
+    /// The peer's history id and its evidence for a rejection, in an internal encoding, or 0.
     u64 peer_details = 0;
     bool garbage() const noexcept { return reason == refusal_reason::garbage; }
 };

@@ -23,14 +23,24 @@ struct rejection_details {
     bool replaced = false;
     /// The rejected node has dialled, so the rejecting node may never have had it as a member.
     bool incoming = false;
+    /// One wrong address cannot explain the contact. Either the rejecting node has reached the
+    /// expected directory at this address before, or each node has dialled the other.
+    bool confirmed = false;
 
     constexpr u64 pack() const noexcept {
-        return history << 16 | mark | u64{founding} | u64{replaced} << 1 | u64{incoming} << 2;
+        return history << 16 | mark | u64{founding} | u64{replaced} << 1 | u64{incoming} << 2 |
+               u64{confirmed} << 3;
     }
     /// Returns the defaults if `word` is not a result of pack(), such as 0 or an incarnation.
     static constexpr rejection_details unpack(u64 word) noexcept {
         if ((word & mark) != mark) return {};
-        return {word >> 16, (word & 1) != 0, (word & 2) != 0, (word & 4) != 0};
+        return {word >> 16, (word & 1) != 0, (word & 2) != 0, (word & 4) != 0, (word & 8) != 0};
+    }
+    /// Returns the packed details `word`, for a receiver that has dialled the rejecting node.
+    static constexpr u64 after_dialling(u64 word) noexcept {
+        rejection_details details = unpack(word);
+        details.confirmed = !details.incoming;
+        return details.history != 0 ? details.pack() : word;
     }
 
     static constexpr u64 mark = 0xfff0;
@@ -58,9 +68,12 @@ public:
     /// directory `expected`. `address` is set if the peer has answered at that dialled address.
     u64 details_for(u64 expected, std::optional<std::string_view> address) const noexcept {
         if (book == nullptr) return 0;
-        const bool replaced =
-            is_voter && had_leader && address && book->find(key_of(expected, *address)) != 0;
-        return rejection_details{history, founding, replaced, !address}.pack();
+        if (!address) return rejection_details{history, founding, false, true}.pack();
+        const node_id key = key_of(expected, *address);
+        const bool stored = book->find(key) != 0;
+        return rejection_details{history, founding, is_voter && had_leader && stored, false,
+                                 stored || location_of(expected) == key}
+            .pack();
     }
 
     /// Returns a hash of a directory and the address at which this process last reached it, or 0.

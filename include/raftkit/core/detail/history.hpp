@@ -101,6 +101,16 @@ constexpr bool may_adopt_history(const history_claim& leader, u64 own_directory)
     return !leader.empty && (leader.listing != peer_listing::known || leader.names(own_directory));
 }
 
+/// Returns whether a would-be founder may accept the introductions of a voter (rules H4 and M7).
+/// `reached` means that the voter has answered at its configured address.
+constexpr bool may_found_with(const history_claim& own, u64 own_directory,
+                              const history_claim& theirs, bool reached) noexcept {
+    if (own.history != 0 && theirs.history == own.history) return true;
+    if (theirs.empty) return reached && same_directory(theirs.directory, own_directory);
+    // A voter that expects another directory may have dialled this node by mistake.
+    return reached || may_adopt_history(theirs, own_directory);
+}
+
 // A claim travels as a PreVote for term 0, which no candidate sends. Every Transport can carry it.
 // A node of 0.3 or earlier denies that PreVote in any state, and thereby reveals its version.
 inline constexpr u64 claim_round = 0x7473'6968'6b74'7200;  // "rtkhist"; the low byte holds flags.

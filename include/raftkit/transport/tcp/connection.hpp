@@ -47,6 +47,7 @@ public:
     connection_phase phase;
     wire_lane lane = wire_lane::control;
     node_id peer;             // dialled: whom we want; accepted: none until its hello
+    node_id rejected_peer;    // Replaces `peer` while the answer to a rejection is awaited.
     std::string called;       // what was dialled, as people write it
     u64 incarnation = 0;      // of the peer, from its hello
     instant give_up = never;  // while not open

@@ -52,10 +52,10 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
         return reject(from, greeting.from, *bad, transport_errors.other_cluster_name);
     if (bad) {
         const u64 cluster = *bad == refusal_reason::other_cluster ? greeting.cluster : 0;
+        const bool is_at_address = from.dialled() && greeting.from == from.peer;
         reject(from, greeting.from, *bad);
         events_.last_rejection().cluster = cluster;
-        if (from.dialled() && greeting.from == from.peer)
-            events_.last_rejection().answered_as = greeting.incarnation;
+        if (is_at_address) events_.last_rejection().answered_as = greeting.incarnation;
         return;
     }
     if (from.dialled() && (greeting.from != from.peer || greeting.lane != from.lane)) {
@@ -178,7 +178,8 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
     }
     encoded_frame made;
     encode(refusal{reason}, made);
-    if (reason == refusal_reason::other_incarnation && evidence_ != nullptr) {
+    const bool has_details = reason == refusal_reason::other_incarnation && evidence_ != nullptr;
+    if (has_details) {
         // The details follow in the same write. Older releases stop reading after the refusal.
         (void)from.send(made, true);
         std::optional<std::string_view> address;
@@ -188,7 +189,13 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
         encode(details, made);
     }
     (void)from.send(made, false);
-    if (!from.is_closed()) close(from);
+    if (from.is_closed()) return;
+    if (!has_details || from.is_open()) return close(from);
+    // The peer closes the connection, after it has sent its history id if that differs. Until then,
+    // the connection has the limits of an unidentified one.
+    detach(from, connection_phase::greeting);
+    from.peer = {};
+    from.rejected_peer = who;
 }
 
 }  // namespace detail

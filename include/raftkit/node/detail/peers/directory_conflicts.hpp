@@ -40,7 +40,11 @@ public:
     void on_rejected_by(node_id peer, rejection_details details) noexcept {
         // The other founders may still need this node's answers to complete their first start.
         if (details.founding) return;
-        if (details.incoming) return;  // This node may have dialled a wrong address.
+        if (details.incoming) {  // This node may have dialled a wrong address.
+            dialled_history_ = details.history;
+            return;
+        }
+        if (may_be_misdialled(details)) return;
         if (!state_.core || rejoining_ || core::asks_to_return(state_.self.incarnation)) return;
         const bool rejoins = can_rejoin && state_.options.first_start == start_rule::returns;
         const bool is_second_cluster = reveals_second_cluster(peer);
@@ -82,6 +86,14 @@ public:
     }
 
 private:
+    // Returns true if a node of an unrelated cluster may have dialled this founder by mistake (rule
+    // M7). The members of a wiped founder's own cluster also reject the connections that it dials.
+    // Older releases and custom transports send no history, and are believed.
+    bool may_be_misdialled(const rejection_details& details) const noexcept {
+        return initial_.bootstrap && details.history != 0 && !details.confirmed &&
+               !details.replaced && details.history != dialled_history_;
+    }
+
     // Returns true if the rejection by `peer` suggests that this node has bootstrapped a second
     // cluster (node/README.md, rule M8). That is so if `peer` is outside the bootstrap
     // configuration and this node's cluster has never recorded the data directory of such a member,
@@ -128,6 +140,7 @@ private:
     bool rejoining_ = false;
     bool had_leader_ = false;  // This node has known a leader since it started.
     node_id replaced_for_;  // A voter that reached another directory at this node's address, or 0.
+    u64 dialled_history_ = 0;  // The history of the last peer that rejected a dialled connection.
     // The writes that record the decision to rejoin and the decision to stop, or 0.
     ticket rejoin_after_, stop_after_;
 };

@@ -6,14 +6,15 @@
 // Invariant: the core never records the directory of another history for a member, and stores no
 // entry of that history. Event loop only, and only after the core has started.
 
-#include <cstdio>
 #include <optional>
 
 #include <raftkit/base/detail/errors/transport.hpp>
-#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
+#include <raftkit/node/detail/peers/foreign_peers.hpp>
+#include <raftkit/node/detail/peers/history_contacts.hpp>
+#include <raftkit/node/detail/peers/older_learners.hpp>
 #include <raftkit/node/detail/peers/own_history.hpp>
 #include <raftkit/node/status.hpp>
 
@@ -38,13 +39,13 @@ public:
         if (incarnation == 0 || state_.self.incarnation == 0) return true;
         const u64 known = own_.directory_of(peer);
         if (known != 0 && same_directory(known, incarnation)) return true;
-        const contact* sender = find(peer, incarnation);
+        const contact* sender = contacts_.find(peer, incarnation);
         if (sender == nullptr) return false;
         return sender->is == relation::trusted ||
                (sender->is == relation::older && !is_new_learner(peer));
     }
     bool is_foreign(node_id peer, u64 incarnation) noexcept {
-        const contact* sender = find(peer, incarnation);
+        const contact* sender = contacts_.find(peer, incarnation);
         return sender != nullptr && sender->is == relation::foreign;
     }
 
@@ -71,70 +72,38 @@ public:
         if (confirmed_term_ != state_.core->term()) ask_leader();
     }
 
-    /// Handles a rejection by `peer`, whose history id is `theirs`. Returns the error to report if
-    /// that is another history.
-    error on_rejected_by(node_id peer, u64 theirs) noexcept {
+    /// Handles a rejected connection with `peer`, whose history id is `theirs`. Returns the error
+    /// to report if that is another history.
+    error on_rejection(node_id peer, u64 theirs) noexcept {
         if (theirs == 0 || own_.id() == 0 || theirs == own_.id()) return {};
-        record_foreign(peer);
-        return other_history(peer, theirs);
+        foreign_.record(peer, state_.now);
+        return other_history_error(peer, theirs, own_.id());
     }
 
     void describe(node_status& into) const noexcept {
         into.rejected += rejected_;
         into.history = own_.evidence.history;
-        if (state_.now < foreign_until_) into.foreign_peer = foreign_peer_;
+        foreign_.describe(into, state_.now);
     }
 
 private:
-    static constexpr std::size_t contacts_max = 2 * peers_max;
-    static constexpr duration foreign_shown_for = seconds(30);
-
-    enum class relation : u8 {
-        unknown,
-        empty,      // The peer has no history, and this node has one.
-        cofounder,  // This node has no history, and may register the peer as a founder.
-        joined,     // This node has adopted the peer's history, but that is not durable yet.
-        older,      // The peer runs a release without history ids.
-        trusted,
-        foreign
-    };
-    struct contact {
-        node_id peer;
-        u64 incarnation = 0;
-        relation is = relation::unknown;
-        bool leads = false;
-        instant ask_at = core::long_ago, report_at = core::long_ago;
-        // The last RequestVote or introduction that was dropped. Its sender would repeat it late.
-        owned<message> held{};
-        u64 history = 0;  // The id in the peer's last claim, or 0 if its directory was empty.
-    };
-
-    contact* find(node_id peer, u64 incarnation) noexcept {
-        contact* found = first_where(contacts_, [&](const contact& each) {
-            return each.peer == peer && same_directory(each.incarnation, incarnation);
-        });
-        return found != contacts_.end() ? found : nullptr;
-    }
-    contact& contact_of(const envelope& mail) noexcept {
-        if (contact* known = find(mail.peer, mail.incarnation)) return *known;
-        if (contacts_.size() == contacts_max) contacts_.erase(contacts_.begin());
-        contacts_.push_back({mail.peer, mail.incarnation});
-        return contacts_.back();
-    }
+    using contact = history_contacts::contact;
+    using relation = history_contacts::relation;
 
     [[gnu::noinline]] bool examine(const envelope& mail) noexcept {
         if (!mail.peer || mail.peer == state_.self.self) return true;  // The core counts these.
         if (state_.failure || mail.incarnation == 0 || state_.self.incarnation == 0)
             return !denies_claim(mail.body);
         if (const std::optional<history_claim> theirs = claim_in(mail.body)) {
-            if (!joining_) on_claim(contact_of(mail), *theirs);
+            if (!joining_) on_claim(contacts_.sender_of(mail), *theirs);
             return false;
         }
         if (denies_claim(mail.body)) {
-            contact& older = contact_of(mail);
+            contact& older = contacts_.sender_of(mail);
             older.history = own_.id();  // An older leader has no id to adopt.
             accept(older, older.is == relation::trusted ? older.is : relation::older);
-            if (state_.leads() && !trusts(mail.peer, mail.incarnation)) probe_log(mail.peer);
+            if (state_.leads() && !trusts(mail.peer, mail.incarnation))
+                probe_learner_log(mail.peer, state_, transport_);
             return false;
         }
         if (trusts(mail.peer, mail.incarnation) && !needs_leaders_id(mail)) {
@@ -145,10 +114,14 @@ private:
         const bool introduces = std::holds_alternative<introduce>(mail.body);
         if (introduces && admits_introduction(mail.peer, mail.incarnation)) return true;
 
-        contact& sender = contact_of(mail);
-        if (sender.is == relation::older && state_.leads() && shows_empty_log(sender, mail.body)) {
-            sender.is = relation::trusted;
-            return true;
+        contact& sender = contacts_.sender_of(mail);
+        if (sender.is == relation::older && state_.leads()) {
+            const learner_log log = examine_learner_log(mail, state_, transport_);
+            if (log == learner_log::has_entries) report_unproven(sender);
+            if (log == learner_log::empty) {
+                sender.is = relation::trusted;
+                return true;
+            }
         }
         // An older learner that knows this node's id by another directory answers no claim.
         if (introduces && state_.leads() && is_new_learner(mail.peer) &&
@@ -181,7 +154,7 @@ private:
             term_of(mail.body) < state_.core->term())
             return false;
         if (joining_) return true;
-        const contact* leader = find(mail.peer, mail.incarnation);
+        const contact* leader = contacts_.find(mail.peer, mail.incarnation);
         if (leader != nullptr && leader->is == relation::older) return false;
         if (leader != nullptr && leader->history != 0) return leader->history != own_.id();
         return own_.id() == 0 || starts_trusted();
@@ -193,7 +166,7 @@ private:
 
     // An older leader cannot give the founders a common id.
     void on_first_entries(const envelope& mail) noexcept {
-        const contact* leader = find(mail.peer, mail.incarnation);
+        const contact* leader = contacts_.find(mail.peer, mail.incarnation);
         if (leader != nullptr && leader->is == relation::older && own_.id() != 0 &&
             own_.has_unmet_voter())
             own_.adopt(as_provisional(own_.id()));
@@ -205,37 +178,9 @@ private:
                (state_.leads() || state_.core->membership_is_current());
     }
 
-    // Sends an AppendEntries that an empty log must reject.
-    void probe_log(node_id learner) noexcept {
-        const core::status& now = state_.core->status();
-        const append_request probe{now.term, {now.last, now.last_term}, {}, now.last, 0, {}};
-        if (state_.transport_open)
-            transport_.send(envelope{learner, state_.self.incarnation, probe});
-    }
-
-    // Returns whether a message proves that a new learner of an older release holds no entries of
-    // another history.
-    bool shows_empty_log(contact& learner, const message& body) noexcept {
-        if (const auto* done = std::get_if<snapshot_done>(&body))
-            return done->status == install_status::installed;
-        // A would-be founder acknowledges nothing until it knows that the cluster exists.
-        if (const auto* asked = std::get_if<introduce>(&body);
-            asked != nullptr && !asked->answer && state_.transport_open) {
-            transport_.send(envelope{learner.peer, state_.self.incarnation,
-                                     core::answer_introduction(
-                                         learner.incarnation, core::verdict::already_founded, {})});
-        }
-        const auto* reply = std::get_if<append_reply>(&body);
-        if (reply == nullptr || reply->term < state_.core->term()) return false;
-        if (reply->term == state_.core->term() && !reply->match && !reply->conflict.index)
-            return bool(reply->rejected);
-        report_unproven(learner);
-        return false;
-    }
-
     // An introduction makes the core record the sender's directory.
     bool admits_introduction(node_id peer, u64 incarnation) noexcept {
-        const contact* sender = find(peer, incarnation);
+        const contact* sender = contacts_.find(peer, incarnation);
         const relation is = sender != nullptr ? sender->is : relation::unknown;
         const bool is_voter = state_.core->members().votes(peer);
         const bool is_bound = own_.directory_of(peer) != 0;
@@ -251,7 +196,7 @@ private:
     }
 
     void on_claim(contact& sender, const history_claim& theirs) noexcept {
-        const history_claim own = claim_for(sender.peer);
+        const history_claim own = contacts_.claim_for(sender.peer, state_, own_);
         const u64 previous = std::exchange(sender.history, theirs.empty ? 0 : theirs.history);
         has_news_ = true;
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
@@ -270,10 +215,8 @@ private:
         }
         if (!theirs.answer) send_claim(sender.peer, true);
         if (own.empty) {
-            const bool reach_each_other = own_.evidence.location_of(sender.incarnation) &&
-                                          same_directory(theirs.directory, state_.self.incarnation);
-            if (!theirs.empty || reach_each_other ||
-                (own.history != 0 && theirs.history == own.history))
+            const bool reached = bool(own_.evidence.location_of(sender.incarnation));
+            if (may_found_with(own, state_.self.incarnation, theirs, reached))
                 sender.is = relation::cofounder;
         } else if (theirs.empty) {
             if (sender.is != relation::trusted) sender.is = relation::empty;
@@ -288,7 +231,7 @@ private:
         } else {
             sender.is = relation::foreign;
             expected_.on_foreign(sender.peer);
-            report_foreign(sender, other_history(sender.peer, theirs.history));
+            report_foreign(sender, other_history_error(sender.peer, theirs.history, own.history));
         }
     }
 
@@ -333,40 +276,9 @@ private:
         if (state_.core->peers().find(leader) != 0) send_claim(leader, false);
     }
 
-    history_claim claim_for(node_id peer) const noexcept {
-        const configuration& members = state_.core->members();
-        history_claim claim{own_.id(), false, peer_listing::absent, own_.directory_of(peer)};
-        if (claim.directory != 0) {
-            claim.listing = peer_listing::known;
-        } else if (members.find(peer) != nullptr && state_.core->status().joined) {
-            claim.listing =
-                members.votes(peer) ? peer_listing::unmet_voter : peer_listing::new_learner;
-        }
-        claim.settled = own_.is_settled();
-        if (claim.history != 0) return claim;
-        claim.empty = true;
-        for (const contact& each : contacts_) {
-            if (claim.listing != peer_listing::known && each.peer == peer &&
-                own_.evidence.location_of(each.incarnation))
-                claim.directory = each.incarnation;
-        }
-        bool knows_all = true;
-        const u64 proposed = derive_history(state_.self.cluster, members, [&](node_id id) {
-            u64 candidate = own_.directory_of(id);
-            if (candidate != 0) return candidate;
-            for (const contact& each : contacts_) {
-                if (each.peer == id) candidate = each.incarnation;
-            }
-            knows_all &= candidate != 0;
-            return candidate;
-        });
-        if (knows_all) claim.history = proposed;
-        return claim;
-    }
-
     void send_claim(node_id to, bool answer) noexcept {
         if (!state_.transport_open || state_.failure) return;
-        history_claim claim = claim_for(to);
+        history_claim claim = contacts_.claim_for(to, state_, own_);
         claim.answer = answer;
         transport_.send(envelope{to, state_.self.incarnation, as_message(claim)});
     }
@@ -374,25 +286,12 @@ private:
     void report_foreign(contact& sender, error why) noexcept {
         if (state_.now < sender.report_at) return;
         sender.report_at = sender.ask_at = state_.now + state_.options.election_timeout_min;
-        record_foreign(sender.peer);
+        foreign_.record(sender.peer, state_.now);
         notify_(rejected{sender.peer, why});
     }
     void report_unproven(contact& learner) noexcept {
         report_foreign(learner,
                        {errc::foreign, 0, transport_errors.unproven_history, learner.peer.value});
-    }
-    void record_foreign(node_id peer) noexcept {
-        foreign_peer_ = peer;
-        foreign_until_ = state_.now + foreign_shown_for;
-    }
-
-    [[gnu::cold]] error other_history(node_id peer, u64 theirs) const noexcept {
-        char subject[128];
-        (void)std::snprintf(
-            subject, sizeof subject, "node %llu has the history %012llx, and this node has %012llx",
-            static_cast<unsigned long long>(peer.value), static_cast<unsigned long long>(theirs),
-            static_cast<unsigned long long>(own_.id()));
-        return about({errc::foreign, 0, transport_errors.other_history}, subject);
     }
 
     node_state& state_;
@@ -400,12 +299,12 @@ private:
     expected_directories<Transport>& expected_;
     Notify notify_;
     own_history<> own_;
-    lean_vector<contact> contacts_;
+    history_contacts contacts_;
     node_id joining_;  // The leader whose history id is being written to the disk, or 0.
-    node_id foreign_peer_;
+    last_foreign_peer foreign_;
     u64 rejected_ = 0;  // The number of claims from unexpected directories.
     term_t confirmed_term_;
-    instant ask_leader_at_ = core::long_ago, foreign_until_ = core::long_ago;
+    instant ask_leader_at_ = core::long_ago;
     bool has_news_ = false;  // A held message may have become acceptable.
 };
 

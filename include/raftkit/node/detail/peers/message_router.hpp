@@ -237,11 +237,18 @@ private:
         // connection.
         if (report.other_cluster && report.by_peer && !mismatch_.peer) mismatch_.peer = peer;
         if (report.other_directory && report.by_peer && state_.core) {
-            if (const error why = histories.on_rejected_by(peer, report.details.history)) {
+            if (const error why = histories.on_rejection(peer, report.details.history)) {
                 conflicts.on_rejected_by(peer, report.details);
                 return notify_(rejected{peer, why});
             }
             on_directory_rejected(peer, report.details);
+        }
+        if (report.other_directory && !report.by_peer && report.details.history != 0) {
+            // The peer has answered a rejection, which is already reported, with its history id.
+            const error why =
+                state_.core ? histories.on_rejection(peer, report.details.history) : error{};
+            if (why) notify_(rejected{peer, why});
+            return;
         }
         if (report.other_directory && !report.by_peer) {
             duties_.on_other_directory(peer, report.incarnation);

@@ -220,8 +220,11 @@ private:
     static u64 rejection_details(void* who, node_id peer, bool misdirected) {
         const auto* by = static_cast<sim_witness*>(who);
         if (by->evidence == nullptr) return 0;
-        return by->evidence->details_for(*by->known.find(peer),
-                                         misdirected ? "a wrong address" : "");
+        const u64 expected = *by->known.find(peer);
+        if (misdirected) return by->evidence->details_for(expected, "a wrong address");
+        // Within one simulated network, each node has dialled the other.
+        return raftkit::detail::rejection_details::after_dialling(
+            by->evidence->details_for(expected, ""));
     }
     static void take_details(void* who, u64 details) {
         static_cast<sim_witness*>(who)->refusals.back().peer_details = details;

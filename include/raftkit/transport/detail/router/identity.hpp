@@ -96,9 +96,11 @@ inline void router_state::on_refusal(routed_group& group, node_id from, const fr
     if (other_cluster) place = router_errors.rejected_cluster;
     if (reason == refusal_reason::other_incarnation) place = rejection_text(reason, true);
     const error why = peer_error(errc::foreign, place, from, {});
-    enqueue(group, {peer_refused{from, reason, true, why, other_cluster ? tag.cluster : 0, 0, "",
-                                 tag.sender},
-                    {}});
+    const u64 details =
+        answering_address(from) ? rejection_details::after_dialling(tag.sender) : tag.sender;
+    enqueue(group,
+            {peer_refused{from, reason, true, why, other_cluster ? tag.cluster : 0, 0, "", details},
+             {}});
 }
 
 inline void router_state::expect(routed_group& group, node_id id, u64 incarnation) noexcept {

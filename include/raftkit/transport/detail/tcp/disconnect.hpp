@@ -11,7 +11,9 @@ namespace detail {
 template <class Stream>
 void tcp_state<Stream>::disconnect(tcp_connection& connection) noexcept {
     if (connection.is_closed()) return;
-    if constexpr (Stream::secures) report_stream_failure(connection, connection.peer);
+    if constexpr (Stream::secures) {
+        if (!connection.rejected_peer) report_stream_failure(connection, connection.peer);
+    }
     close(connection);
 }
 
@@ -20,11 +22,18 @@ void tcp_state<Stream>::disconnect(tcp_connection& connection) noexcept {
 // borrowed from its input buffer.
 template <class Stream>
 void tcp_state<Stream>::close(tcp_connection& connection) noexcept {
+    detach(connection, connection_phase::closed);
+}
+
+// Stops using a connection for its peer, and puts the connection into the phase `next`.
+template <class Stream>
+void tcp_state<Stream>::detach(tcp_connection& connection, connection_phase next) noexcept {
     tcp_peer* peer = connection.peer ? peers_.find(connection.peer) : nullptr;
     if constexpr (Stream::secures) {
         if (peer != nullptr) update_link_before_close(connection, peer->link(connection.lane));
     }
-    connection.close();
+    if (next == connection_phase::closed) connection.close();
+    connection.phase = next;
     if (peer == nullptr) return;
     tcp_link& link = peer->link(connection.lane);
     if (link.dialled == &connection) {
@@ -76,6 +85,8 @@ void tcp_state<Stream>::on_connection_lost(tcp_connection& connection) noexcept 
 // to the port.
 template <class Stream>
 void tcp_state<Stream>::disconnect_for_invalid_data(tcp_connection& connection) noexcept {
+    // The peer may have sent large frames before it read the rejection.
+    if (connection.rejected_peer) return close(connection);
     ++counters_.garbage;
     record_failed_dial(connection);
     if (connection.is_open()) {

@@ -87,6 +87,7 @@ template <class Stream>
 template <class Sink>
 void tcp_state<Stream>::handle_frame(tcp_connection& from, wire_frame& frame, Sink& sink) noexcept {
     const bool awaits_hello = from.phase == connection_phase::greeting;
+    if (awaits_hello && from.rejected_peer) return handle_rejected_frame(from, frame);
     // A well-formed message is treated as invalid data if the connection does not expect it, for
     // example a second hello, or a Raft message on the connection for snapshot chunks.
     const overloaded handlers{
@@ -132,7 +133,32 @@ void tcp_state<Stream>::handle_rejection(tcp_connection& from, refusal_reason re
         if (const auto* details = std::get_if<hello>(&next))
             events_.last_rejection().peer_details = details->incarnation;
     });
+    const u64 theirs = rejection_details::unpack(events_.last_rejection().peer_details).history;
+    const u64 own = evidence_ != nullptr ? evidence_->history : 0;
+    if (theirs != 0 && own != 0 && theirs != own) {
+        hello answer;
+        answer.incarnation = rejection_details{own}.pack();
+        encoded_frame made;
+        encode(answer, made);
+        if (from.send(made, true)) (void)from.flush();
+    }
     disconnect(from);
+}
+
+// Discards the frames of a rejected peer, except for the hello that carries its history id.
+template <class Stream>
+void tcp_state<Stream>::handle_rejected_frame(tcp_connection& from,
+                                              const wire_frame& frame) noexcept {
+    const auto* answer = std::get_if<hello>(&frame);
+    if (answer == nullptr) return;
+    const node_id peer = from.rejected_peer;
+    if (rejection_details::unpack(answer->incarnation).history != 0) {
+        events_.add_rejection({peer, refusal_reason::other_incarnation, false,
+                               peer_error(errc::foreign, transport_errors.other_history, peer,
+                                          address_of(peer, from))});
+        events_.last_rejection().peer_details = answer->incarnation;
+    }
+    close(from);
 }
 
 template <class Stream>

@@ -215,11 +215,14 @@ private:
     void handle_extension_message(tcp_connection& from, const core::note& body,
                                   Sink& sink) noexcept;
     void handle_rejection(tcp_connection& from, refusal_reason reason) noexcept;
+    [[gnu::cold]] void handle_rejected_frame(tcp_connection& from,
+                                             const wire_frame& frame) noexcept;
     void choose_reply_connection(tcp_connection& from) noexcept;
 
     // ---- disconnect.hpp
     void disconnect(tcp_connection& connection) noexcept;
     void close(tcp_connection& connection) noexcept;
+    void detach(tcp_connection& connection, connection_phase next) noexcept;
     void on_connection_lost(tcp_connection& connection) noexcept;
     void disconnect_for_invalid_data(tcp_connection& connection) noexcept;
     void evict_oldest_unidentified() noexcept;
