@@ -116,6 +116,11 @@ private:
 
     // --- wrong addresses and leftover directories: sim/detail/cluster_mistakes.hpp
     void meet_unrelated_cluster();
+    void create_unrelated_cluster(node_id exposed);
+    void misdirect_during_faults();
+    void check_misdirected_nodes();
+    bool admits_foreign_directory(node_id id);
+    void correct_addresses();
     void start_unrelated_cluster(node_id exposed);
     std::vector<node_id> connect_unrelated_node(node_id id, prng& random);
     void request_role(node_id id, member_role wanted);
@@ -127,7 +132,7 @@ private:
 
     fault_plan faults_;
     std::optional<fault::interrupt> interrupt_;  // of the next snapshot that is sent
-    std::vector<node_id> impaired_;
+    std::vector<node_id> impaired_, misdirected_;
     std::unique_ptr<detail::unrelated_cluster> unrelated_;
 };
 
@@ -141,6 +146,7 @@ inline void cluster::run_until(instant until) {
     while (runs() && world_.time.next_at() <= until) {
         world_.time.step();
         note_change();
+        if (!misdirected_.empty()) check_misdirected_nodes();
         if (unrelated_ && !unrelated_->state().ok())
             world_.fail({}, "I-23 in the unrelated cluster: " + unrelated_->state().what());
         if (world_.net.sent > messages_max)

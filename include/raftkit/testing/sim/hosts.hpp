@@ -91,6 +91,7 @@ private:
 
     // --- contact with an unrelated cluster: sim/detail/hosts_mistakes.hpp
     void survive_unrelated_host();
+    void repeat_faults(instant from, instant until);
     void prepare_visitor(node_id visitor, prng& dice);
     void start_leftover(node_id visitor);
     void run_visitor(node_id visitor);

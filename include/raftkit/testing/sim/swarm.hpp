@@ -115,6 +115,7 @@ struct swarm {
         bool happens = false;
         bool adds_member = false;  ///< The node is added, instead of taking a member's address.
         bool leftover_directory = false;  ///< The rest of the unrelated cluster no longer exists.
+        bool during_faults = false;  ///< Addresses are wrong while the plan of faults is running.
     } mistake{};
     u64 disk_bytes = 0;         ///< The capacity of each disk for the whole run, or 0 for no limit.
     u32 founding_restarts = 0;  ///< The number of crashes of founders around the first election.
@@ -271,6 +272,7 @@ inline void draw_mistakes(swarm& made) noexcept {
     made.mistake.happens = random.below(4) == 0;
     made.mistake.adds_member = random.below(2) == 0;
     made.mistake.leftover_directory = random.below(2) == 0;
+    made.mistake.during_faults = !made.mistake.happens && random.below(6) == 0;
 }
 
 // What only clusters of real nodes go by. Own dice: the clusters of bare cores stay what they are.

@@ -10,6 +10,9 @@ namespace testing {
 
 inline void cluster::under_faults() {
     const instant end = instant{} + faults_last(world_.plan);
+    const bool has_wrong_addresses = world_.plan.mistake.during_faults;
+    if (has_wrong_addresses)
+        create_unrelated_cluster({1 + prng(world_.plan.seed ^ 0x0717e4).below(all_.size())});
     for (const fault_action& each : faults_.actions) {
         if (each.at > end) break;
         run_until(each.at);
@@ -18,8 +21,12 @@ inline void cluster::under_faults() {
         ++counted_.performed[each.what.index()];
         std::visit([this](const auto& what) { perform(what); }, each.what);
         if (world_.plan.cuts_reject) world_.net.reject_at_cuts();
+        if (has_wrong_addresses) misdirect_during_faults();
     }
     run_until(end);
+    if (!has_wrong_addresses) return;
+    correct_addresses();
+    unrelated_->shut_down();
 }
 
 inline void cluster::perform(const fault::kill& what) {

@@ -56,7 +56,8 @@ inline void cluster::run_optional_phases() {
         if (runs()) run_with_lasting_faults();
         world_.late_transfers = 0;
     }
-    if (plan.mistake.happens && converge() && come_to_rest(probe_interval * 4) && runs()) {
+    if (plan.mistake.happens && !unrelated_ && converge() && come_to_rest(probe_interval * 4) &&
+        runs()) {
         meet_unrelated_cluster();
         world_.late_transfers = 0;
     }

@@ -55,15 +55,57 @@ inline void cluster::meet_unrelated_cluster() {
         if (runs() && !removed) world_.fail(id, "I-23 the operator cannot remove this member");
     }
     check_clusters_are_separate(running);
-    world_.net.correct_addresses();
-    unrelated_->state().net.correct_addresses();
+    correct_addresses();
     unrelated_->shut_down();
 }
 
-inline void cluster::start_unrelated_cluster(node_id exposed) {
+// Gives a wrong address to each node that holds a committed entry. A node without one may rightly
+// take the cluster at its configured addresses for its own (rules H2 and M7 in node/README.md).
+inline void cluster::misdirect_during_faults() {
+    check_misdirected_nodes();
+    const node_id id = unrelated_->exposed().id();
+    if (!misdirected_.empty() || !unrelated_->is_established()) return;
+    for (const auto& each : seats_) {
+        if (each->id() == id || !each->up() || each->corrupted() || !each->has_joined()) continue;
+        const node_status status = each->node().status();
+        if (!status.leader || status.commit < status.first) continue;
+        if (world_.log.in_words()) world_.say(each->id(), "has a wrong address for " + words(id));
+        world_.exercised.add(coverage::feature::wrong_address);
+        world_.net.misdirect(each->id(), id, unrelated_->state().net);
+        misdirected_.push_back(each->id());
+    }
+}
+
+// The operator corrects the addresses when a node with a wrong one loses its data.
+inline void cluster::check_misdirected_nodes() {
+    for (const node_id id : misdirected_) {
+        if (!seat(id).has_joined() || seat(id).lost() || seat(id).corrupted())
+            return correct_addresses();
+        if (admits_foreign_directory(id))
+            return world_.fail(id, "I-23 admits a data directory of an unrelated cluster");
+    }
+}
+
+inline bool cluster::admits_foreign_directory(node_id id) {
+    const sim_seat& foreign = unrelated_->exposed();
+    const member* listed = seat(id).newest_members().find(foreign.id());
+    return listed != nullptr && same_directory(listed->incarnation, foreign.incarnation());
+}
+
+inline void cluster::correct_addresses() {
+    misdirected_.clear();
+    world_.net.correct_addresses();
+    unrelated_->state().net.correct_addresses();
+}
+
+inline void cluster::create_unrelated_cluster(node_id exposed) {
     trace_writer* const writer = std::exchange(trace_wanted, nullptr);  // A trace has one cluster.
     unrelated_ = std::make_unique<detail::unrelated_cluster>(world_, exposed);
     trace_wanted = writer;
+}
+
+inline void cluster::start_unrelated_cluster(node_id exposed) {
+    create_unrelated_cluster(exposed);
     const bool established = run_until_true(world_.plan.numbers.election_timeout_max * 10,
                                             [this] { return unrelated_->is_established(); });
     if (runs() && !established) world_.fail({}, "I-11 the unrelated cluster does not converge");
@@ -110,11 +152,9 @@ inline void cluster::request_role(node_id id, member_role wanted) {
 
 inline void cluster::check_clusters_are_separate(const std::vector<node_id>& running) {
     if (!runs()) return;
-    const sim_seat& foreign = unrelated_->exposed();
     for (const node_id id : running) {
         if (!seat(id).up()) return world_.fail(id, "I-23 stops because of an unrelated cluster");
-        const member* listed = seat(id).newest_members().find(foreign.id());
-        if (listed != nullptr && same_directory(listed->incarnation, foreign.incarnation()))
+        if (admits_foreign_directory(id))
             return world_.fail(id, "I-23 admits a data directory of an unrelated cluster");
     }
 }

@@ -85,6 +85,32 @@ inline void host_cluster::set_address(node_id id, const std::string& address) {
     }
 }
 
+// Repeats the crashes, pauses and network faults that the plan has between two times. Faults that
+// destroy data are left out, because an empty replica may rightly take the visitor for a member.
+inline void host_cluster::repeat_faults(instant from, instant until) {
+    const auto is_one_of = [](const fault_kind& what, auto... kinds) {
+        return (std::holds_alternative<decltype(kinds)>(what) || ...);
+    };
+    world_.faults = true;
+    world_.net.faults = world_.plan.common.wire;
+    for (const auto& each : groups_) each->state().faults = true;
+    const duration shift = now() - from;
+    for (const host_action& each : actions_) {
+        const auto* what = std::get_if<fault_kind>(&each.what);
+        if (each.at < from || each.at >= until || what == nullptr ||
+            !is_one_of(*what, fault::kill{}, fault::kill_in_call{}, fault::blackout{},
+                       fault::restart{}, fault::pause{}, fault::split{}, fault::isolate{},
+                       fault::ring{}, fault::bridge{}, fault::cut{}, fault::slow{}, fault::join{},
+                       fault::transfer{}))
+            continue;
+        run_until(each.at + shift);
+        if (!world_.ok()) return;
+        if (world_.log.in_words()) say("nemesis: " + words(each, world_.plan));
+        perform(*groups_[each.group], *what);
+    }
+    run_until(until + shift);
+}
+
 inline void host_cluster::survive_unrelated_host() {
     if (world_.plan.contact == unrelated_contact::none) return;
     const bool is_leftover = world_.plan.contact == unrelated_contact::leftover_directory;
@@ -104,13 +130,20 @@ inline void host_cluster::survive_unrelated_host() {
     const std::string mistake = name_of(world_.plan.contact);
     say("an unrelated host replaces host " + words(id) + ": " + mistake);
     if (host(id).up()) host(id).kill(death::process, sim_host::for_good);
+    const duration length = faults_last(world_.plan.common);
+    const instant arrival = instant{} + length / 4;
+    if (world_.plan.contact_during_faults) repeat_faults({}, arrival);
     if (!is_leftover) set_address(id, "unrelated:7000");
     world_.links.take_host(unrelated_->links(), id, is_leftover);
     for (const auto& each : groups_) each->add_if_absent(id);
     forget_transfers();
     run_visitor(id);
-    check_progress(election_timeout() * 2, election_timeout() * 7, mistake,
-                   [id](std::size_t /*group*/, node_id each) { return each != id; });
+    if (world_.plan.contact_during_faults) {
+        repeat_faults(arrival, arrival + length / 2);
+    } else {
+        check_progress(election_timeout() * 2, election_timeout() * 7, mistake,
+                       [id](std::size_t /*group*/, node_id each) { return each != id; });
+    }
 
     unrelated_.reset();
     running_now = this_run;

@@ -90,7 +90,8 @@ struct hosts_plan {
     u64 disk_bytes = 0;         ///< The size of each host's disk, or 0 if it is unlimited.
     u32 founding_restarts = 0;  ///< The number of crashes before or during the first elections.
     unrelated_contact contact = unrelated_contact::none;
-    u64 first_process = 1;  ///< The id of the first host process that starts.
+    u64 first_process = 1;               ///< The id of the first host process that starts.
+    bool contact_during_faults = false;  ///< Hosts and links fail during the `contact`.
 };
 
 /// Returns a plan without faults and clients, and with default options, in which every host is a
@@ -291,7 +292,9 @@ inline hosts_plan draw_hosts_plan(u64 seed) {
     if (dice.below(2) == 0) draw_lasting_fault(dice, made);
     if (dice.below(4) == 0) draw_disk_size(dice, made);
     made.founding_restarts = one_of(dice, {0U, 0U, 0U, 0U, 1U, 4U});
-    if (made.common.voters > 1 && dice.below(6) == 0)
+    const u64 contact = dice.below(6);
+    made.contact_during_faults = contact == 1 && dice.below(2) == 0;
+    if (made.common.voters > 1 && (contact == 0 || made.contact_during_faults))
         made.contact =
             one_of(dice, {unrelated_contact::leftover_directory, unrelated_contact::wrong_address});
     return made;
