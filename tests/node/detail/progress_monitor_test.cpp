@@ -216,6 +216,23 @@ TEST_CASE("a stuck leader steps down if its transfer fails") {
     CHECK(c.elect() != c.first);
 }
 
+TEST_CASE("a leader that steps down lets the voter with the longest log campaign") {
+    watched_cluster c;
+    c.hide_health(c.third);
+    c.at(c.first).disk.late = c.at(c.first).heard.drops_timeout_now = true;
+    c.write_for(milliseconds(200));
+    c.at(c.third).disk.full = true;
+    c.write();
+    REQUIRE(c.run_until([&] { return c.status(c.first).transfer_target == node_id{c.second}; }));
+    // After the failed transfer, the leader prefers the other voter, which cannot be elected.
+    c.run(c.at(c.first).options.election_timeout_min - c.tick_length * 2);
+    c.at(c.first).heard.drops_timeout_now = false;
+    REQUIRE(c.status(c.third).last < c.status(c.second).last);
+    c.run(milliseconds(300));
+    CHECK(c.status(c.second).role == role_kind::leader);
+    CHECK(c.elections() == 1);
+}
+
 TEST_CASE("a node does not keep leading while a snapshot delays its close") {
     watched_cluster c;
     asked<leadership_transfer> transfer;

@@ -145,6 +145,47 @@ TEST_CASE_FIXTURE(finite_host, "reclaim can copy the largest batch that the log 
     }
 }
 
+TEST_CASE_FIXTURE(finite_host, "a large batch waits until reclaim has freed its space") {
+    wait(10);
+    constexpr u64 large = 3 * segment_bytes;
+    test_group& group = groups[0];
+    for (u64 index = 1; group.log.ready_despite_budget(large); ++index) {
+        group.append(index, 1, 1, 7, entry_bytes);
+        group.log.compact(base_at(index, 1));
+    }
+    CHECK(group.log.ready_for(entry_bytes));
+    wait(10);
+    CHECK(group.log.ready_for(large));
+}
+
+TEST_CASE_FIXTURE(finite_host, "the log reserves space for the copy of a large batch") {
+    wait(10);
+    stalled = 1;
+    groups[0].append(1, 1, 40, 7, entry_bytes);
+    wait(10);
+    test_group& group = groups[1];
+    for (u64 index = 1; group.log.ready_for(entry_bytes); ++index) {
+        group.append(index, 1, 1, 7, entry_bytes);
+        group.log.compact(base_at(index, 1));
+    }
+    CHECK(host->log.counters().log_bytes + 40 * entry_bytes < disk_bytes / 2);
+}
+
+TEST_CASE_FIXTURE(finite_host, "entries that bypass the budget do not wait for a blocked reclaim") {
+    wait(10);
+    stalled = 1;
+    groups[1].append(1, 1, 1, 7, entry_bytes);
+    groups[0].append(1, 1, 70, 7, entry_bytes);
+    wait(10);
+    disk.set_capacity(disk.used_bytes() + segment_bytes * 2);
+    groups[1].append(2, 1, 12, 7, entry_bytes);
+    groups[1].log.compact(base_at(13, 1));
+    wait(30);
+    REQUIRE(host->log.counters().copied_bytes < segment_bytes);
+    CHECK_FALSE(groups[1].log.ready_for(entry_bytes));
+    CHECK(groups[1].log.ready_despite_budget(entry_bytes));
+}
+
 TEST_CASE_FIXTURE(finite_host, "a large commit of small records uses ordinary segments") {
     wait(10);
     for (test_group& group : groups) group.append(1, 1, 6, 7, entry_bytes);

@@ -40,6 +40,20 @@ TEST_CASE("spares are zeros, of the right size, durable, and named when they are
     CHECK(disk.durable(path));
 }
 
+TEST_CASE("the space of a released spare stays free for a second") {
+    sim_disk disk(1);
+    const wal_options options = small_options();
+    disk.plant(spare_path(file_kind::spare, 1), std::vector<std::byte>(options.segment_bytes));
+    segment_preparer<sim_files> spares(disk.files(), options);
+    spares.adopt({1}, {});
+    spares.release_spares(0);
+    for (instant now{1}; now < instant{} + seconds(1); now = now + milliseconds(10))
+        (void)spares.step(now);
+    CHECK(spares.ready() == 0);
+    finish(spares);
+    CHECK(spares.ready() == 1);
+}
+
 TEST_CASE("what lies in the directory is used if it is whole, and removed if it is not") {
     sim_disk disk(1);
     const wal_options options = small_options();
