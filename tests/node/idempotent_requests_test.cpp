@@ -376,3 +376,43 @@ TEST_CASE("a restarted leader appends no request before it has applied its log")
     for (auto* request : {&plain, &local, &forwarded}) CHECK(c.wait_for(*request).code == errc::ok);
     CHECK(c.count(elected) == 5);
 }
+
+TEST_CASE("a leader that replays its log holds idempotent requests, and keeps their order") {
+    std::deque<node_keyed_increment> requests(4);
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    c.other = 6 - c.lead - c.other;  // With its fixed seed, a restarted node repeats its ids.
+    c.crash(c.other);
+    c.at(c.other).disk.hard.commit_hint = c.status(c.lead).commit.previous();
+    c.crash(c.lead);
+    const u64 third = 6 - c.lead - c.other;
+    bool acknowledges = false;
+    c.at(third).heard.carry_message = [&](const envelope& mail) {
+        if (!acknowledges && std::holds_alternative<append_reply>(mail.body)) return;
+        if (!std::holds_alternative<vote_request>(mail.body))
+            c.node(third).transport().inproc_transport::send(mail);
+    };
+    REQUIRE(c.start(c.other));
+    REQUIRE(c.run_until([&] { return c.status(c.other).phase == node_phase::serving; }));
+    c.at(c.other).gate.closed = true;
+    REQUIRE(c.run_until([&] { return c.status(c.other).role == role_kind::leader; }));
+    c.node(c.other).propose_once(requests[1]);
+    c.node(c.other).propose_once(requests[2]);
+    c.poll();
+    acknowledges = true;
+    REQUIRE(c.elect() == c.other);
+
+    const index_t last = c.status(c.other).last;
+    c.node(c.other).propose(requests[0]);
+    c.run(milliseconds(200));
+    REQUIRE(c.status(c.other).last == last);
+    c.now = c.now + milliseconds(20);  // The held requests are due just as the replay completes.
+    c.at(c.other).gate.open();
+    c.poll();
+    c.node(c.other).propose_once(requests[3]);
+    u64 index = last.value;
+    for (node_keyed_increment& request : requests) {
+        REQUIRE(!c.wait_for(request));
+        CHECK(load_le<u64>(as_bytes(request.reply).data()) == ++index);
+    }
+}
