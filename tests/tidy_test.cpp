@@ -149,6 +149,8 @@ TEST_CASE("no header uses a name that a common framework defines as a macro") {
     CHECK(refuses(foreign_macros, "core/log.hpp", "int slots;"));
     CHECK(refuses(foreign_macros, "core/log.hpp", "template <class Status> int f();"));
     CHECK_FALSE(refuses(foreign_macros, "core/log.hpp", "int slots_, free_slots;  // slots"));
+    CHECK(refuses(foreign_macros, "core/log.hpp", "bool ok = binary::check(value);"));
+    CHECK_FALSE(refuses(foreign_macros, "core/log.hpp", "bool ok = (binary::check)(value);"));
     check_all(headers(), foreign_macros);
 }
 

@@ -185,6 +185,15 @@ inline findings foreign_macros(const std::string& path, std::string_view text) {
         for (const std::size_t at : places_of(code, name))
             found.push_back({path, line_at(code, at), "rename '" + name + "', a common macro"});
     }
+    // Unreal Engine and Apple's AssertMacros.h define these with parameters, so `(check)(x)` works.
+    if (path.starts_with("include/raftkit/testing/")) return found;
+    for (const std::string name : {"check", "verify", "ensure", "require"}) {
+        for (const std::size_t at : places_of(code, name)) {
+            if (next_after(code, at + name.size()) != '(') continue;
+            found.push_back(
+                {path, line_at(code, at), "rename or parenthesize '" + name + "', a common macro"});
+        }
+    }
     return found;
 }
 

@@ -78,7 +78,7 @@ public:
     /// takes 2 GiB or more, and otherwise as decode() or binary::check() does. For a message, this
     /// function actually encodes and decodes the value.
     template <class T>
-    static result<void> check(const T& value) {
+    static result<void>(check)(const T& value) {
         if constexpr (is_message<T>) {
             const std::size_t bytes = value.ByteSizeLong();
             if (bytes > INT_MAX) {
@@ -90,7 +90,7 @@ public:
             T decoded;
             return decode(encoded, decoded);
         } else {
-            return binary::check(value);
+            return (binary::check)(value);
         }
     }
 

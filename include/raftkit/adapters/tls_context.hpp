@@ -126,7 +126,7 @@ private:
         return *static_cast<inner::handshake*>(SSL_get_ex_data(at, 0));
     }
     static int prefer_fast_groups(SSL* ssl, int* alert, void*) noexcept;
-    static int verify(X509_STORE_CTX* presented, void*) noexcept;
+    static int verify_certificate(X509_STORE_CTX* presented, void*) noexcept;
     static int select_ticket_key(SSL* ssl, unsigned char* name, unsigned char* iv,
                                  EVP_CIPHER_CTX* cipher, EVP_MAC_CTX* mac, int encrypts) noexcept;
     static SSL_TICKET_RETURN check_session_ticket(SSL* ssl, SSL_SESSION* earlier,
@@ -186,7 +186,7 @@ inline void context::configure_protocol() noexcept {
     SSL_CTX_set_verify(
         to, requirement == client_certificates::no ? SSL_VERIFY_NONE : SSL_VERIFY_PEER | required,
         nullptr);
-    SSL_CTX_set_cert_verify_callback(to, &verify, nullptr);
+    SSL_CTX_set_cert_verify_callback(to, &verify_certificate, nullptr);
 }
 
 inline std::string context::load_certificates(const inner::texts& read) {
@@ -260,7 +260,7 @@ inline int context::select_ticket_key(SSL* ssl, unsigned char* name, unsigned ch
     return SSL_version(ssl) >= TLS1_3_VERSION ? 2 : 1;
 }
 
-inline int context::verify(X509_STORE_CTX* presented, void*) noexcept {
+inline int context::verify_certificate(X509_STORE_CTX* presented, void*) noexcept {
     const auto* connection = static_cast<SSL*>(
         X509_STORE_CTX_get_ex_data(presented, SSL_get_ex_data_X509_STORE_CTX_idx()));
     inner::handshake& pending = handshake_of(connection);

@@ -9,7 +9,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace core {
 
 struct invariants {
-    static const char* check(const consensus& of) noexcept {
+    static const char*(check)(const consensus& of) noexcept {
         const index_t base = of.log_.base().index, last = of.log_.last_index();
         const index_t stable = of.stable_.stable();
         if (stable > last) return "stable <= last";

@@ -113,7 +113,9 @@ public:
     }
     /// Validates `next`, and queues it to replace the options in the next poll(). Thread-safe.
     result<void> reconfigure(const node_options& next) noexcept {
-        const auto validate = [this](const node_options& options) { return parts_.check(options); };
+        const auto validate = [this](const node_options& options) {
+            return parts_.check_options(options);
+        };
         const result<void> queued = options_.submit(next, validate);
         if (queued) parts_.inbox.nudge();
         return queued;

@@ -56,7 +56,7 @@ struct node_parts : detail::node_state {
     void notify(const auto& what) noexcept { raftkit::tell(policies.observer, what); }
 
     /// Validates `candidate`, including the options that depend on the state machine.
-    result<void> check(const node_options& candidate) const noexcept {
+    result<void> check_options(const node_options& candidate) const noexcept {
         if (candidate.digest_interval.ns != 0 && !detail::capabilities_of(machine).has_digest)
             return error{errc::invalid_option, 0, detail::option_errors.no_digest};
         return candidate.validate();

@@ -71,7 +71,7 @@ struct binary {
     /// vectors, deques, or sets and maps whose keys are integers, enums, strings, instants, or
     /// tuples of those.
     template <class T>
-    static result<void> check(const T& value) {
+    static result<void>(check)(const T& value) {
         using raftkit::detail::serialization_errors;
         const auto original = measure(value);
         if (original.too_deep()) return error{errc::too_large, 0, serialization_errors.too_deep};

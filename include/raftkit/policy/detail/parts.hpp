@@ -12,12 +12,12 @@ namespace detail {
 template <class... Parts>
 result<void> validate_all(const Parts&... parts) noexcept {
     result<void> verdict;
-    const auto check = [&verdict](const auto& part) {
+    const auto check_part = [&verdict](const auto& part) {
         if constexpr (requires { part.validate(); }) {
             if (verdict) verdict = part.validate();
         }
     };
-    (check(parts), ...);
+    (check_part(parts), ...);
     return verdict;
 }
 template <class Facts, class... Parts>

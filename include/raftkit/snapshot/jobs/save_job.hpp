@@ -74,7 +74,7 @@ private:
     error create() noexcept;
     error pump() noexcept;
     error publish() noexcept;
-    error verify() noexcept;
+    error verify_saved() noexcept;
     error list() noexcept;
 
     Store* store_;
@@ -126,7 +126,7 @@ error save_job<Image, Store>::advance() noexcept {
         case stage_t::create: return create();
         case stage_t::pump: return pump();
         case stage_t::publish: return publish();
-        case stage_t::verify: return verify();
+        case stage_t::verify: return verify_saved();
         case stage_t::list: return list();
         case stage_t::ended: break;
     }
@@ -199,7 +199,7 @@ error save_job<Image, Store>::publish() noexcept {
 
 // Reads back what was published; the reader checks. A snapshot that fails is taken away again.
 template <class Image, class Store>
-error save_job<Image, Store>::verify() noexcept {
+error save_job<Image, Store>::verify_saved() noexcept {
     const snapshot_id id = published_->meta.id;
     const auto refuse = [&](error why) {
         reader_.reset();

@@ -44,7 +44,7 @@ public:
             result<snapshot_manifest> told = writer_decorator<Store>::publish();
             if (!told) return told;
             Store& in = this->home_->store;
-            if (const error why = verify(in, told->meta.id)) {
+            if (const error why = verify_saved(in, told->meta.id)) {
                 if constexpr (quarantining_store<Store>) {
                     (void)in.quarantine(told->meta.id);
                 } else {
@@ -56,7 +56,7 @@ public:
         }
 
     private:
-        static error verify(Store& in, snapshot_id id) {
+        static error verify_saved(Store& in, snapshot_id id) {
             result<typename Store::reader> reader = in.open(id);
             return reader ? verify_snapshot(*reader).why() : reader.why();
         }

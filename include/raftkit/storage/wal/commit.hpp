@@ -11,7 +11,7 @@ RAFTKIT_NAMESPACE_BEGIN
 // error to tell. Or it waits: the call did nothing that another one could not do again. `spoilt`:
 // nobody knows what it did.
 template <files Files, class Clock>
-bool wal_engine<Files, Clock>::check(const result<void>& done, bool spoilt) noexcept {
+bool wal_engine<Files, Clock>::check_io(const result<void>& done, bool spoilt) noexcept {
     RAFTKIT_ASSERT(!halted());
     if (done) return true;
     const error why = done.why();
@@ -209,7 +209,7 @@ bool wal_engine<Files, Clock>::run_peers(const job& asked) noexcept {
     identity_.peers = working_.peers[asked.peers_at];
     if (asked.incarnation != 0) identity_.self.incarnation = asked.incarnation;
     // All of it is written again, beside the one that counts.
-    if (check(identities_.write(identity_), false)) accepted_ = asked.id;
+    if (check_io(identities_.write(identity_), false)) accepted_ = asked.id;
     return !waits_;
 }
 
@@ -234,7 +234,7 @@ bool wal_engine<Files, Clock>::begin_compaction(const job& asked) noexcept {
     const bool sheds = asked.shedding != shed_begun_ && ready_for(options_->segment_bytes / 2);
     if (sheds || ends_full_segment(asked.base)) {
         const result<void> done = rotate(0);
-        if (!check(done, writer_.spoilt())) return false;
+        if (!check_io(done, writer_.spoilt())) return false;
         if (std::exchange(shed_begun_, asked.shedding) != asked.shedding)
             shed_below_ = writer_.segment().seq;
     }
@@ -273,7 +273,7 @@ template <files Files, class Clock>
 void wal_engine<Files, Clock>::flush_draft() noexcept {
     if (!failed_ && draft_.dirty) {
         const result<void> done = write_draft();
-        if (!check(done, writer_.spoilt()) && waits_) return;
+        if (!check_io(done, writer_.spoilt()) && waits_) return;
     }
     const log_id end = last_;
     draft_.clear();
@@ -413,7 +413,7 @@ template <files Files, class Clock>
 void wal_engine<Files, Clock>::retire_segments() noexcept {
     if (failed_) return;
     queue_retired();
-    check(retirer_.run(), true);
+    check_io(retirer_.run(), true);
 }
 
 RAFTKIT_NAMESPACE_END

@@ -170,7 +170,7 @@ private:
     void retire_segments() noexcept;
     void check_background() noexcept;
     result<void> switch_to_prepared_segment() noexcept;
-    bool check(const result<void>& done, bool spoilt) noexcept;
+    bool check_io(const result<void>& done, bool spoilt) noexcept;
     bool halted() const noexcept { return failed_ || waits_; }
     void publish() noexcept;
     u64 frame_bytes_shared() const noexcept {

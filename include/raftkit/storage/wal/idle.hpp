@@ -20,12 +20,12 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     // commit_group(), so that it does not delay acknowledgements.
     if (!failed_ && marks_.owes_mark() && !waiting()) {
         marks_.on_mark_written(now);
-        check(writer_.write_mark(hard_, last_), true);
+        check_io(writer_.write_mark(hard_, last_), true);
     } else if (!failed_ && marks_.sync_is_due(now)) {
         RAFTKIT_MARK(wal_idle_mark);
-        if (check(writer_.sync(), true)) {
+        if (check_io(writer_.sync(), true)) {
             const result<void> done = switch_to_prepared_segment();
-            check(done, writer_.spoilt());
+            check_io(done, writer_.spoilt());
         }
         if (!waits_) marks_.on_mark_synced();  // Otherwise the sync and the rotation are repeated.
     }
@@ -125,7 +125,7 @@ void wal_engine<Files, Clock>::compact_ahead_of_queue() noexcept {
     add_own_fence();
     const result<void> done = write_draft();
     std::swap(draft_, cut_);
-    if (check(done, writer_.spoilt())) retire_segments();
+    if (check_io(done, writer_.spoilt())) retire_segments();
 }
 
 // Retries the writes and reads that had to wait for disk space or a file descriptor. Returns the
@@ -161,12 +161,13 @@ void wal_engine<Files, Clock>::close() noexcept {
     if (halted()) return;  // the jobs that still wait were never acknowledged
     // Write a new mark (the record that proves earlier commits durable) even if one exists. With
     // wal_sync::none_unsafe, the existing mark does not cover the commits that are only synced now.
-    if (!check(writer_.sync(), true)) return;
-    if (!check(writer_.write_mark(hard_, last_), true) || !check(writer_.sync(), true)) return;
+    if (!check_io(writer_.sync(), true)) return;
+    if (!check_io(writer_.write_mark(hard_, last_), true) || !check_io(writer_.sync(), true))
+        return;
     // The pending rotation and the retirement of old segments come last, because they may fail for
     // lack of file descriptors.
     const result<void> entered = switch_to_prepared_segment();
-    if (check(entered, writer_.spoilt())) check(retirer_.run(), true);
+    if (check_io(entered, writer_.spoilt())) check_io(retirer_.run(), true);
 }
 
 RAFTKIT_NAMESPACE_END

@@ -159,9 +159,10 @@ private:
     static result<void> write(const void* copy, byte_sink& into) {
         const state& value = *static_cast<const state*>(copy);
         // The log is compacted after a snapshot, so one that cannot be restored must not be saved.
-        constexpr bool has_check = requires { serializer::check(value); };
+        constexpr bool has_check = requires { (serializer::check)(value); };
         if constexpr (has_check) {
-            if (result<void> restorable = serializer::check(value); !restorable) return restorable;
+            if (result<void> restorable = (serializer::check)(value); !restorable)
+                return restorable;
         }
         into.bytes().resize(serializer::size(value));
         serializer::encode(value, into.bytes());

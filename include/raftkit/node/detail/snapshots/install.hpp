@@ -655,10 +655,11 @@ private:
     // Rebuilds the state from a snapshot older than `failed`, or by replaying the whole log.
     // Returns false if neither is possible.
     [[gnu::cold]] bool fall_back_from(snapshot_id failed) {
-        const readable_check check = detail::capabilities_of(parts_.machine).check_snapshot;
+        const readable_check why_unreadable =
+            detail::capabilities_of(parts_.machine).check_snapshot;
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             const snapshot_meta& candidate = each.manifest.meta;
-            if (!older(candidate.id, failed) || check(each.manifest)) continue;
+            if (!older(candidate.id, failed) || why_unreadable(each.manifest)) continue;
             if (!parts_.core->restore_instead(&candidate)) continue;
             begin_restore(candidate);
             return true;

@@ -61,7 +61,7 @@ private:
 
 template <class Parts>
 result<disk_contents> startup<Parts>::read_disk() {
-    if (result<void> valid = parts_.check(parts_.options); !valid) return valid.why();
+    if (result<void> valid = parts_.check_options(parts_.options); !valid) return valid.why();
     auto& policies = parts_.policies;
     if (result<void> valid = validate_all(policies.trigger, policies.compaction, policies.retention,
                                           policies.throttle, quota_of(policies));
