@@ -52,10 +52,11 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
         return reject(from, greeting.from, *bad, transport_errors.other_cluster_name);
     if (bad) {
         const u64 cluster = *bad == refusal_reason::other_cluster ? greeting.cluster : 0;
-        const bool is_at_address = from.dialled() && greeting.from == from.peer;
+        u64 answered_as = 0;
+        if (from.dialled() && greeting.from == from.peer) answered_as = greeting.incarnation;
         reject(from, greeting.from, *bad);
         events_.last_rejection().cluster = cluster;
-        if (is_at_address) events_.last_rejection().answered_as = greeting.incarnation;
+        events_.last_rejection().answered_as = answered_as;
         return;
     }
     if (from.dialled() && (greeting.from != from.peer || greeting.lane != from.lane)) {
