@@ -114,6 +114,20 @@ TEST_CASE("a leader without a quorum leaves space for the entries that overwrite
     CHECK(nodes.run_until([&] { return nodes.status(first).applied >= last; }));
 }
 
+TEST_CASE("a follower leaves space for a snapshot while it is still replaying its log") {
+    swarm plan = finite_disks(5 * state_bytes);
+    plan.machine.apply_thread = true;
+    network_cluster nodes(plan, 16U << 10);
+    for (int count = 0; count < 5; ++count) REQUIRE(write_succeeds(nodes));
+    sim_seat& follower = nodes.seat(nodes.other_than(nodes.leader(), 0));
+    follower.impair(swarm::impairment::stuck_apply);
+    follower.kill(death::process, milliseconds(1));
+    for (int count = 0; count < 150; ++count)
+        REQUIRE(nodes.run_until([&] { return write_succeeds(nodes); }, seconds(2)));
+    REQUIRE(nodes.status(follower.id()).phase == node_phase::replaying);
+    CHECK(nodes.status(follower.id()).log_bytes < 4 * state_bytes);
+}
+
 TEST_CASE("a snapshot store with much more or less free space than the log is on another disk") {
     constexpr u64 gibibyte = u64{1} << 30;
     struct disk_of_log {
