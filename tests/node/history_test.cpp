@@ -35,8 +35,9 @@ struct site : cluster {
         asked<membership_change> request;
         request.next = *node(elect()).members();
         if (request.next.find({id}) == nullptr) request.next.members.emplace_back().id = {id};
-        request.next.members.back().role = role;
-        if (role == member_role::none) request.next.members.pop_back();
+        for (member& each : request.next.members)
+            each.role = each.id == node_id{id} ? role : each.role;
+        if (role == member_role::none) core::remove_member(request.next, {id});
         node(leader()).change_members(request);
         REQUIRE(run_until([&] { return request.done(); }));
         run(seconds(2));
@@ -176,6 +177,27 @@ TEST_CASE("a trusted founder stores no entry before the leader's history id is d
     one.run(seconds(2));
     CHECK(one.status(3).history == one.status(1).history);
     CHECK(!one.status(3).last);
+}
+
+TEST_CASE("a founder that missed the first leader accepts a later one that its peers vouch for") {
+    site one(100);
+    one.at(1).options.first_start = start_rule::trusted;
+    one.at(2).options.priority = 0;
+    one.start_all();
+    REQUIRE(one.run_until([&] { return one.status(2).joined && one.status(3).joined; }));
+    one.cut_off(3);
+    REQUIRE(one.elect() == 1);
+    REQUIRE(one.status(3).history != one.status(1).history);
+    one.add_voter(4);
+    REQUIRE(!one.assign(3, member_role::none));
+    asked<leadership_transfer> transfer;
+    transfer.to = {4};
+    one.node(1).transfer(transfer);
+    REQUIRE(one.run_until([&] { return transfer.done() && one.leader() == 4; }));
+    REQUIRE(!one.assign(3, member_role::learner));
+    one.cut_off(3, false);
+    CHECK(one.run_until([&] { return one.status(3).last == one.status(4).last; }));
+    CHECK(one.status(3).history == one.status(4).history);
 }
 
 TEST_CASE("running clusters stay apart although each trusts a founder that it has never met") {

@@ -202,9 +202,9 @@ private:
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
         // A wiped founder may already follow the sender, whose directory it has registered.
         const bool leads = sender.leads || is_leader(sender);
-        const bool replaces_id = !own_.is_settled() && !state_.leads() &&
-                                 theirs.history != own.history &&
-                                 trusts(sender.peer, sender.incarnation);
+        const bool replaces_id =
+            !own_.is_settled() && !state_.leads() && theirs.history != own.history &&
+            (trusts(sender.peer, sender.incarnation) || is_history_of_cofounder(theirs.history));
         if ((own.empty || replaces_id || missed_founding(own, theirs)) && leads &&
             may_adopt_history(theirs, state_.self.incarnation)) {
             own_.adopt(theirs.history);
@@ -230,6 +230,7 @@ private:
             accept(sender, relation::trusted);
         } else {
             sender.is = relation::foreign;
+            if (leads && theirs.answer) ask_cofounders();
             expected_.on_foreign(sender.peer);
             report_foreign(sender, other_history_error(sender.peer, theirs.history, own.history));
         }
@@ -241,6 +242,25 @@ private:
         return theirs.listing == peer_listing::new_learner && own.listing != peer_listing::known &&
                own.history != theirs.history && !state_.core->has_entries() &&
                state_.core->status().joined && own_.has_unmet_voter();
+    }
+
+    // A founder without entries may have missed that the others adopted a trusted founder's id. It
+    // asks them before it keeps rejecting a leader that joined later.
+    void ask_cofounders() noexcept {
+        if (state_.core->has_entries()) return;
+        for (const member& each : state_.core->members().members) {
+            if (each.id != state_.self.self && own_.directory_of(each.id) != 0)
+                send_claim(each.id, false);
+        }
+    }
+    bool is_history_of_cofounder(u64 history) noexcept {
+        if (state_.core->has_entries()) return false;
+        for (const contact& each : contacts_) {
+            const u64 known = own_.directory_of(each.peer);
+            if (each.history == history && known != 0 && same_directory(known, each.incarnation))
+                return true;
+        }
+        return false;
     }
 
     bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
