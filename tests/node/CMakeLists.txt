@@ -1,9 +1,14 @@
 # Checks the symbols in the object file of a node. ../CMakeLists.txt builds the unit tests.
 
+# The node's state machine and policies cannot use these features, so it must not contain them.
+set(unused_features "::next_entry_time" "append_clock_entry" "witness_transfer::"
+    "request_forwarder<" "once::table::" "binary_format::" "log_archiver<" "work_pool::")
+list(JOIN unused_features "|" unused_features)
 add_library(raftkit_node_object OBJECT object/node.cpp)
 target_link_libraries(raftkit_node_object PRIVATE raftkit::raftkit)
 add_test(NAME node/object
-    COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/object/check.sh" $<TARGET_OBJECTS:raftkit_node_object>)
+    COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/object/check.sh" $<TARGET_OBJECTS:raftkit_node_object>
+        "${unused_features}")
 set_tests_properties(node/object PROPERTIES LABELS "node;extended")
 
 # A node without a snapshot store must contain no snapshot code.

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <deque>
 
 #include <support/waiting.hpp>
 

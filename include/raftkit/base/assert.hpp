@@ -21,8 +21,8 @@ inline void assert_abort(const char* fact, const char* file, int line) {
 }
 inline std::atomic<assert_handler> assert_handler_now{&assert_abort};
 
-[[gnu::cold, gnu::noinline]] inline void assert_failed(const char* fact, const char* file,
-                                                       int line) {
+[[noreturn, gnu::cold, gnu::noinline]] inline void assert_failed(const char* fact, const char* file,
+                                                                 int line) {
     assert_handler_now.load(std::memory_order_relaxed)(fact, file, line);
     std::abort();  // a handler that returns must not let a broken invariant reach a disk
 }

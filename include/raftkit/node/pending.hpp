@@ -19,12 +19,30 @@
 #include <algorithm>
 
 #include <raftkit/base/detail/errors/node.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/core/run.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+/// Selects waiting operations to fail. With a lambda for each cause instead of this one type, the
+/// search through the operations would be compiled once per cause.
+struct failure_rule {
+    /// Returns `cause` if `request` must fail, and `ok` otherwise.
+    errc operator()(const operation& request) const noexcept {
+        const bool fails = only_cancelled ? request.cancel_asked.load(std::memory_order_relaxed)
+                                          : request.deadline <= deadline_max;
+        return fails ? cause : errc::ok;
+    }
+
+    errc cause;
+    instant deadline_max = never;
+    bool only_cancelled = false;
+};
+}  // namespace detail
 
 constexpr error unknown_outcome(errc cause, const char* where) noexcept {
     return {errc::outcome_unknown, 0, where, static_cast<u64>(cause)};
@@ -122,10 +140,10 @@ inline void pending::displace_ring() {
         if (each.asked != nullptr) displaced_.push_back({{{index}, each.term}, each.asked, false});
     }
     ring_.clear();
-    std::sort(displaced_.begin(), displaced_.end(),
-              [](const displaced_slot& a, const displaced_slot& b) {
-                  return a.at.index != b.at.index ? a.at.index < b.at.index : a.at.term < b.at.term;
-              });
+    detail::heap_sort(
+        displaced_.data(), displaced_.size(), [](const displaced_slot& a, const displaced_slot& b) {
+            return a.at.index != b.at.index ? a.at.index < b.at.index : a.at.term < b.at.term;
+        });
 }
 
 template <class Carry, class Refuse>
@@ -226,21 +244,13 @@ void pending::end_where(Which&& which, End&& end) {
 template <class End>
 void pending::expire(instant now, End&& end) {
     if (now < deadline_) return;
-    end_where(
-        [now](const operation& asked) {
-            return asked.deadline <= now ? errc::timed_out : errc::ok;
-        },
-        end);
+    end_where(detail::failure_rule{errc::timed_out, now}, end);
 }
 
 template <class End>
 void pending::cancel_asked(End&& end) {
     if (count_ == 0) return;
-    end_where(
-        [](const operation& asked) {
-            return asked.cancel_asked.load(std::memory_order_relaxed) ? errc::cancelled : errc::ok;
-        },
-        end);
+    end_where(detail::failure_rule{errc::cancelled, never, true}, end);
 }
 
 template <class End>

@@ -51,11 +51,11 @@ public:
     }
     bool holds_any() const noexcept { return !held_.empty(); }
     // Oldest first.
-    std::vector<held_request> take_held() noexcept { return std::exchange(held_, {}); }
+    detail::lean_vector<held_request> take_held() noexcept { return std::move(held_); }
 
     // ---- requests that begin when the machine's step is over ----
     void put_off(operation& asked) { wait(put_off_, asked); }
-    detail::lean_vector<operation*> take_put_off() noexcept { return std::exchange(put_off_, {}); }
+    detail::lean_vector<operation*> take_put_off() noexcept { return std::move(put_off_); }
 
     // ---- waits ----
     void wait_applied(applied_wait& asked) { wait(applied_waits_, asked); }
@@ -101,24 +101,15 @@ public:
     template <class End>
     void expire(instant now, End&& end) {
         if (now < deadline_) return;
-        sweep(
-            [now](const operation& who) {
-                return who.deadline <= now ? errc::timed_out : errc::ok;
-            },
-            end);
+        sweep(detail::failure_rule{errc::timed_out, now}, end);
     }
     template <class End>
     void cancel_asked(End&& end) {
-        sweep(
-            [](const operation& who) {
-                return who.cancel_asked.load(std::memory_order_relaxed) ? errc::cancelled
-                                                                        : errc::ok;
-            },
-            end);
+        sweep(detail::failure_rule{errc::cancelled, never, true}, end);
     }
     template <class End>
     void end_all(errc why, End&& end) {
-        sweep([why](const operation&) { return why; }, end);
+        sweep(detail::failure_rule{why}, end);
     }
 
 private:
@@ -136,7 +127,7 @@ private:
 
     operation* collected_ = nullptr;
     ring<operation*> asked_{1};  // chains by round; null: answered, or all gone
-    std::vector<held_request> held_;
+    detail::lean_vector<held_request> held_;
     detail::lean_vector<operation*> put_off_, applied_waits_, serving_waits_;
     detail::lean_vector<leaving_change> leaving_;
     operation* transfer_ = nullptr;
@@ -168,7 +159,7 @@ void requests::sweep(Which&& which, End&& end) {
             }
         }
     };
-    std::erase_if(held_, [&](const held_request& each) {
+    held_.erase_if([&](const held_request& each) {
         operation* const who = each.request;
         const errc why = which(*who);
         if (why == errc::ok || why == errc::stopped) return ends(*who, false);

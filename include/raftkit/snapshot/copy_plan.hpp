@@ -15,6 +15,7 @@
 #include <optional>
 #include <string_view>
 
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 
@@ -53,9 +54,9 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
     }
     const auto digest = [](const known& one) { return one.of->digest; };
     const auto name = [](const known& one) { return std::string_view(one.of->name); };
-    // One comparison for both lists, because std::sort is compiled anew for each.
+    // One comparison for both lists, because the sort is compiled anew for each.
     const auto sort = [&](detail::lean_vector<known>& all) {
-        std::sort(all.begin(), all.end(), [&](const known& a, const known& b) {
+        detail::heap_sort(all.data(), all.size(), [&](const known& a, const known& b) {
             const auto order = &all == &by_name ? name(a) <=> name(b) : digest(a) <=> digest(b);
             return order < 0 || (order == 0 && a.rank < b.rank);
         });

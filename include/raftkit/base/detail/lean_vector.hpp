@@ -18,6 +18,14 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+[[gnu::cold, gnu::noinline]] inline std::size_t grown_capacity(std::size_t capacity,
+                                                               std::size_t needed,
+                                                               std::size_t element_bytes) {
+    const std::size_t wanted = needed > capacity * 2 ? needed : capacity * 2;
+    RAFTKIT_ASSERT(wanted <= ~std::size_t{0} / 2 / element_bytes);
+    return wanted;
+}
+
 // Moves `used` bytes to a new allocation of `wanted` bytes. All trivially copyable element types
 // share this function.
 [[gnu::cold, gnu::noinline]] inline void* reallocate_bytes(void* old, std::size_t used,
@@ -178,8 +186,7 @@ private:
     }
     [[gnu::cold, gnu::noinline]] void grow(std::size_t needed) {
         static_assert(__is_nothrow_constructible(T, T&&), "T must be nothrow move-constructible");
-        const std::size_t wanted = needed > capacity_ * 2 ? needed : capacity_ * 2;
-        RAFTKIT_ASSERT(wanted <= ~std::size_t{0} / 2 / sizeof(T));
+        const std::size_t wanted = grown_capacity(capacity_, needed, sizeof(T));
         constexpr std::align_val_t align{alignof(T)};
         if constexpr (__is_trivially_copyable(T)) {
             first_ = static_cast<T*>(

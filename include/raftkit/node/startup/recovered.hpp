@@ -28,14 +28,15 @@ RAFTKIT_NAMESPACE_BEGIN
 [[gnu::cold]] inline core::recovered gather(const recovered_log& log,
                                             const std::vector<snapshot_manifest>& listing,
                                             std::optional<log_id> durable_machine) {
-    core::recovered seen;
-    seen.hard = log.hard;
-    seen.fence = log.fence;
-    seen.peers = log.peers;
-    seen.base = log.base;
-    seen.last = log.last;
-    seen.term_runs = log.term_runs;
-    seen.members = log.members;
+    core::recovered seen{.hard = log.hard,
+                         .fence = log.fence,
+                         .peers = log.peers,
+                         .base = log.base,
+                         .last = log.last,
+                         .term_runs = log.term_runs,
+                         .members = log.members,
+                         .snapshot = {},
+                         .machine_applied = {}};
     if (!listing.empty()) seen.snapshot = listing.front().meta;
     // A durable state machine needs no restore if it has reached both the snapshot and the log's
     // base.

@@ -10,12 +10,13 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
-#include <deque>
 #include <map>
 #include <mutex>
-#include <vector>
 
 #include <raftkit/base/detail/errors/io.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/base/ring.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/port/operation.hpp>
@@ -48,7 +49,7 @@ public:
         is_ending_ = true;
         hold.unlock();
         has_work_.notify_all();
-        for (thread& each : threads_) each.join();
+        for (const owned<thread>& each : threads_) each->join();
     }
 
     // Appends `job` to the queue `id`. If `pending` is not null, it counts the job until the job
@@ -92,7 +93,7 @@ private:
     void wake_or_start_thread() noexcept {
         if (threads_.size() > running_.size()) return has_work_.notify_one();
         const auto body = [](void* self) noexcept { static_cast<work_pool*>(self)->work(); };
-        if (!threads_.emplace_back().start(body, this)) threads_.pop_back();
+        if (!threads_.push_back(make_owned<thread>())->start(body, this)) threads_.pop_back();
     }
 
     duration time_until_next_turn() const noexcept {
@@ -118,7 +119,7 @@ private:
         waiting_.pop_front();
         running_.push_back({id, monotonic_now()});
         if (!waiting_.empty()) wake_or_start_thread();
-        std::deque<queued_job>& queue = queues_[id];
+        ring<queued_job>& queue = queues_[id];
         const queued_job next = queue.front();
         queue.pop_front();
 
@@ -126,8 +127,8 @@ private:
         next.job->finish(*next.job, {}, {});
         hold.lock();
 
-        std::erase_if(running_, [id](const running_job& each) { return each.queue == id; });
-        queue.empty() ? void(queues_.erase(id)) : waiting_.push_back(id);
+        running_.erase_if([id](const running_job& each) { return each.queue == id; });
+        queue.empty() ? void(queues_.erase(id)) : void(waiting_.push_back(id));
         if (next.pending != nullptr) --*next.pending;
         job_finished_.notify_all();
     }
@@ -135,10 +136,10 @@ private:
     mutable std::mutex mutex_;
     std::condition_variable has_work_, job_finished_;
     // A queue exists only while it is in `waiting_` or in `running_`.
-    std::map<u64, std::deque<queued_job>> queues_;
-    std::deque<u64> waiting_;
-    std::vector<running_job> running_;  // Oldest first.
-    std::deque<thread> threads_;
+    std::map<u64, ring<queued_job>> queues_;
+    ring<u64> waiting_;
+    lean_vector<running_job> running_;  // Oldest first.
+    lean_vector<owned<thread>> threads_;
     bool is_ending_ = false;
 };
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/error_output.hpp>
@@ -260,8 +261,8 @@ RAFTKIT_INLINE void log_lines::log_line(level least, u64 key, const char* format
     if (key == 0) return write(text, 0, problem, group);
 
     recent_lines_.resize(recent_lines_max);
-    auto found = std::find_if(recent_lines_.begin(), recent_lines_.end(),
-                              [key](const repeat_state& each) { return each.key == key; });
+    auto found = raftkit::detail::first_where(
+        recent_lines_, [key](const repeat_state& each) { return each.key == key; });
     if (found == recent_lines_.end()) {  // Reuse the slot whose suppression period ends first.
         found = std::min_element(
             recent_lines_.begin(), recent_lines_.end(),

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/observer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -101,7 +102,7 @@ private:
     void write(const char* text, u64 times, bool problem, u64 of_group) noexcept;
 
     // Empty until the first recurring line, because a host may have an observer for each group.
-    std::vector<repeat_state> recent_lines_;
+    raftkit::detail::lean_vector<repeat_state> recent_lines_;
     u64 suppressed_ = 0;  // suppressed lines that have not been reported yet
     u64 dropped_ = 0;     // lines dropped because stderr was not ready
 };

@@ -20,7 +20,7 @@ inline snapshot_manifest join_manifests(const std::vector<const snapshot_manifes
     whole.sections.clear();
     whole.took = {};
     for (const snapshot_manifest* each : links) {
-        whole.sections.insert(whole.sections.end(), each->sections.begin(), each->sections.end());
+        for (const section_meta& section : each->sections) whole.sections.push_back(section);
         whole.took = whole.took + each->took;
     }
     whole.meta.sections = static_cast<u32>(whole.sections.size());

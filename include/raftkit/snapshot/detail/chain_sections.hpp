@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/detail/wrapper_sections.hpp>
@@ -43,8 +44,8 @@ struct chain_sections {
     }
 
     snapshot_manifest manifest;    // The chain as it would be without wrappers.
-    std::vector<u32> application;  // The numbers that the sections of `manifest` have in the chain.
-    std::vector<u32> wrappers;     // The numbers of the wrappers' sections in the newest link.
+    lean_vector<u32> application;  // The numbers that the sections of `manifest` have in the chain.
+    lean_vector<u32> wrappers;     // The numbers of the wrappers' sections in the newest link.
 };
 
 /// Returns the manifest that `snapshot` would have if its state machine lacked exactly_once.

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/detail/chain_sections.hpp>
 #include <raftkit/snapshot/jobs/save_job.hpp>
@@ -75,7 +76,7 @@ private:
     snapshot_id id_;
     // These are mutable because section(), which must be const, is called before next().
     mutable std::optional<typename Store::reader> chain_;
-    mutable std::vector<u32> wrappers_;
+    mutable detail::lean_vector<u32> wrappers_;
     mutable error open_failure_;
     std::size_t section_ = 0;
     read_place place_;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <new>
 
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/hosting/fixed_options.hpp>
 #include <raftkit/node/options.hpp>
 
@@ -23,8 +24,8 @@ public:
 
     /// Queues `next` if `validate(options)` accepts it. Thread-safe.
     result<void> submit(const node_options& next, auto&& validate) noexcept {
-        std::unique_ptr<node_options> copy(new (std::nothrow) node_options(next));
-        if (copy == nullptr) return error{errc::busy, 0, "reconfigure: out of memory"};
+        owned<node_options> copy(new (std::nothrow) node_options(next));
+        if (!copy) return error{errc::busy, 0, "reconfigure: out of memory"};
         // open() may have derived the bootstrap configuration from the peers' addresses, so the
         // caller may not know it. If `next` has none, the initial one is kept.
         if (!copy->bootstrap) copy->bootstrap = initial_.bootstrap;
@@ -48,9 +49,8 @@ public:
 
     /// Moves the queued update into `current`. Returns false if there is none. Event loop only.
     bool take(node_options& current) noexcept {
-        const std::unique_ptr<node_options> next(
-            queued_.exchange(nullptr, std::memory_order_acquire));
-        if (next == nullptr) return false;
+        const owned<node_options> next(queued_.exchange(nullptr, std::memory_order_acquire));
+        if (!next) return false;
         RAFTKIT_ASSERT(next->who.self == current.who.self);
         next->who = current.who;
         next->resources = current.resources;

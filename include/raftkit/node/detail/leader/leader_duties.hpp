@@ -1,6 +1,8 @@
 #pragma once
 // The list of all leader duties, in the order in which they run. See leader_duty.hpp.
 
+#include <type_traits>
+
 #include <raftkit/node/detail/leader/autopilot.hpp>
 #include <raftkit/node/detail/leader/leader_health.hpp>
 #include <raftkit/node/detail/leader/leadership_notifier.hpp>
@@ -42,14 +44,25 @@ struct duty_list : Duties... {
     void describe(node_status& into) const noexcept { (Duties::describe(into), ...); }
 };
 
-template <class Types>
+/// Takes the place of a `Duty` that the state machine cannot need, so that it is not compiled.
+template <class Duty>
+struct omitted_duty : leader_duty {
+    explicit omitted_duty(const auto& context) noexcept : leader_duty(context.state) {}
+    static void advance() noexcept {}
+};
+template <bool Needed, class Duty>
+using duty_if = std::conditional_t<Needed, Duty, omitted_duty<Duty>>;
+
+template <class Types, class Machine = typename Types::machine>
 using leader_duties =
-    duty_list<witness_transfer,
+    duty_list<duty_if<stateless_machine<Machine> || is_proxy<Machine>, witness_transfer>,
               replace_state_watchdog<typename Types::snapshots, typename Types::replacer>,
               leader_health<typename Types::admission>, level_keeper<typename Types::notify>,
               autopilot<typename Types::notify>, member_replacement,
               overwritten_level<typename Types::storage, typename Types::store>, priority_transfer,
-              timer_keeper<typename Types::admission, typename Types::notify>, leadership_notifier>;
+              duty_if<clocked_machine<Machine>,
+                      timer_keeper<typename Types::admission, typename Types::notify>>,
+              leadership_notifier>;
 
 }  // namespace detail
 RAFTKIT_NAMESPACE_END

@@ -19,7 +19,7 @@ namespace detail {
 
 /// `MayFrame` is false if the state machine can never take request ids. Commands then never need
 /// the header (frame) that carries such an id. `Machine` lets the proposer call the state machine's
-/// command validator directly.
+/// command validator directly, and omit the code for timers.
 template <class Admission, bool MayFrame, class Machine = void>
 class proposer {
 public:
@@ -147,9 +147,8 @@ public:
                          admission_.shortage_cause(chunk.size(), snapshot_errors.replace_no_space),
                          u64(errc::no_space)};
         // The time before the replacement must not be added to the clock of the new state.
-        if (chunk.size() > replacement_header_bytes && timers_enabled(state_)) {
-            if (const error why = append_clock_entry(state_, admission_, clock_resolution))
-                return why;
+        if (chunk.size() > replacement_header_bytes) {
+            if (const error why = update_clock()) return why;
         }
         admission_.add_to_batch(record_bytes(static_cast<u32>(chunk.size())));
         // The timestamp keeps a point-in-time restore to an earlier time from including this state.
@@ -250,10 +249,17 @@ private:
         if (why && state_.awaits_agreement)
             why = {errc::not_started, 0, service_errors.agreement_pending};
         if (is_replaying) why = {errc::not_started, 0, node_errors.recovering};
-        if (!why && timers_enabled(state_))
-            why = append_clock_entry(state_, admission_, clock_resolution);
+        if (!why) why = update_clock();
         if (why) state_.reject(request, why);
         return !why;
+    }
+
+    error update_clock() noexcept {
+        if constexpr (clocked_machine<Machine>) {
+            if (timers_enabled(state_))
+                return append_clock_entry(state_, admission_, clock_resolution);
+        }
+        return {};
     }
 
     result<log_id> append_command(byte_span command) noexcept {

@@ -101,7 +101,9 @@ template <class Store>
     if (!another) return another.why();
     if (!*another) return made;
     result<chosen_start> again = choose_start(log, listing, machine, store, chunk_bytes);
-    if (again) again->gone.insert(again->gone.begin(), made.corrupt.begin(), made.corrupt.end());
+    if (!again) return again;
+    for (damage& later : again->gone) made.corrupt.push_back(std::move(later));
+    again->gone.swap(made.corrupt);
     return again;
 }
 
