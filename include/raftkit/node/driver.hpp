@@ -198,7 +198,8 @@ private:
     };
 
     static constexpr operation::finish_fn attempt_finish() noexcept {
-        return decltype(requests_.idempotent)::attempt_finish();
+        using idempotent = decltype(requests_.idempotent);
+        return idempotent::attempt_finish();
     }
 
     // A host polls an idle group about once a second, when the group has left the CPU's caches.
