@@ -223,6 +223,12 @@ error write_as_it_is(Reader& from, std::FILE* to) {
 
 error write_stream(snapshot_reader_t& from, std::FILE* to, const request& asked) {
     if (!asked.level_1) return write_as_it_is(from, to);
+    for (const section_meta& each : from.manifest().sections) {
+        if (each.name != core::typed_delta_section_name) continue;
+        return refuse(
+            "the snapshot contains deltas of a typed state, which releases before 0.4 cannot read. "
+            "Run the node with snapshot_chain_max = 1, save a new snapshot, and export that one");
+    }
     at_level_1 lowered(from);
     if (lowered.drops_expiries)
         remark("feature level 1 has no expiry times, so the exported keys will never expire");

@@ -85,7 +85,9 @@ TEST_CASE("typed deltas survive a restart, and restore a state machine that uses
     auto begun = open<standard_service>(from_backup).value();
     CHECK(has_notes(begun, "ab"));
 
-    auto other = open<standard_service>(replaced.options(1)).value();
+    CHECK(begun.replace_state(node.open_snapshot(hang_timeout).value(), hang_timeout).why().code ==
+          errc::incompatible);
+    auto other = open_incremental(replaced.options(1));
     REQUIRE(other.execute(note{"replaced"}, hang_timeout));
     REQUIRE(other.replace_state(node.open_snapshot(hang_timeout).value(), hang_timeout));
     CHECK(has_notes(other, "ab"));

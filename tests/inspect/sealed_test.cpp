@@ -83,6 +83,22 @@ TEST_CASE("recovering a host keeps the snapshots on which an encrypted one may b
           "index key\n6 42\n3 41\n");
 }
 
+TEST_CASE("an export for feature level 1 rejects the deltas of a typed state") {
+    shell here;
+    {
+        file_snapshots store(here.place / "store");
+        REQUIRE(store.recover({}));
+        auto writer = store.create(conform::captured_manifest(3, 1, 3, 64)).value();
+        section_meta changes;
+        changes.name = core::typed_delta_section_name;
+        REQUIRE(writer.begin_section(changes));
+        REQUIRE(writer.write({0, 0, buffer::copy_of(as_bytes("delta")), true, true}));
+        REQUIRE(writer.publish());
+    }
+    CHECK(has(here.run("inspect export store old --level 1"), "snapshot_chain_max = 1"));
+    CHECK(here.status != 0);
+}
+
 TEST_CASE("the key of each snapshot is listed without a key file") {
     shell here;
     save(here, 3, 41, false);

@@ -49,6 +49,9 @@ struct durable : plain {
 struct log_cutting : durable {
     static constexpr bool cuts_log_at_durable_index = true;
 };
+struct with_typed_deltas : plain {
+    static constexpr bool captures_typed_deltas = true;
+};
 struct newer_commands : plain {
     static constexpr u32 commands = 3;
 };
@@ -72,7 +75,7 @@ struct with_timers : Machine {
 names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
-                 schema, reads_schema, check_snapshot, check_command] = all;
+                 schema, reads_schema, check_snapshot, check_command, typed_deltas] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -85,6 +88,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     if (in_place) found.insert("in place");
     if (is_durable) found.insert("durable");
     if (cuts_log) found.insert("cuts log");
+    if (typed_deltas) found.insert("typed deltas");
     if (commands != 0) found.insert("commands " + std::to_string(commands));
     if (schema != 0) found.insert("schema " + std::to_string(schema));
     if (reads_schema(older.schema)) found.insert("reads schema 4");
@@ -133,6 +137,7 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<log_cutting>({"durable", "cuts log"});
     check_wrappers<newer_commands>({"commands 3"});
     check_wrappers<newer_schema>({"schema 5", "reads schema 4", "accepts schema 4"});
+    check_wrappers<with_typed_deltas>({"typed deltas"});
     check_wrappers<validating>({"validates"});
     CHECK(through_proxy<any_member::exactly_once<with_timers<plain>>>() ==
           names{"clock", "request ids"});

@@ -221,6 +221,18 @@ TEST_CASE("copy-on-write containers have the encoding of the standard ones") {
     CHECK_FALSE(typed::binary::decode(sample::encoded(std::vector{1, 1}), set));
 }
 
+TEST_CASE("a value that is assigned to a cow_map may contain the map or belong to the old value") {
+    for (const bool is_shared : {false, true}) {
+        directory root;
+        root.children.try_emplace("a");
+        const directory snapshot = is_shared ? root : directory{};
+        root.children.insert_or_assign("a", root);
+        REQUIRE(root.children.at("a").children.at("a").children.empty());
+        root.children.insert_or_assign("a", root.children.at("a").children.at("a"));
+        CHECK(root.children.at("a").children.empty());
+    }
+}
+
 TEST_CASE("a type can contain itself through a cow_map") {
     directory root, decoded;
     root.children.update("a", [](directory& inner) { inner.children.try_emplace("b"); });

@@ -169,6 +169,17 @@ TEST_CASE("the writer and the reader of a delta agree on the limit of nested pat
     CHECK(delta_rejection(base, too_deep) == "invalid delta");
 }
 
+TEST_CASE("a state that is too deep for a full snapshot is not saved as a delta either") {
+    branching state = nested_branches(127);
+    adapted<branching> machine({&state});
+    const auto base = machine.capture().value();
+    byte_vector bytes;
+    state = nested_branches(127);
+    CHECK_FALSE(append_image(bytes, machine.capture_delta(base)));
+    state = nested_branches(128);
+    CHECK(append_image(bytes, machine.capture_delta(base)).code == errc::too_large);
+}
+
 TEST_CASE("a large delta follows an abandoned one, and restores under a later schema") {
     texts state = many_texts(400, 10'000), restored;
     adapted<texts> machine({&state}), same({&restored});

@@ -108,6 +108,9 @@ template <class Machine>
 inline constexpr u32 schema_written_by = 0;
 template <versioned_machine Machine>
 inline constexpr u32 schema_written_by<Machine> = Machine::schema;
+// The library's adapter provides capture_delta(), whose output needs core::trait_typed_deltas.
+template <class Machine>
+concept typed_delta_machine = requires { requires Machine::captures_typed_deltas; };
 
 /// Describes the optional capabilities of a state machine. The node reads them through
 /// capabilities_of(), and machine_wrapper and machine_proxy pass them on.
@@ -125,6 +128,7 @@ struct machine_capabilities {
     bool (*reads_schema)(u32 schema) noexcept;
     readable_check check_snapshot;
     command_check check_command;  ///< Null if the leader does not validate commands.
+    bool captures_typed_deltas;   ///< Deltas need core::trait_typed_deltas.
 };
 template <class Machine>
 inline constexpr machine_capabilities declared_capabilities{
@@ -140,7 +144,8 @@ inline constexpr machine_capabilities declared_capabilities{
     .schema = schema_written_by<Machine>,
     .reads_schema = &reads_schema<Machine>,
     .check_snapshot = &check_readable<Machine>,
-    .check_command = command_check_of<Machine>};
+    .check_command = command_check_of<Machine>,
+    .captures_typed_deltas = typed_delta_machine<Machine>};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
 constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {
@@ -168,9 +173,6 @@ log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (durable_machine<Machine>) return machine.durable_index();
     return {};
 }
-// The library's adapter provides capture_delta(), whose output needs core::trait_typed_deltas.
-template <class Machine>
-concept typed_delta_machine = requires { requires Machine::captures_typed_deltas; };
 // The base class of the images that hold the result of snapshot().
 struct image_of_copy {};
 // The adapter of a simple or typed state machine that has snapshot() and durable_index(). Its

@@ -33,8 +33,8 @@ struct node_parts : detail::node_state {
         is_witness = declared.keeps_no_state;
         machine_needs_time = declared.needs_time;
         machine_has_timers = declared.keeps_clock;
-        wants_typed_deltas =
-            detail::typed_delta_machine<StateMachine> && chaining_store<SnapshotStore>;
+        wants_typed_deltas = declared.captures_typed_deltas && incremental_machine<StateMachine> &&
+                             chaining_store<SnapshotStore>;
         check_command = declared.check_command;
         awaits_agreement = machine_has_timers || check_command != nullptr;
         reply_converter = detail::reply_codec_of(machine);

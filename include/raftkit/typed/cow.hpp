@@ -3,6 +3,7 @@
 // that keeps its data in them is captured without a pause. See docs/reference/containers.md.
 
 #include <functional>
+#include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
@@ -101,21 +102,40 @@ private:
                 element_ptr::make(std::forward<KeyReference>(key), std::forward<From>(value));
             return {tree.insert(bound, std::move(added)), true};
         }
-        // Assigning from another type can give a different result than constructing from it. The
-        // result must not depend on whether a snapshot shares the element.
-        if constexpr (std::is_same_v<std::remove_cvref_t<From>, Mapped>) {
-            if (value_type* unique = tree.unique_value(bound)) {
-                unique->second = std::forward<From>(value);
-                return {bound, false};
-            }
+        // In general, `value` may contain this map or be a part of the old value, so it is copied
+        // before the tree changes. Neither is possible for a string or for plain data.
+        if constexpr ((std::is_same_v<Mapped, std::string> ||
+                       std::is_trivially_copyable_v<
+                           Mapped>)&&std::is_same_v<std::remove_cvref_t<From>, Mapped>) {
+            overwrite(bound, std::forward<From>(value));
+        } else {
+            overwrite(bound, static_cast<Mapped>(std::forward<From>(value)));
         }
-        tree.replace(bound, element_ptr::make(bound->first, std::forward<From>(value)));
         return {bound, false};
     }
+    template <class From>
+    void overwrite(const iterator& target, From&& value) {
+        auto& tree = this->elements();
+        if (value_type* unique = tree.unique_value(target)) {
+            unique->second = std::forward<From>(value);
+        } else {
+            tree.replace(target, element_ptr::make(target->first, std::forward<From>(value)));
+        }
+    }
+    // A copy that is made during an update shares the element that is being written.
+    struct update_guard {
+        ~update_guard() {
+            const bool map_was_not_copied_during_update = !tree.has_shared_root();
+            RAFTKIT_ASSERT(map_was_not_copied_during_update);
+        }
+        const raftkit::detail::cow::tree<value_type>& tree;
+    };
     template <class Change>
     auto modify(const iterator& target, Change& change) {
         auto& tree = this->elements();
-        if (value_type* unique = tree.unique_value(target)) return change(unique->second);
+        value_type* unique = tree.unique_value(target);
+        const update_guard guard{tree};
+        if (unique != nullptr) return change(unique->second);
         auto copy = element_ptr::make(*target);
         Mapped& value = (*copy).second;
         // `change` may refer to the old element's key, which another thread could otherwise free.

@@ -18,6 +18,7 @@
 #include <array>
 #include <memory>
 
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/snapshot/copy.hpp>
@@ -196,6 +197,8 @@ error state_replacer<Parts>::refuses(const snapshot_manifest& whole) const noexc
     if (const error why = check_manifest(whole)) return why;
     if (parts_.options.command_bytes_max <= replacement_header_bytes)
         return {errc::too_large, 0, detail::snapshot_errors.replace_command_bytes};
+    if (detail::has_typed_delta(whole) && (parts_.agreed_traits & core::trait_typed_deltas) == 0)
+        return {errc::incompatible, 0, detail::service_errors.snapshot_typed_deltas};
     return detail::capabilities_of(parts_.machine).check_snapshot(whole);
 }
 

@@ -40,6 +40,13 @@ inline bool is_table_section(const snapshot_manifest& snapshot, u32 number) noex
            has_table_section(snapshot);
 }
 
+inline bool has_typed_delta(const snapshot_manifest& snapshot) noexcept {
+    bool found = false;
+    for (const section_meta& each : snapshot.sections)
+        found |= each.name == core::typed_delta_section_name;
+    return found;
+}
+
 inline bool has_clock_section(const snapshot_manifest& snapshot) noexcept {
     bool found = false;
     for (const section_meta& each : snapshot.sections)

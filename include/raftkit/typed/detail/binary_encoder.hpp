@@ -134,6 +134,8 @@ public:
         }
     }
 
+    /// Sets the number of containers that enclose the following values.
+    void set_depth(u32 depth) noexcept { depth_ = depth; }
     /// Returns true if the stream accepts no more bytes.
     bool is_stopped() const noexcept {
         if constexpr (streams) return sink_->is_stopped();

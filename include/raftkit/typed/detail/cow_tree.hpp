@@ -45,6 +45,9 @@ public:
     }
 
     std::size_t size() const noexcept { return size_; }
+    bool has_shared_root() const noexcept {
+        return root_ != nullptr && !root_->references.is_unique();
+    }
     iterator begin() const noexcept { return root_ != nullptr ? iterator_at({}) : end(); }
     iterator end() const noexcept { return iterator(this, nullptr, {}); }
     /// Requires: the tree is not empty.

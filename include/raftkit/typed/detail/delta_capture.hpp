@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/core/types.hpp>
 #include <raftkit/typed/detail/binary_stream.hpp>
 #include <raftkit/typed/detail/delta_reader.hpp>
 #include <raftkit/typed/detail/delta_writer.hpp>
@@ -58,7 +59,7 @@ public:
 
     section_meta section() const {
         section_meta meta;
-        meta.name = is_delta() ? "changes" : "state";
+        meta.name = is_delta() ? core::typed_delta_section_name : "state";
         if (is_delta()) meta.origin = section_origin::delta;
         return meta;
     }

@@ -123,12 +123,12 @@ private:
         reuses_base_ = true;
         has_inexact_keys_ |= !always_rebuilt<T>;
         to_.put(patch_kind::elements);
-        ++depth_;
+        to_.set_depth(++depth_);
         binary_format::visit_differences(base, current, [this](const auto* old, const auto* now) {
             this->template change_element<T>(old, now);
             return !to_.is_stopped();
         });
-        --depth_;
+        to_.set_depth(--depth_);
         to_.put(change_kind::end);
         to_.put(u64{current.size()});
     }

@@ -53,6 +53,10 @@ inline constexpr struct service_error_group : error_group {
         "the snapshot comes from a state machine with timers, but this node's state machine has "
         "none, or its cluster has not enabled them",
         "Run the application version with timers on every member, and call raise_level()"};
+    message snapshot_typed_deltas{"replace_state: the snapshot has typed deltas",
+        "the snapshot contains deltas of a typed state, which this cluster has not enabled",
+        "Use a full snapshot, or open every member with incremental_snapshots{} and call "
+        "raise_level()"};
     message watcher_type{"watch: another state machine type",
         "open_options::watch() was called for a different state machine type than open()",
         "Give both the same template argument, including exactly_once"};

@@ -22,7 +22,8 @@ public:
     static constexpr bool keeps_no_state = declared_capabilities<Inner>.keeps_no_state;
     static constexpr bool restores_in_place = declared_capabilities<Inner>.restores_in_place;
     static constexpr bool cuts_log_at_durable_index = declared_capabilities<Inner>.cuts_log;
-    static constexpr bool captures_typed_deltas = typed_delta_machine<Inner>;
+    static constexpr bool captures_typed_deltas =
+        declared_capabilities<Inner>.captures_typed_deltas;
     static constexpr u32 commands = declared_capabilities<Inner>.commands;
     static constexpr command_check check_command = declared_capabilities<Inner>.check_command;
 
