@@ -86,6 +86,19 @@ TEST_CASE("check() accepts exactly the generated values that survive a round tri
     CHECK(outcomes.size() == 4);
 }
 
+TEST_CASE("a set whose comparator is not a strict weak order is not saved") {
+    using point = std::pair<int, int>;
+    struct either_less {
+        bool operator()(point a, point b) const { return a.first < b.first || a.second < b.second; }
+    };
+    static_assert(detail::binary_format::always_rebuilt<std::set<point>>);
+    static_assert(detail::binary_format::always_rebuilt<std::unordered_map<int, int>>);
+    std::multiset<point, either_less> points;
+    points.emplace(1, 2);
+    points.emplace(2, 1);
+    CHECK(sample::saved(points).why().code == errc::incompatible);
+}
+
 TEST_CASE("the decoder fails if a container drops an element") {
     const auto bytes = sample::encoded(std::deque{1, 2, 3});
     newest<int> enough(3), too_small(2);

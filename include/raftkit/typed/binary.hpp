@@ -69,7 +69,7 @@ struct binary {
     ///
     /// The function encodes and decodes the value, unless all of its containers are strings,
     /// vectors, deques, or sets and maps whose keys are integers, enums, strings, instants, or
-    /// tuples of those.
+    /// tuples of those, compared by std::less, std::greater or std::equal_to.
     template <class T>
     static result<void>(check)(const T& value) {
         using raftkit::detail::serialization_errors;

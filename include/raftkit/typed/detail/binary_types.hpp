@@ -103,13 +103,18 @@ inline constexpr bool is_exact_key =
 template <class... Each, template <class...> class Tuple>
     requires tuple<Tuple<Each...>>
 inline constexpr bool is_exact_key<Tuple<Each...>> = (is_exact_key<Each> && ...);
+/// A custom comparator may be inconsistent, so that inserting the same keys gives another result.
+template <class T>
+concept has_standard_comparator = is_instance<typename T::key_compare, std::less> ||
+                                  is_instance<typename T::key_compare, std::greater> ||
+                                  is_instance<typename T::key_equal, std::equal_to>;
 /// A container that the decoder is known to rebuild. Any other container may drop elements, or have
 /// keys that compare differently after decoding, so binary::check() decodes it to find out.
 template <class T>
 concept always_rebuilt = is_instance<T, std::vector> || is_instance<T, std::deque> ||
                          is_instance<T, std::basic_string> ||
                          ((is_copy_on_write<T> || requires { typename T::node_type; }) &&
-                          is_exact_key<typename T::key_type>);
+                          is_exact_key<typename T::key_type> && has_standard_comparator<T>);
 
 template <class Member>
 inline constexpr std::size_t container_size_of = ~std::size_t{0};
