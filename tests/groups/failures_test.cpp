@@ -59,6 +59,22 @@ struct recorder {
     std::atomic<errc> stop_cause{};
 };
 
+TEST_CASE("a host names the original of a salvaged log at each start, and keeps it") {
+    hosts site(1);
+    site.start(1);
+    site.stop(1);
+    const std::string original = site.directory(1) + "/log.damaged-1";
+    std::filesystem::create_directory(original);
+    site.common.log = true;
+    testing_support::stderr_capture output;
+    site.start(1);
+    site.stop(1);
+    std::string text;
+    CHECK(
+        eventually([&] { return (text += output.text()).find(original + " holds") != text.npos; }));
+    CHECK(std::filesystem::exists(original));
+}
+
 TEST_CASE("leaders spread evenly over the survivors of a failure, and then over all hosts") {
     recorder events;
     hosts site(3);
