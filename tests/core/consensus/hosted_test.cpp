@@ -471,4 +471,29 @@ TEST_CASE("a hosted follower stops counting a block when it truncates the entrie
     CHECK(follower.blocks.bytes() == 0);
 }
 
+TEST_CASE("another group's small writes count as ahead of a heartbeat only once they commit") {
+    group leader;
+    leader.may_idle = false;
+    leader.elect();
+    leader.run_for(milliseconds(20));
+    using traffic = core::shared_blocks::traffic;
+    const traffic queued{.uncommitted = 100'000};
+    leader.blocks.recount({}, queued);
+    leader.answering = {};
+    const u64 round = leader.node.request_round();
+    leader.run_for(core::options{}.heartbeat_interval * 2);
+    REQUIRE(leader.node.awaits_round(round));
+    CHECK(leader.node.bytes_ahead_of_heartbeat(false) == 0);
+
+    traffic moving{.uncommitted = 70'000};
+    moving.committed = 30'000;
+    leader.blocks.recount(queued, moving);
+    CHECK(leader.node.bytes_ahead_of_heartbeat(false) == moving.committed);
+    CHECK(leader.node.bytes_ahead_of_heartbeat(true) == 0);
+
+    // Writes that were proposed after the heartbeat cannot have delayed it.
+    leader.blocks.recount(moving, {.committed = 500'000});
+    CHECK(leader.node.bytes_ahead_of_heartbeat(false) == queued.uncommitted);
+}
+
 }  // namespace hosted_core_tests
