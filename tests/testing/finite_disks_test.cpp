@@ -122,8 +122,15 @@ TEST_CASE("a follower leaves space for a snapshot while it is still replaying it
     sim_seat& follower = nodes.seat(nodes.other_than(nodes.leader(), 0));
     follower.impair(swarm::impairment::stuck_apply);
     follower.kill(death::process, milliseconds(1));
-    for (int count = 0; count < 150; ++count)
-        REQUIRE(nodes.run_until([&] { return write_succeeds(nodes); }, seconds(2)));
+    nodes.run(milliseconds(300));
+    // The reserve must hold although the quorum needs this follower.
+    const node_id leader = nodes.leader();
+    nodes.seat(leader).disk().set_capacity(sim_disk::unlimited);
+    nodes.seat(nodes.other_than(leader, 1)).kill(death::process, sim_seat::for_good);
+    for (int count = 0; count < 150; ++count) {
+        nodes.write(leader, 7000);
+        nodes.run(milliseconds(100));
+    }
     REQUIRE(nodes.status(follower.id()).phase == node_phase::replaying);
     CHECK(nodes.status(follower.id()).log_bytes < 4 * state_bytes);
 }

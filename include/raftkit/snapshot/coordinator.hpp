@@ -87,6 +87,8 @@ public:
         serve_waiting(now, out);
     }
 
+    /// Returns true if the last save failed for lack of disk space.
+    bool lacks_space() const noexcept { return lacked_space_ && counts_.failures != 0; }
     /// Ends the back-off no later than `at`, if the last save failed for lack of disk space.
     void retry_for_space_by(instant at) noexcept {
         if (lacked_space_) retry_at_ = std::min(retry_at_, at);

@@ -148,8 +148,8 @@ private:
 
     // A follower stores a membership change even if the next snapshot needs the space. The change
     // may also wait behind rejected entries, where the follower cannot see it. If the leader has
-    // committed nothing for an election timeout, and no running save is about to free space, the
-    // follower therefore accepts all entries that the leader has at that time.
+    // committed nothing for an election timeout, and the reserve has proved too small for a
+    // snapshot anyway, the follower therefore accepts all entries that the leader has at that time.
     [[gnu::cold]] bool may_use_snapshot_reserve(const append_request& request) noexcept {
         const run_view& all = request.entries;
         if (!fits_in_snapshot_reserve(all.bytes)) return false;
@@ -157,9 +157,12 @@ private:
             stalled_commit_ = request.commit;
             stalled_since_ = state_.now;
         }
-        if (state_.now >= stalled_since_ + state_.options.election_timeout_min &&
-            snapshots_->saves().phase() != save_phase::saving)
+        if (!snapshots_->saves().lacks_space()) {
+            needed_upto_ = {};
+        } else if (state_.now >= stalled_since_ + state_.options.election_timeout_min &&
+                   snapshots_->saves().phase() == save_phase::idle) {
             needed_upto_ = request.last;
+        }
         if (all.first <= needed_upto_) return true;
         return all.count == 1 && check_run(all.span(), all.first, all.term, all.count).sound &&
                (*all.begin()).kind == entry_kind::membership;
