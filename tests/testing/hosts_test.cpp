@@ -81,6 +81,11 @@ TEST_CASE("a follower accepts part of an AppendEntries that exceeds its share of
     CHECK(host_runs::run_or_explain(draw_hosts_plan(8'000'382)).ok);
 }
 
+TEST_CASE("a restarted leader whose disk hangs is replaced before it has accepted a write") {
+    for (const u64 seed : {15'011'807U, 15'013'228U})
+        CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);
+}
+
 TEST_CASE("the checkers of a hosted group notice a defect, and the report names the group") {
     hosts_plan plan = calm_hosts(3, 3);
     plan.common.run_for = seconds(8);

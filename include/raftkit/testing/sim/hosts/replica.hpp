@@ -82,7 +82,8 @@ public:
         removal_running_ = false;
     }
     void on_wanted(u64 cluster) {
-        if (up() || lost_ || wanted_) return;
+        // All replicas share `cluster_`, so an unrelated leader must not change it.
+        if (up() || lost_ || wanted_ || (*cluster_ != 0 && *cluster_ != cluster)) return;
         RAFTKIT_MARK(hosts_group_wanted);
         *cluster_ = cluster;
         open();
