@@ -201,7 +201,12 @@ private:
         if (entry.kind != entry_kind::command) return;
         byte_span body = entry.body;
         if constexpr (keyed_machine<Machine>) {
-            if (machine_of(self).was_skipped(index)) return;
+            // An application's own wrapper may forward only last_skipped().
+            if constexpr (requires { machine_of(self).was_skipped(index); }) {
+                if (machine_of(self).was_skipped(index)) return;
+            } else if (machine_of(self).last_skipped() == index) {
+                return;
+            }
             if (machine_of(self).takes_keys_now()) body = command_after_header(body);
         }
         deliver(self, {{state_of(self), watch::cause::command, index, index, replay, as_text(body),
