@@ -20,7 +20,8 @@ namespace detail {
 
 RAFTKIT_INLINE result<hosting::group_parts> prepare_group(drive::shared_loop& loop,
                                                           const group_options& options) {
-    if (loop.here()) return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
+    if (loop.here() || exit_halt::has_halted(&loop))
+        return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
     return loop.prepare(options);
 }
 
@@ -135,7 +136,8 @@ RAFTKIT_INLINE std::vector<hosting::group_info> group_host::groups() const {
 
 RAFTKIT_INLINE result<void> group_host::remove(u64 group, detail::any_duration timeout) {
     if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
-    if (loop_->here()) return error{errc::invalid_option, 0, detail::node_errors.blocking_on_loop};
+    if (loop_->here() || detail::exit_halt::has_halted(loop_.get()))
+        return error{errc::invalid_option, 0, detail::node_errors.blocking_on_loop};
     const auto removal = std::make_shared<detail::awaited_removal>();
     removal->keep_alive = removal;
     loop_->remove(group, *removal);
