@@ -17,6 +17,7 @@
 #include <raftkit/watch.hpp>
 
 #include <groups/support/hosts.hpp>
+#include <support/sanitizer.hpp>
 #include <support/stderr_capture.hpp>
 
 using namespace group_tests;
@@ -148,7 +149,9 @@ TEST_CASE("a forked child destroys its handles, and holds neither the directory 
     must(restarted);
 }
 
-TEST_CASE("a forked child cannot open a group, and leaves a host without groups connected") {
+// A sanitizer's allocator can stay locked in the child if the starting hosts were using it.
+TEST_CASE("a forked child cannot open a group, and leaves a host without groups connected" *
+          doctest::skip(RAFTKIT_TEST_SANITIZED != 0)) {
     hosts site(2);
     site.start_all();
     const group_options options = group_options(1).members({1, 2});

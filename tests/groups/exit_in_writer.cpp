@@ -60,9 +60,12 @@ int main(int count, char** arguments) {
     if (::mkdtemp(directory.data()) == nullptr) fail("cannot create the data directory");
     wal_options disk;
     disk.segment_bytes = 1U << 20;
+    disk.sync = wal_sync::none_unsafe;  // exit() waits only a few seconds for a blocked loop.
     const auto configure = [&](auto options) {
         options.storage = &disk;
         options.node.snapshot_free_min = 0;
+        options.node.election_timeout_min = seconds(10);
+        options.node.election_timeout_max = seconds(15);
         options.addresses = {{{1}, "127.0.0.1:0"}};
         return options.self(1).data_in(directory);
     };

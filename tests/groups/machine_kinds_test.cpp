@@ -12,6 +12,7 @@
 
 #include <compiled/support/group.hpp>
 #include <groups/support/hosts.hpp>
+#include <support/sanitizer.hpp>
 
 namespace machine_kinds_tests {
 
@@ -70,6 +71,8 @@ void check_restart(Open open_node) {
 
 TEST_CASE_TEMPLATE("a state machine with a mutex restarts from its snapshot", Machine,
                    exactly_once<serialized_text>, exactly_once<forked_text>, captured_text) {
+    // A sanitizer's allocator can stay locked in the child of a process with several threads.
+    if (RAFTKIT_TEST_SANITIZED != 0 && std::is_same_v<Machine, exactly_once<forked_text>>) return;
     const node_tests::group one(1);
     check_restart<Machine>([&] { return open<Machine>(one.options(1)); });
     hosts site(1);

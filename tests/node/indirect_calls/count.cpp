@@ -56,14 +56,17 @@ struct timed_counter {
     long sum = 0;
 };
 
-std::atomic<u64> succeeded, slowed_nodes;
+std::atomic<u64> succeeded, slowed_nodes, iterations;
 
 // Delays every event-loop iteration of `node` until the batch has completed. A fast node would
-// otherwise use one iteration for each forwarded command.
+// otherwise use one iteration for each forwarded command. The delay grows, so that a slow disk
+// adds few iterations.
 template <class Machine>
 void slow_down(replicated<Machine>& node) {
     ++slowed_nodes;
-    const auto pause = [](const Machine&) { sleep_until(monotonic_now() + milliseconds(5)); };
+    const auto pause = [](const Machine&) {
+        sleep_until(monotonic_now() + milliseconds(5 + static_cast<i64>(iterations++ / 4)));
+    };
     node.read_local(pause, hang_timeout, [&node](result<void> paused) {
         if (paused && succeeded < batch_size) slow_down(node);
         --slowed_nodes;
@@ -79,7 +82,7 @@ void check_calls(auto& node, auto& peer, const auto& request) {
     CHECK(calls_of_blocking_caller == 0);
 
     for (call_site& site : sites) __atomic_store_n(&site.calls, 0, __ATOMIC_RELAXED);
-    succeeded = 0;
+    succeeded = iterations = 0;
     slow_down(node);
     slow_down(peer);
     // Commands that a callback submits form one batch. Their timeout rules out `busy`.
