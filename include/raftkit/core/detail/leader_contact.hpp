@@ -30,8 +30,8 @@ public:
         if (options.lease_reads) promised_until_ = now + promise_length(options);
     }
     /// The peers may still use any earlier timeout, so a lease counts on the shortest one since the
-    /// start, and a promise lasts for the longest. The leader may also still use leases after this
-    /// node has turned them off.
+    /// start, and a promise lasts for the longest. A promise outlasts a new term even after this
+    /// node has turned leases off, because the leader may turn them off later.
     void on_options_changed(const core::options& options) noexcept {
         shortest_timeout_ = std::min(shortest_timeout_, options.election_timeout_min);
         longest_timeout_ = std::max(longest_timeout_, options.election_timeout_min);

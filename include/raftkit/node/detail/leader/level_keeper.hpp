@@ -8,7 +8,7 @@
 //   Newer commands, traits, or `care.takes_back`          After `level_after` without interruption.
 //   Commands or `care.takes_back` in a new cluster        At once, as no downgrade can be wanted.
 //   Traits, if no member has ever lacked them             With the first request that needs them.
-//   Timers or typed deltas, under the same condition      At once.
+//   Timers or typed deltas that no member has lacked      At once.
 //
 // Invariant: the leader raises nothing unless it is connected to every member.
 

@@ -36,7 +36,7 @@ public:
     u64 unreadable_sectors = 0;
 
 private:
-    // EIO can be transient, for example during a link reset, and salvage discards what it skips.
+    // EIO can be transient, and salvage discards what it skips.
     result<u64> read_with_retries(typename Files::handle& file, u64 offset,
                                   mutable_byte_span into) noexcept {
         constexpr u32 attempts_max = 4;
