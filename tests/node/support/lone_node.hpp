@@ -108,7 +108,7 @@ struct fake_snapshots {
     save_phase saving = save_phase::idle;
     bool busy = false;
     u32 cancellations = 0;
-    fake_scheduler scheduler;
+    fake_scheduler scheduler{};
 };
 
 }  // namespace lone_tests
