@@ -5,6 +5,7 @@
 #include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/core/configuration_change.hpp>
 #include <raftkit/io/address.hpp>
+#include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
 #include <raftkit/port/mailbox.hpp>
@@ -22,7 +23,8 @@ RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) 
 }
 
 RAFTKIT_INLINE bool host_base::on_loop() noexcept {
-    return inbox->reader().may_be_current() && calls->on_loop(*this);
+    // A thread that has halted the event loop in exit() takes its place (exit_halt.hpp).
+    return (inbox->reader().may_be_current() || job_scope::is_exiting()) && calls->on_loop(*this);
 }
 
 // Polls the status instead of submitting a request, so the limit holds even if the event loop is
