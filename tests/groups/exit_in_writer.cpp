@@ -1,5 +1,5 @@
 // exit_in_writer node|group: calls exit() while it writes a snapshot. Fails if the event loop still
-// runs callbacks after exit() has destroyed the static handles.
+// runs callbacks after exit() has stopped the static handles.
 
 #include <unistd.h>
 
@@ -31,24 +31,23 @@ struct exiting {
 }
 
 std::string directory = std::filesystem::temp_directory_path() / "raftkit-exit-XXXXXX";
-std::atomic<bool> timed_out{false};
+std::atomic<bool> has_called_back{false};
 
 // exit() destroys the following objects in reverse order.
 struct expects_silence {
     ~expects_silence() {
-        timed_out = false;
         sleep_until(monotonic_now() + milliseconds(500));
         std::error_code ignored;
         std::filesystem::remove_all(directory, ignored);
-        if (timed_out) fail("a callback ran after the handle was destroyed");
+        if (has_called_back) fail("a callback ran after stop()");
     }
 } after_handles;
 std::optional<group_host> host;
 std::optional<replicated<exiting>> handle;
 struct stops_handle {
     ~stops_handle() {
-        handle->snapshot(milliseconds(200), [](const result<snapshot_id>&) { timed_out = true; });
         handle->stop();
+        handle->members(hang_timeout, [](const result<configuration>&) { has_called_back = true; });
         if (handle->execute("late", hang_timeout)) fail("a command ran after stop()");
     }
 } before_handles;
