@@ -101,6 +101,7 @@ struct fake_scheduler {
 struct fake_snapshots {
     bool replacing() const noexcept { return false; }
     save_phase phase() const noexcept { return saving; }
+    static bool lacks_space() noexcept { return false; }
     const fake_snapshots& saves() const noexcept { return *this; }
     bool idle() const noexcept { return !busy; }
     void cancel_all() noexcept { ++cancellations; }
