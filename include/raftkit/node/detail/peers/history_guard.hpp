@@ -46,7 +46,8 @@ public:
     }
     bool is_foreign(node_id peer, u64 incarnation) noexcept {
         const contact* sender = contacts_.find(peer, incarnation);
-        return sender != nullptr && sender->is == relation::foreign;
+        // A later configuration may have named the directory of a sender that seemed foreign.
+        return sender != nullptr && sender->is == relation::foreign && !trusts(peer, incarnation);
     }
 
     /// Returns whether the core may receive `mail`. Claims and their answers are handled here.
