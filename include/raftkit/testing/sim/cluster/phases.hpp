@@ -64,12 +64,17 @@ inline void cluster::run_optional_phases() {
     rest_between_ = usual;
 }
 
-// Requires that the clients have been idle for longer than the timer's delay.
+// Requires that the clients are idle. A new leader may have enabled timers only a moment ago.
 inline void cluster::check_timers() {
-    sim_seat* leader = reported_leader();
-    const bool enabled = (world_.check.members_now().traits & core::trait_timers) != 0;
-    if (enabled && leader != nullptr && leader->node().machine()->next_due() != never)
-        world_.fail(leader->id(), "I-11 a timer never fires");
+    const auto has_fired = [this] {
+        sim_seat* leader = reported_leader();
+        const bool enabled = (world_.check.members_now().traits & core::trait_timers) != 0;
+        return !enabled || leader == nullptr || leader->node().machine()->next_due() == never;
+    };
+    const duration bound =
+        world_.plan.machine.timer_delay + world_.plan.numbers.election_timeout_min;
+    if (!has_fired() && !run_until_true(bound, has_fired) && runs())
+        world_.fail({}, "I-11 a timer never fires");
 }
 
 inline void cluster::heal() {
