@@ -212,6 +212,9 @@ inline constexpr struct node_error_group : error_group {
     message slow_apply{"node: apply makes no progress",
         "this node's state machine has applied no committed entry for three election timeouts",
         "Look for a slow command, and check the files and locks that the state machine uses"};
+    message slow_replay{"node: the replay is slow",
+        "this node is still replaying its log, and cannot accept writes yet",
+        "If restarts take too long, save snapshots more often and check this host's disk"};
     message slow_network{"node: replies arrive late",
         "the followers' replies take more than two election timeouts to reach this node",
         "Check this host's network"};

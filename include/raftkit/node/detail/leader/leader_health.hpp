@@ -160,10 +160,12 @@ private:
         const problem measured = monitor_.leader_problem();
         if (measured != problem::ok) return measured;
         if (is_full_) return problem::no_space;
-        if (!monitor_.keeps_blocking_on_disk()) return problem::ok;
+        const bool blocks = monitor_.keeps_blocking_on_disk();
+        if (!blocks && !monitor_.replays_slowly()) return problem::ok;
+        const problem suspected = blocks ? problem::slow_log : problem::slow_apply;
         // A successor that announces nothing may be equally slow. The back-off covers that case.
-        const node_id successor = choose_successor(state_.core->status(), problem::slow_log);
-        return successor && !denies_fitness(successor) ? problem::slow_log : problem::ok;
+        const node_id successor = choose_successor(state_.core->status(), suspected);
+        return successor && !denies_fitness(successor) ? suspected : problem::ok;
     }
 
     error reason_for(problem found) const noexcept {
@@ -171,6 +173,8 @@ private:
             return {errc::no_space, 0,
                     admission_.shortage_cause(admission_.missing_bytes(), node_errors.no_space)};
         if (found == problem::slow_log) return {errc::timed_out, 0, node_errors.slow_log};
+        if (found == problem::slow_apply && monitor_.replays_slowly())
+            return {errc::timed_out, 0, node_errors.slow_replay};
         if (found == problem::slow_apply) return {errc::timed_out, 0, node_errors.slow_apply};
         return {errc::timed_out, 0, node_errors.slow_network};
     }
@@ -185,16 +189,20 @@ private:
             delay_ = {};
     }
 
+    static u32 bit_of(problem kind) noexcept { return 1U << static_cast<u32>(kind); }
+
     bool backoff_allows(const core::status& now, problem found, node_id successor) const noexcept {
         if (may_be_full_too(found, successor) && state_.now < full_at_ + full_pause_) return false;
         // A node that is elected again with the same stuck command is not merely slow.
         const bool still_stuck = found == problem::slow_apply && now.applied == applied_then_ &&
                                  !last_target_ && claims_fitness(successor);
-        return still_stuck || state_.now >= problem_since_ + delay_;
+        const bool is_repeated = (handled_ & bit_of(found)) != 0;
+        return still_stuck || !is_repeated || state_.now >= problem_since_ + delay_;
     }
 
     void extend_backoff(const core::status& now, problem found) noexcept {
         const duration timeout = state_.options.election_timeout_min;
+        handled_ = (delay_ != duration{} ? handled_ : 0) | bit_of(found);
         delay_ = std::clamp(delay_ * 8, timeout, timeout * 512);
         problem_since_ = state_.now;
         applied_then_ = now.applied;
@@ -319,7 +327,8 @@ private:
     node_id last_target_;  // The target of the last transfer for the current problem.
     instant next_closing_transfer_ = core::long_ago;
 
-    // A problem must last for `delay_` before the leader acts on it.
+    // A kind of problem that is in `handled_` must last for `delay_` before the leader acts again.
+    u32 handled_ = 0;
     duration delay_;
     instant problem_since_ = never, problem_seen_at_;
     index_t applied_then_;  // The applied index at the last transfer.

@@ -25,6 +25,8 @@ public:
         apply_.update(now.applied, std::min(now.commit, now.stable), step);
         if (!state_.leads()) return;
         commit_.update(now.commit, now.last, step);
+        const bool replays = state_.awaits_replay && now.serving_reads;
+        replay_since_ = replays ? earliest(replay_since_, state_.now) : never;
         time_log_read(step);
         compare_log_with_followers(now, step);
         time_round_trip(step);
@@ -33,6 +35,7 @@ public:
     /// Discards the measurements that only a leader takes.
     void on_role_change() noexcept {
         commit_ = {};
+        replay_since_ = never;
         read_ = {};
         write_ = {};
         slow_writes_ = {};
@@ -54,6 +57,13 @@ public:
     bool keeps_blocking_on_disk() const noexcept {
         return blocks_on_disk() && state_.blocked.count >= 4 &&
                state_.blocked.total >= timeout() * 2;
+    }
+
+    /// Returns true if only the replay of its log has long kept this leader from accepting writes.
+    /// This uses the real time, because slow reads may block the event loop.
+    bool replays_slowly() const noexcept {
+        return replay_since_ != never &&
+               state_.now - replay_since_ >= std::max(timeout(), seconds(1)) * 3;
     }
 
     /// Returns true if this leader should write an entry only to time its disk. Followers may be
@@ -209,7 +219,7 @@ private:
     }
 
     node_state& state_;
-    instant updated_at_;
+    instant updated_at_, replay_since_ = never;
     stall_timer log_, apply_, commit_;
     timed_read read_;
     timed_write write_;
