@@ -174,3 +174,11 @@ TEST_CASE("a full follower saves a snapshot that covers fewer bytes than the rej
 TEST_CASE("a sole founder that raises the feature level does not imitate version 0.1") {
     CHECK(run_or_tell(draw_swarm(8'001'766)).ok);
 }
+
+TEST_CASE("a compaction that waits for free space is dropped once a newer one has overtaken it") {
+    CHECK(run_or_tell(draw_swarm(17'001'124)).ok);
+}
+
+TEST_CASE("a node of an unrelated cluster does not announce version 0.1 for a member") {
+    CHECK(run_or_tell(draw_swarm(17'001'019)).ok);
+}

@@ -158,6 +158,11 @@ public:
         detours_[{from, to}] = {&other, true};
         other.detours_[{to, from}] = {this, false};
     }
+    /// Returns the node of another network that `from` may reach instead of `to`, or null.
+    const mail_slot* misdirected_to(node_id from, node_id to) const noexcept {
+        const detour* route = detours_.find({from, to});
+        return route != nullptr ? route->to->slots_.find(to) : nullptr;
+    }
     /// Undoes misdirect(). Call it on both networks.
     void correct_addresses() noexcept {
         for (const auto& [ends, route] : detours_) join(ends.second, ends.first);

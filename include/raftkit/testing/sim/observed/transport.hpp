@@ -155,6 +155,11 @@ private:
         if (by.speaks_1 || peer_capabilities == nullptr ||
             (known != nullptr && *known == *peer_capabilities))
             return;
+        // A node of the unrelated cluster never imitates 0.1, even if the member with its id does.
+        const mail_slot* foreign = by.in->net.misdirected_to(by.id, peer);
+        if (peer_capabilities->speaks_max < 2 && foreign != nullptr &&
+            same_directory(foreign->incarnation, incarnation))
+            return;
         by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *peer_capabilities});
     }
     // Imitates version 0.1, which closes a connection that carries a configuration of feature
