@@ -182,3 +182,19 @@ TEST_CASE("a compaction that waits for free space is dropped once a newer one ha
 TEST_CASE("a node of an unrelated cluster does not announce version 0.1 for a member") {
     CHECK(run_or_tell(draw_swarm(17'001'019)).ok);
 }
+
+TEST_CASE("the back-off for a full disk does not keep a leader whose disk hangs later") {
+    CHECK(run_or_tell(draw_swarm(17'001'988)).ok);
+}
+
+TEST_CASE("a node accepts the announcements of a member that once seemed foreign") {
+    CHECK(run_or_tell(draw_swarm(17'004'262)).ok);
+}
+
+TEST_CASE("a restarted leader that replays its log from a slow disk transfers leadership") {
+    CHECK(run_or_tell(draw_swarm(17'009'251)).ok);
+}
+
+TEST_CASE("a failed write releases none of the messages that waited for earlier writes") {
+    CHECK(run_or_tell(draw_swarm(17'013'132)).ok);
+}

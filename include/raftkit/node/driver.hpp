@@ -352,7 +352,9 @@ private:
                 return fail(why), true;
             messages_.expected.announce(*todo.rare.members);
         }
-        if (todo.has & effects::sending) {
+        // The result of a failed write may also have released messages that waited for earlier
+        // ones.
+        if ((todo.has & effects::sending) != 0 && !parts_.failure) {
             for (const envelope& each : todo.send) parts_.transport.send(each);
         }
         flush_transport();

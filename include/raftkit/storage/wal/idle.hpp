@@ -125,8 +125,8 @@ void wal_engine<Files, Clock>::compact_ahead_of_queue() noexcept {
     add_own_fence();
     const result<void> done = write_draft();
     std::swap(draft_, cut_);
-    // The blocked frame may be an older compaction, which holds only its base and the fence. It must
-    // not be written now, because recovery treats a base that moves backwards as corruption.
+    // The blocked frame may be an older compaction, which holds only its base and the fence. It
+    // must not be written now, because recovery treats a base that moves backwards as corruption.
     if (draft_.bases && draft_.base.index < base_.index) draft_.clear();
     if (check_io(done, writer_.spoilt())) retire_segments();
 }
