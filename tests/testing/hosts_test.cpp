@@ -81,6 +81,10 @@ TEST_CASE("a follower accepts part of an AppendEntries that exceeds its share of
     CHECK(host_runs::run_or_explain(draw_hosts_plan(8'000'382)).ok);
 }
 
+TEST_CASE("a host that restarts with a wrong address stops no replica of the unrelated cluster") {
+    CHECK(host_runs::run_or_explain(draw_hosts_plan(17'008'593)).ok);
+}
+
 TEST_CASE("a restarted leader whose disk hangs is replaced before it has accepted a write") {
     for (const u64 seed : {15'011'807U, 15'013'228U})
         CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);

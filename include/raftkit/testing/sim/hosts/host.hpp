@@ -61,6 +61,8 @@ struct hosts_world {
     u64 bytes_beyond_limits = 0;
     bool faults = true;  ///< False once the faults have ended.
     std::string failure, failed_label;
+    /// The addresses that the operator has changed, by host id. They outlast restarts.
+    std::map<u64, std::string> changed_addresses;
 };
 
 inline std::string address_of_host(node_id id) {
@@ -260,7 +262,9 @@ void basic_sim_host<Replica>::make_process() {
     static_cast<core::options&>(options.node) = plan.common.numbers;
     options.node.snapshot_chunk_bytes = 4096;
     options.self(id_.value).name("sim").observe(*this);
-    for (u64 id = 1; id <= plan.common.voters; ++id) options.peer(id, address_of_host({id}));
+    const auto& changed = in_->changed_addresses;
+    for (u64 id = 1; id <= plan.common.voters; ++id)
+        options.peer(id, changed.contains(id) ? changed.at(id) : address_of_host({id}));
     options.spread_leaders = plan.spread_leaders;
     hosting::scheduler_options limits = plan.scheduler;
     limits.clocks.unix_ns = &sim_unix_ns;
