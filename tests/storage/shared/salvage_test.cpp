@@ -269,6 +269,21 @@ TEST_CASE_FIXTURE(two_groups, "a short burst of read errors is not taken for cor
     }
 }
 
+TEST_CASE_FIXTURE(two_groups, "salvage on a small disk deletes only the intact old segments") {
+    write_garbage(*host, *second, 150);
+    stop();
+    const std::vector<std::string> segments = segments_on(disk);
+    REQUIRE(segments.size() > 2);
+    bool is_small = false;
+    SUBCASE("a large disk") {}
+    SUBCASE("a small disk") { is_small = true; }
+    if (is_small) disk.set_capacity(disk.used_bytes() * 2);
+    restart_with_corrupt(103);
+    CHECK(disk.exists("/host/log.damaged-1/wal-0000000000000001.log"));
+    CHECK(disk.exists("/host/log.damaged-1/wal-0000000000000002.log") == !is_small);
+    CHECK(first->open()->hard == hard_state{{7}, {3}, {}});
+}
+
 TEST_CASE_FIXTURE(two_groups, "salvage on a full disk fails, and succeeds once there is space") {
     stop();
     corrupt(103);

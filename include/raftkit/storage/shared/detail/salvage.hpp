@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/storage/shared/detail/segments.hpp>
 #include <raftkit/storage/shared/detail/writer.hpp>
@@ -35,6 +36,18 @@ public:
     u64 last() const noexcept { return last_; }
     // Returns the number of records that only their echoes provide.
     u64 lost_records() const noexcept { return echoed_.size(); }
+    // Returns the numbers of the segments that have lost no record, except for the newest one.
+    std::vector<u64> intact_segments() const {
+        std::vector<u64> intact;
+        for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
+            const auto overlaps = [&](const std::pair<u64, u64>& gap) {
+                return gap.second > segments_[i].last.index.value &&
+                       gap.first <= segments_[i + 1].last.index.value;
+            };
+            if (!some_of(gaps_, overlaps)) intact.push_back(segments_[i].seq);
+        }
+        return intact;
+    }
 
 private:
     error check_end_is_readable(const wal_disk::wal_verdict& verdict);

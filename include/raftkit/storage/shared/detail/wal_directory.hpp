@@ -80,6 +80,7 @@ private:
     error replace_log(opening_report& report);
     error rename_durably(const std::string& from, const std::string& to);
     void remove_spares(const std::string& path);
+    void remove_if_space_is_short(const std::string& path, const std::vector<u64>& segments);
     error remove_directory(const std::string& path);
     error replay(const recovered_log& found, log_contents& contents);
 
@@ -188,6 +189,7 @@ result<bool> wal_directory<Files, Runner>::salvage(opening_report& report) {
     if (!why) why = rename_durably(options.directory, directory() + ".salvaged");
     if (!why) why = replace_log(report);
     if (why) return why;
+    remove_if_space_is_short(report.set_aside_in, survey.intact_segments());
     report.salvaged_records = survey.lost_records();
     return true;
 }
@@ -221,6 +223,18 @@ void wal_directory<Files, Runner>::remove_spares(const std::string& path) {
         if (kind == wal_disk::file_kind::spare || kind == wal_disk::file_kind::unfinished)
             (void)files_.remove(path + "/" + name);
     }
+    (void)files_.sync_directory(path);
+}
+
+// The new log has a durable copy of every live record in `segments`, so they serve only diagnosis.
+// They stay only if twice their size is still free. A failure only wastes their space.
+template <class Files, class Runner>
+void wal_directory<Files, Runner>::remove_if_space_is_short(const std::string& path,
+                                                            const std::vector<u64>& segments) {
+    const result<u64> free = files_.free_bytes(root_);
+    if (!free || *free / 2 >= segments.size() * log.options().segment_bytes) return;
+    for (const u64 number : segments)
+        (void)files_.remove(wal_disk::path_of(path, {wal_disk::file_kind::segment, number}));
     (void)files_.sync_directory(path);
 }
 
