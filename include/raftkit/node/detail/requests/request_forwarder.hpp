@@ -30,8 +30,9 @@ constexpr bool is_table_decision(error status) noexcept {
 }
 
 /// The reply codec of `Machine`. Its functions are null unless they are known at compile time.
+/// g++ 12 accepts them as template arguments only if each `nullptr` is written out.
 template <class Machine>
-inline constexpr reply_codec static_reply_codec{};
+inline constexpr reply_codec static_reply_codec{nullptr, nullptr, nullptr, false};
 template <class Machine>
     requires requires { Machine::reply_conversion; }
 inline constexpr reply_codec static_reply_codec<Machine> = Machine::reply_conversion;
