@@ -132,6 +132,7 @@ namespace {
 // Its noise has a p99 of 2 ms.
 struct shared_disk {
     double mb_a_second;
+    duration client_pause{};  // The time from the end of a sync to the start of the next one.
     prng random{11};
 
     struct seen {
@@ -158,6 +159,9 @@ struct shared_disk {
             now = now + nanoseconds(took);
             pace.log_synced(nanoseconds(took), now);
             made.syncs.push_back(took);
+            now = now + client_pause;
+            for (; saves && client_pause > duration{} && free < now; made.moved += step)
+                free = pace.admit({bulk_use::save, step, true}, free);
         }
         return made;
     }
@@ -192,12 +196,72 @@ TEST_CASE("a log that suffers whatever is written does not keep a save from endi
     CHECK(moved <= least / 100 * 115);
 }
 
+TEST_CASE("a light client does not slow a save that delays its commits only slightly") {
+    for (const duration pause : {milliseconds(1), milliseconds(20)}) {
+        throttle::adaptive pace;
+        shared_disk disk{800, pause};
+        instant now = at(seconds(5));
+        (void)disk.run(pace, false, milliseconds(300), now);
+        CHECK(disk.run(pace, true, milliseconds(250), now).moved >= 48U << 20);
+        CHECK(pace.allows_large_steps());
+    }
+}
+
+namespace {
+
+// Reports `count` syncs of a client that pauses for 30 ms between its commands.
+void sync_lightly(throttle::adaptive& pace, int count, duration took, bool saves, instant& now) {
+    for (int i = 0; i < count; ++i) {
+        now = now + milliseconds(30) + took;
+        if (saves) (void)pace.admit({bulk_use::save, chunk, true}, now);
+        pace.log_synced(took, now);
+    }
+}
+
+}  // namespace
+
+TEST_CASE("a save slows down while it harms a light client, and speeds up afterwards") {
+    throttle::adaptive pace;
+    instant now = at(seconds(5));
+    sync_lightly(pace, 20, milliseconds(10), false, now);
+    sync_lightly(pace, 20, milliseconds(15), true, now);
+    CHECK(pace.rate() == pace.busy_bytes_per_second);
+    sync_lightly(pace, 10, milliseconds(25), true, now);
+    CHECK(pace.rate() == pace.least_bytes_per_second);
+    CHECK_FALSE(pace.allows_large_steps());
+    SUBCASE("the harm ends") { sync_lightly(pace, 200, milliseconds(10), true, now); }
+    SUBCASE("another save starts") {
+        now = now + seconds(30);
+        CHECK(pace.admit({bulk_use::save, chunk, true}, now) == now);
+    }
+    CHECK(pace.rate() == pace.busy_bytes_per_second);
+}
+
+TEST_CASE("without a light-load delay, a slight harm to a light client slows a save") {
+    throttle::adaptive pace{.light_load_delay = {}};
+    instant now = at(seconds(5));
+    sync_lightly(pace, 20, milliseconds(1), false, now);
+    CHECK_FALSE(pace.allows_large_steps());
+    sync_lightly(pace, 30, milliseconds(2), true, now);
+    CHECK(pace.rate() == pace.least_bytes_per_second);
+    CHECK_FALSE(throttle::adaptive{.light_load_delay = {-1}}.validate());
+}
+
+TEST_CASE("a save beside a heavily loaded log starts at the full rate, in small steps") {
+    throttle::adaptive pace;
+    instant now = at(seconds(5));
+    (void)shared_disk{400}.run(pace, false, seconds(1), now);
+    CHECK(pace.admit({bulk_use::save, chunk, true}, now) == now);
+    CHECK(pace.rate() == pace.busy_bytes_per_second);
+    CHECK_FALSE(pace.allows_large_steps());
+}
+
 TEST_CASE("a save that goes on and on rests, so that the log is known without it") {
     throttle::adaptive pace;
     instant now = at(seconds(5));
     duration longest{};
     int rests = 0;
-    for (const instant end = now + seconds(10); now < end;) {
+    for (const instant end = now + seconds(11); now < end;) {
         pace.log_synced(microseconds(300), now);
         const instant go = pace.admit({bulk_use::save, chunk, true}, now);
         longest = std::max(longest, go - now);

@@ -101,6 +101,14 @@ concept log_watching_throttle = throttle_policy<T> && requires(T& t, duration to
     { t.log_synced(took, now) } noexcept -> std::same_as<void>;
 };
 
+namespace detail {
+// Calls the throttle's optional member of the same name.
+constexpr bool allows_large_steps(const auto& throttle) noexcept {
+    if constexpr (requires { throttle.allows_large_steps(); }) return throttle.allows_large_steps();
+    return false;
+}
+}  // namespace detail
+
 struct install_clash {
     log_id saving{}, offered{};
 };

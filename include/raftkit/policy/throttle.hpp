@@ -51,10 +51,16 @@ struct pace {
     }
 };
 
-// What the log's syncs take while no bulk bytes move: p99, as a line that one sync in a hundred
-// crosses. Beside bulk bytes the same share may take `percent` longer: `rate` is what gives that.
-// It falls by a tenth with every sync that takes longer still, and rises by a thousandth with every
-// other, so that on any disk it ends where one in a hundred does.
+// Measures how much background work delays the log's syncs, and derives `rate` from that. The
+// baseline `calm_ns` is the p99 of the syncs without background work. The rate falls with each sync
+// that is late and rises with every other one, so it settles where a fixed share of syncs is late:
+//
+//   load    a sync is late above              the rate falls, rises by    share of late syncs
+//   heavy   baseline + percent                10%, 0.1%                   1%
+//   light   baseline + percent + a delay      25%, 1.6%                   5%
+//
+// The load is light while the log is idle for at least a quarter of the time. A short delay then
+// holds up one commit, whereas under heavy load it also holds up those that are queued behind it.
 struct log_pulse {
     i64 calm_ns = 0;
     u64 rate = std::numeric_limits<u64>::max();
@@ -62,12 +68,21 @@ struct log_pulse {
     instant until{std::numeric_limits<i64>::min()}, from = until, to = until;
     instant rested = until;
     bool heard = false;  // a sync since then
+    instant synced_at{};
+    i64 spare_ns = 0;        // The moving average of the idle time per sync beyond a quarter.
+    u32 warm_up_syncs = 16;  // The baseline rises in large steps for this many more syncs.
 
     static constexpr duration felt = milliseconds(30);  // the disk still has work after a departure
     static constexpr duration works = seconds(2), rests = milliseconds(80);
 
+    constexpr bool has_light_load() const noexcept { return spare_ns > 0; }
+    // New work has done no harm yet, and the baseline has just been measured without it.
+    constexpr void reset_after_pause(instant now) noexcept {
+        if (calm_ns == 0 || now <= to + works) return;
+        rate = std::numeric_limits<u64>::max();
+        rested = now;
+    }
     constexpr void departed(instant at) noexcept {
-        if (calm_ns != 0 && at > to + works) rate = 0;  // who begins does so with the least
         if (at > to + felt) {
             until = to;
             from = at;
@@ -84,22 +99,36 @@ struct log_pulse {
     constexpr bool beside_bulk(instant began, instant now) const noexcept {
         return began < until + felt || (from <= now && began < to + felt);
     }
-    constexpr void synced(duration took, instant now, u32 percent) noexcept {
+    constexpr void synced(duration took, instant now, u32 percent,
+                          duration light_load_delay = {}) noexcept {
         heard = true;
-        if (!beside_bulk(now - took, now)) {
-            if (calm_ns == 0) calm_ns = took.ns / 8;  // it rises faster than it falls
-            calm_ns += took.ns > calm_ns ? calm_ns / 50 + 1 : -calm_ns / 4950;
-        } else if (calm_ns != 0) {
-            const bool late = took.ns - calm_ns > calm_ns / 100 * percent;
+        const duration period =
+            std::clamp(now - std::exchange(synced_at, now), duration{}, took + milliseconds(200));
+        spare_ns += (period.ns / 4 * 3 - took.ns - spare_ns) / 16;
+        if (!beside_bulk(now - took, now)) return update_baseline(took);
+        if (calm_ns == 0) return;
+        const i64 excess_ns = took.ns - calm_ns - calm_ns / 100 * percent;
+        if (has_light_load() && light_load_delay > duration{}) {
+            const bool late = excess_ns > light_load_delay.ns;
+            rate = late ? rate - rate / 4 : rate + std::min(rate / 64, ~rate);
+        } else {
+            const bool late = excess_ns > 0;
             rate = late ? rate - rate / 10 : rate + std::min(rate / 1000, ~rate);
         }
     }
+
+private:
+    // The baseline starts low, because it falls slowly and the first sync may be an outlier.
+    constexpr void update_baseline(duration took) noexcept {
+        if (calm_ns == 0) calm_ns = took.ns / 8;
+        const i64 rise = warm_up_syncs != 0 ? calm_ns / 4 : calm_ns / 50;
+        if (warm_up_syncs != 0) --warm_up_syncs;
+        calm_ns += took.ns > calm_ns ? rise + 1 : -calm_ns / 4950;
+    }
 };
 
-// At once while the log is idle. While it is not, as fast as the log allows: of its syncs p99 may
-// be `log_slowdown_percent` longer than without bulk bytes. Each request is asked for alone, so a
-// save slows down with the chunk after the first proposal and is free again with the chunk after
-// the last.
+// Sets no limit while the log is idle. Otherwise work starts at `busy_bytes_per_second`, and slows
+// down only while it delays the log's syncs (see log_pulse).
 //
 // Sends have priority, because a follower that gets its snapshot more slowly than the log grows
 // never catches up. They only read the disk, so they may use `send_factor` times the current rate,
@@ -108,9 +137,11 @@ struct adaptive {
     u64 busy_bytes_per_second = 200u << 20;  // at most
     u64 least_bytes_per_second = 16u << 20;  // whatever the log takes: a save must end, too
     u32 log_slowdown_percent = 10;
-    log_pulse log{};  // state, all that follows
+    log_pulse log{};  // This member and the next two are state.
     pace line{};
     pace total{};  ///< Paces all work, whereas `line` paces only the work that is not a send.
+    /// The additional delay of a sync that counts as harmless while the log is lightly loaded.
+    duration light_load_delay = milliseconds(5);
 
     static constexpr duration slack = milliseconds(10);
     static constexpr u64 send_factor = 8;
@@ -125,12 +156,16 @@ struct adaptive {
         if (log_slowdown_percent > 1000) {
             return detail::option_errors.log_slowdown_percent.with(log_slowdown_percent);
         }
+        if (light_load_delay < duration{}) {
+            return detail::option_errors.light_load_delay.with(light_load_delay);
+        }
         return {};
     }
     constexpr u64 rate() const noexcept {
         return std::min(std::max(log.rate, least_bytes_per_second), busy_bytes_per_second);
     }
     constexpr instant admit(const bulk_request& asked, instant now) noexcept {
+        log.reset_after_pause(now);
         const auto depart = [&](pace& queue, u64 bytes_per_second) {
             if (!asked.log_busy) return queue.depart(now, {}, {});
             return queue.depart(now, slack, pace::time_for(asked.bytes, bytes_per_second));
@@ -148,7 +183,14 @@ struct adaptive {
     // A group of the log is on the disk, which took so long.
     constexpr void log_synced(duration took, instant now) noexcept {
         log.rate = rate();
-        log.synced(took, now, log_slowdown_percent);
+        log.synced(took, now, log_slowdown_percent, light_load_delay);
+    }
+    /// Returns true if a save may write in large steps although the log is busy. Large steps are
+    /// faster, but a sync may have to wait for a whole step.
+    constexpr bool allows_large_steps() const noexcept {
+        constexpr u64 large_steps_rate_min = u64{128} << 20;
+        return log.has_light_load() && light_load_delay > duration{} &&
+               rate() >= large_steps_rate_min;
     }
 };
 
@@ -200,6 +242,10 @@ public:
     {
         const std::lock_guard hold(common_->lock);
         common_->part.log_synced(took, now);
+    }
+    bool allows_large_steps() const noexcept {
+        const std::lock_guard hold(common_->lock);
+        return detail::allows_large_steps(common_->part);
     }
 
 private:

@@ -71,6 +71,7 @@ struct policy_calls {
     index_t (*keep_from)(void*, const log_shape&) noexcept;
     bool (*keeps)(const void*, const kept_snapshot&, instant now) noexcept;
     instant (*admit)(void*, const bulk_request&, instant now) noexcept;
+    bool (*allows_large_steps)(const void*) noexcept;
     clash_verdict (*clash)(const void*, const install_clash&) noexcept;
     damage_verdict (*damaged)(const void*, const damage&) noexcept;
     void (*bind)(void*, completion_port) noexcept;
@@ -129,6 +130,7 @@ struct throttle_proxy : policy_proxy {
         if (calls->log_synced) calls->log_synced(policies, took, now);
     }
     bool adapts_to_log_latency() const noexcept { return calls->log_synced != nullptr; }
+    bool allows_large_steps() const noexcept { return calls->allows_large_steps(policies); }
 };
 struct conflict_proxy : policy_proxy {
     clash_verdict decide(const install_clash& clash) const noexcept {
@@ -283,6 +285,9 @@ constexpr policy_calls policy_table<Policies>::make() noexcept {
     };
     calls.admit = [](void* self, const bulk_request& request, instant now) noexcept {
         return of(self).throttle.admit(request, now);
+    };
+    calls.allows_large_steps = [](const void* self) noexcept {
+        return detail::allows_large_steps(of(self).throttle);
     };
     calls.clash = [](const void* self, const install_clash& clash) noexcept {
         return of(self).conflict.decide(clash);

@@ -35,6 +35,7 @@ public:
     /// Does nothing, because the host reports each sync once for all groups. The presence of this
     /// function makes a node save snapshots in small steps while the log is busy.
     void log_synced(duration, instant) noexcept {}
+    bool allows_large_steps() const noexcept { return shared_->pace.allows_large_steps(); }
 
 private:
     state* shared_;

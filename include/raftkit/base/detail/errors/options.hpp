@@ -16,6 +16,8 @@ inline constexpr struct option_error_group : error_group {
         "adaptive.least_bytes_per_second% must be at least 4 KiB/s"};
     cause log_slowdown_percent{"adaptive.log_slowdown_percent: at most 1000",
         "adaptive.log_slowdown_percent% must be at most 1000"};
+    cause light_load_delay{"adaptive.light_load_delay: not negative",
+        "adaptive.light_load_delay% must not be negative"};
     cause apply_batch_entries_max{"apply_batch_entries_max: at least 1",
         "apply_batch_entries_max% must be at least 1"};
     cause apply_bytes_max{"apply_bytes_max: at least 1", "apply_bytes_max% must be at least 1"};

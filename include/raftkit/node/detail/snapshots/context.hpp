@@ -54,7 +54,8 @@ public:
         job.running = true;
         ++running_steps;
         job.low_priority = detail::adapts_to_log_latency(parts_.policies.throttle) &&
-                           parts_.log_busy() && !closing();
+                           parts_.log_busy() && !closing() &&
+                           !detail::allows_large_steps(parts_.policies.throttle);
         parts_.policies.work_on.run(job);
     }
     /// Cancels `job` and ends its wait for the throttle.
