@@ -191,6 +191,37 @@ TEST_CASE("a process counts as exited once its connections close and a new one i
     CHECK(net.a.ended == "2:200 ");
 }
 
+TEST_CASE("the exit of each process is found without the reconnection delay") {
+    network net;
+    tcp_options patient;
+    patient.reconnect_min = patient.reconnect_max = minutes(10);
+    tcp_node& a = net.add(who(1), patient);
+    a.transport.announce_program(capabilities_of(100));
+    const std::string address = net.reserve_address();
+    a.transport.pin_address({2}, address);
+    bool closes_listener_last = false;
+    SUBCASE("the listener closes first") {}
+    SUBCASE("the listener closes last") { closes_listener_last = true; }
+    std::string expected;
+    for (const u64 process : {200U, 300U}) {
+        raw_peer b(a);
+        b.say_hello(2, 1);
+        send_version_marker(b, 2, 1);
+        send_extension_message(b, capabilities_of(process));
+        REQUIRE(net.until([&] { return a.programs[2].process == process; }));
+        for (int k = 0; k < 4; ++k) net.turn();
+        b.socket().close();
+        if (closes_listener_last) {
+            const auto listener = detail::listen_at(address);
+            REQUIRE(listener);
+            const u64 dials = a.transport.counters().dials;
+            REQUIRE(net.until([&] { return a.transport.counters().dials > dials; }));
+        }
+        expected += "2:" + std::to_string(process) + " ";
+        REQUIRE(net.until([&] { return a.ended == expected; }));
+    }
+}
+
 TEST_CASE("a process does not count as exited while it is connected or its port is open") {
     network net;
     tcp_node& a = net.add(who(1));

@@ -92,6 +92,8 @@ struct basic_peer {
     // The process id from the newest connection, or 0 if it is unknown or its exit was reported.
     u64 process = 0;
     instant opened_last{}, probe_again{};
+    u64 probed_process = 0;      // The process to which `probe_again` applies.
+    bool repeats_probe = false;  // If the next dial fails, another one follows at once.
 
     void moved_to(const std::string& where) {
         if (address == where) return;

@@ -11,13 +11,15 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Schedules an immediate dial if the peer's last connection has closed, to find out whether its
-// process has exited. Such a dial happens at most once per `reconnect_max`, because a peer that
+// process has exited. Each process is probed at most once per `reconnect_max`, because one that
 // closes every connection right after the handshake would otherwise be dialled in a tight loop.
 template <class Stream>
 void tcp_state<Stream>::schedule_exit_probe(tcp_peer& peer) noexcept {
     if (peer.process == 0 || peer.has_open_connection()) return;
     const instant now = monotonic_now();
-    if (now < peer.probe_again) return;
+    if (peer.process == peer.probed_process && now < peer.probe_again) return;
+    peer.probed_process = peer.process;
+    peer.repeats_probe = true;
     peer.probe_again = now + options_.reconnect_max;
     peer.control.delay.reset();
     peer.control.retry_at = now;
