@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""How soon three nodes of kvd answer again after a crash or a restart, and what reads at every member bring.
+"""How soon three nodes of kvd answer after their first start, a crash or a restart, and what reads at every member bring.
 
-   bench/availability.py [--kills 20] [--restarts 20] [--rounds 8] [--requests 30000] [--directory DIR]     KVD=path
+   bench/availability.py [--starts 10] [--kills 50] [--restarts 20] [--rounds 8] [--requests 30000] [--directory DIR]     KVD=path
 
 All options of kvd are its defaults, but for those that a figure is about."""
 
@@ -127,6 +127,13 @@ def pauses(cluster, times, event):
     return seen
 
 
+def first_commit(directory: str | None) -> float:
+    """Returns the seconds from the start of three new nodes to their first committed write."""
+    begun = time.monotonic()
+    with Cluster(directory):
+        return time.monotonic() - begun
+
+
 def crash(cluster, writer):
     node = cluster.leader()
     cluster.processes[node].kill()
@@ -173,10 +180,11 @@ def report_pauses(name, seen, wanted):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    for name, default in (("--kills", 20), ("--restarts", 20), ("--rounds", 8), ("--requests", 30000)):
+    for name, default in (("--starts", 10), ("--kills", 50), ("--restarts", 20), ("--rounds", 8), ("--requests", 30000)):
         parser.add_argument(name, type=int, default=default)
     parser.add_argument("--directory")
     asked = parser.parse_args()
+    report_pauses("a new cluster", [first_commit(asked.directory) for _ in range(asked.starts)], 0.2)
     with Cluster(asked.directory, "--follower", "linearizable") as cluster:
         report_pauses("kill -9 of the leader", pauses(cluster, asked.kills, crash), 0.2)
         report_pauses("a rolling restart", pauses(cluster, asked.restarts, rolling_restart), 0.1)

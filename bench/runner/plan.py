@@ -83,7 +83,7 @@ BENCHES = (
           ("--clients 20 --strangers 5 --seconds 0.05 --report-only" + ONCE,),
           script="kvd_logins.py", server="kvd", tools=("openssl",), packages="openssl"),
     Bench("availability", "Three kvd nodes: pauses after a crash and in restarts; reads at every member, and by lease.",
-          ("--kills 20 --restarts 20" + EACH,), ("--kills 1 --restarts 1 --requests 300" + ONCE,),
+          ("--kills 50 --restarts 20" + EACH,), ("--starts 1 --kills 1 --restarts 1 --requests 300" + ONCE,),
           script="availability.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
     Bench("kvd_expiry", "Requests to kvd while a million keys expire at once, beside the same requests before.",
           (EACH.strip(),), ("--keys 2000 --requests 300" + ONCE,),

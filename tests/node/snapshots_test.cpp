@@ -142,6 +142,7 @@ TEST_CASE("every job tells its progress, however short, and status() shows what 
 
     seen.clear();
     REQUIRE(c.start(slow));
+    watch(slow);
     REQUIRE(c.run_until([&] {
         const snapshot_activity now = watch(slow);
         CHECK((now.bytes == 0 || now.id == ticket.id));

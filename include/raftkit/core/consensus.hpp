@@ -319,7 +319,8 @@ private:
     bool waits_to_bootstrap() const noexcept;
     bool may_acknowledge() const noexcept;
     void try_become_founder() noexcept;
-    void campaign_now_if_only_voter() noexcept;
+    void campaign_early_if_starting() noexcept;
+    void yield_to_pre_candidate(node_id from, log_id last) noexcept;
     void record_campaign(node_id by) noexcept;
     bool accepts_sender(const envelope& mail) noexcept;
     bool accepts_new_incarnation(const envelope& mail) noexcept;
@@ -395,7 +396,6 @@ private:
     progress* peer(node_id id) noexcept;
 
     // consensus/hosted.hpp
-    void yield_to_pre_candidate(node_id from, log_id last) noexcept;
     bool has_nothing_to_do(leader_state& office) const noexcept;
     void send_idle_heartbeats(leader_state& office) noexcept;
     bool is_congested(node_id id) const noexcept {

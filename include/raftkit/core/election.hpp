@@ -34,16 +34,29 @@ public:
         deadline_ = std::max(deadline_, heard_at + timeout_);
     }
     void run_out(instant now) noexcept { deadline_ = now; }
-    // The leader has crashed: this timeout ends after `wait`, and `again` more may be cut short.
-    // One that hesitates leaves the election to the others.
+    /// Ends this timeout after `wait`, because the leader has crashed or the node is starting.
+    /// `again` more timeouts may be cut short. A node that hesitates leaves the election to others.
     void hurry(instant now, duration wait, u32 again) noexcept {
         if (now < hesitates_until_) return;
-        deadline_ = earliest(deadline_, now + wait);
+        if (hurries_ == 0) latest_ = deadline_;
+        deadline_ = earliest(deadline_, std::max(now + wait, yields_until_));
         hurries_ = again;
     }
     u32 hurries() const noexcept { return hurries_; }
+    /// Postpones a timeout that hurry() cuts short, so that another node can finish its election.
+    void yield_until(instant end) noexcept {
+        yields_until_ = end;
+        if (hurries_ != 0) deadline_ = std::max(deadline_, std::min(end, latest_));
+    }
+    void on_peer_connected() noexcept { has_connected_ = true; }
+    /// Records that this node has voted or has found a leader.
+    void end_start() noexcept { is_starting_ = false; }
+    /// Returns whether a peer has connected, and end_start() has not been called.
+    bool may_start_early() const noexcept { return is_starting_ && has_connected_; }
     // The next timeout defers in full again.
     void leader_found(instant now, const options& numbers, prng& random) noexcept {
+        end_start();
+        yields_until_ = {};
         hurries_ = 0;
         if (std::exchange(leaderless_, 0) != 0 && numbers.priority != 100)
             restart(now, numbers, random);
@@ -73,6 +86,9 @@ private:
     instant deadline_ = never;
     duration timeout_;
     instant hesitates_until_{};
+    instant yields_until_{};
+    instant latest_{};  // The deadline before hurry(), beyond which the node does not yield.
+    bool is_starting_ = true, has_connected_ = false;
     u32 passed_ = 0;  // timeouts since it hesitates
     u32 hurries_ = 0;
     u32 leaderless_ = 0;  // timeouts since it heard a leader, up to 3

@@ -66,3 +66,25 @@ TEST_CASE_FIXTURE(leasing_core, "the leader's exit ends a promise only if it use
         CHECK(last_sent<vote_reply>()->granted == takes_no_lease);
     }
 }
+
+TEST_CASE("after the leader's exit, a node that grants a PreVote does not split the vote") {
+    lone follower(joined(3));
+    follower.node.advance({});
+    follower.hear(2, append_of(1, {}, {}, 0));
+    follower.node.peer_crashed({2});
+    SUBCASE("before its own PreVote") {}
+    SUBCASE("if the PreVotes cross") {
+        follower.node.advance(instant{} + milliseconds(30));
+        REQUIRE(follower.node.status().role == role_kind::pre_candidate);
+    }
+    vote_request asked;
+    asked.term = {2};
+    asked.last = {{1}, {1}};
+    asked.pre = true;
+    follower.hear(3, asked);
+    REQUIRE(follower.last_sent<vote_reply>()->granted);
+    follower.node.advance(instant{} + milliseconds(290));
+    CHECK(follower.node.status().role == role_kind::follower);
+    follower.node.advance(instant{} + milliseconds(340));  // The other candidate has failed.
+    CHECK(follower.node.status().role == role_kind::pre_candidate);
+}

@@ -16,7 +16,7 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
         started_ = true;
         timer_.restart(now_, options_, random_);
         contact_.on_start(now_, options_);
-        campaign_now_if_only_voter();
+        campaign_early_if_starting();
     }
     introduce_self();
     if (leader_state* office = leading()) {
@@ -42,17 +42,37 @@ inline void basic_consensus<Unused>::advance(instant now) noexcept {
     if (campaigning() != nullptr && campaigning()->awaits_own_vote) return touch();
     // The timer can expire during a promise, because the timeout may have been lowered since.
     if (!overslept && !denies_votes() && may_campaign()) campaign(false);
-    // The other voters may not have noticed the crash yet, and another PreVote raises no term.
+    // The other voters may not be ready to vote yet, and another PreVote raises no term.
     if (hurries != 0 && role() == role_kind::pre_candidate)
         timer_.hurry(now_, options_.heartbeat_interval, hurries - 1);
     touch();
 }
 
-// The only voter has no leader to wait for, so it skips the election timeout. Call this whenever a
-// condition that kept a starting node from campaigning ends.
+// A starting node skips the election timeout. The only voter has no leader to wait for. Any other
+// voter sends a PreVote, which a live leader and its followers deny. Call this whenever a condition
+// that kept a starting node from winning an election ends.
 template <class Unused>
-inline void basic_consensus<Unused>::campaign_now_if_only_voter() noexcept {
-    if (started_ && is_only_voter(members_.latest(), who_.self)) timer_.run_out(now_);
+inline void basic_consensus<Unused>::campaign_early_if_starting() noexcept {
+    if (!started_) return;
+    if (is_only_voter(members_.latest(), who_.self)) return timer_.run_out(now_);
+    if (!timer_.may_start_early() || !options_.prevote || !options_.check_quorum) return;
+    if (denies_votes() || !may_campaign()) return;
+    // Followers that restart together form a quorum, so they wait for their leader's heartbeat.
+    const duration listening = gate_.term() ? options_.heartbeat_interval * 2 : duration{};
+    timer_.hurry(now_, listening + campaign_delay({}) + timer_.deference(options_), 2);
+}
+
+// Call this after granting a PreVote. If this node campaigned as well, the two would split the
+// vote. Random timeouts make that rare, but it is likely if the timeouts were cut short, and
+// certain when thousands of hosted groups lose their leaders together. If two PreVotes cross, the
+// node with the older log yields, or else the one with the higher id.
+template <class Unused>
+inline void basic_consensus<Unused>::yield_to_pre_candidate(node_id from, log_id last) noexcept {
+    if (role() == role_kind::pre_candidate) {
+        if (last == log_.last() && who_.self < from) return;
+        if (shared_ != nullptr || timer_.hurries() != 0) become_follower(gate_.term(), {});
+    }
+    timer_.yield_until(now_ + options_.heartbeat_interval * 3);
 }
 
 // All followers learn of their leader's crash at the same moment. Each voter therefore campaigns in
@@ -144,6 +164,7 @@ inline void basic_consensus<Unused>::campaign(bool forced) noexcept {
     const bool pre = options_.prevote && !forced;
     if (!pre) {
         gate_.begin_election(who_.self);
+        timer_.end_start();
         reply_.reset();
     }
     end_promise_to_campaign(forced);

@@ -28,15 +28,6 @@ inline bool basic_consensus<Unused>::heard(const peer_heard& batch) noexcept {
     return true;
 }
 
-// If two PreVotes cross, both nodes would start an election and split the vote. That is rare in one
-// group, but certain when thousands lose their leaders together. The node with the older log, or
-// else with the higher id, therefore abandons its PreVote when it grants the other one.
-template <class Unused>
-inline void basic_consensus<Unused>::yield_to_pre_candidate(node_id from, log_id last) noexcept {
-    if (role() == role_kind::pre_candidate && (last != log_.last() || from < who_.self))
-        become_follower(gate_.term(), {});
-}
-
 template <class Unused>
 inline void basic_consensus<Unused>::congested(const peer_congested& report) noexcept {
     const auto is_peer = [&](node_id each) { return each == report.peer; };

@@ -64,7 +64,7 @@ inline void basic_consensus<Unused>::try_become_founder() noexcept {
     if (gate_.term() && !gate_.voted_for()) gate_.vote_for(vote_blocked);
     directories_.mark_founder();
     book_changed();
-    campaign_now_if_only_voter();
+    campaign_early_if_starting();
 }
 
 // Records that the node `by` is campaigning or leading. A voter campaigns only if it was told to

@@ -79,11 +79,11 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
     reply.term = gate_.term();
     const bool kept_by_leader = denies_vote_to(from, asked);
     if (asked.pre) {
-        // A PreVote changes neither the term, the vote nor the timer.
+        // A PreVote changes neither the term nor the vote, and does not restart the timeout.
         reply.granted =
             asked.term > gate_.term() && !kept_by_leader && may_vote() && is_up_to_date(asked.last);
         if (reply.granted) reply.term = asked.term;
-        if (reply.granted && shared_ != nullptr) yield_to_pre_candidate(from, asked.last);
+        if (reply.granted) yield_to_pre_candidate(from, asked.last);
         return send_when_durable(from, reply);
     }
     if (asked.term < gate_.term() || kept_by_leader) return send_when_durable(from, reply);
@@ -107,6 +107,7 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
             gate_.vote_for(from);
             touch();
         }
+        timer_.end_start();
         timer_.restart(now_, options_, random_);
     }
     send_when_durable(from, reply);

@@ -156,7 +156,11 @@ inline progress* basic_consensus<Unused>::peer(node_id id) noexcept {
 
 template <class Unused>
 inline void basic_consensus<Unused>::peer_changed(node_id id, bool reachable) noexcept {
-    if (reachable) bootstrap_.on_peer_connected(now_);
+    if (reachable) {
+        if (waits_to_bootstrap()) bootstrap_.on_peer_connected(now_);
+        timer_.on_peer_connected();
+        if (timer_.may_start_early()) campaign_early_if_starting();
+    }
     progress* each = peer(id);
     if (each == nullptr || !running()) return;
     each->reachable = each->present = reachable;

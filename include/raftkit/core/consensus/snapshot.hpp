@@ -225,7 +225,7 @@ inline void basic_consensus<Unused>::snapshot_restored(accepted_install what) no
         snapshots_.finish_start();
         apply_.restart_after(std::max(apply_.applied(), id.at.index));
         commit_ = std::max(commit_, std::min(id.at.index, log_.last_index()));
-        campaign_now_if_only_voter();
+        campaign_early_if_starting();
         return;
     }
     const bool keeps = log_.terms().contains(id.at);
@@ -254,7 +254,7 @@ inline bool basic_consensus<Unused>::restore_instead(const snapshot_meta* older)
         snapshots_.start_from(*older);
     } else {
         snapshots_.start_from_log();
-        campaign_now_if_only_voter();
+        campaign_early_if_starting();
     }
     return true;
 }

@@ -69,9 +69,9 @@ public:
         pause_ = std::clamp(pause_ * 2, options.heartbeat_interval, options.election_timeout_min);
         next_round_at_ = now + pause_;
     }
-    /// Ends the backoff, if there is one.
+    /// Makes the next round due, and ends any backoff.
     void on_peer_connected(instant now) noexcept {
-        if (pause_.ns != 0) next_round_at_ = now;
+        next_round_at_ = now;
         pause_ = {};
     }
 
