@@ -108,6 +108,7 @@ TEST_CASE("standard is min_spacing of min_gap of any_of, as defined") {
         prng random(seed);
         trigger::standard flat;
         defined nested = definition();
+        flat.apart = nested.apart = seconds(31);  // Only the default spacing has an exception.
         growth since;
         instant now = instant{} + seconds(static_cast<i64>(random.below(500)));
         since.serving_since = now;
@@ -132,6 +133,22 @@ TEST_CASE("standard is min_spacing of min_gap of any_of, as defined") {
     }
     CHECK(due > 100);  // the comparison has seen something
     CHECK(held > 10);
+}
+
+TEST_CASE("the default spacing yields only to a log that is large and dwarfs the snapshot") {
+    const auto is_due = [](u64 log_mib, u64 snapshot_mib, trigger::standard standard = {}) {
+        const growth since{.entries = 1,
+                           .bytes = log_mib << 20,
+                           .snapshot_bytes = snapshot_mib << 20,
+                           .snapshot = {{1}, {1}}};
+        return bool(standard.due(since, instant{} + seconds(1)));
+    };
+    CHECK(is_due(128, 0));
+    CHECK_FALSE(is_due(127, 0));
+    CHECK(is_due(320, 10));
+    CHECK_FALSE(is_due(319, 10));
+    CHECK_FALSE(is_due(1000, 0, {.apart = seconds(10)}));
+    CHECK_FALSE(is_due(1000, 0, {.relative_bytes = {.bytes_min = 2000U << 20}}));
 }
 
 TEST_CASE("a count of entries alone does not save a large state for a small log") {

@@ -38,7 +38,8 @@ struct standard {
     trigger_verdict due(const growth& since, instant now) noexcept {
         trigger_verdict wanted = first_due(since, now);
         if (since.entries < gap_entries) wanted = {};
-        held = wanted && !since.closing && now < earliest_save(since, apart);
+        held = wanted && !since.closing && now < earliest_save(since, apart) &&
+               !overrides_spacing(since);
         return held ? trigger_verdict{} : wanted;
     }
     instant wake_at(const growth& since) const noexcept {
@@ -46,6 +47,14 @@ struct standard {
     }
 
 private:
+    // Under heavy load the default spacing would grow the log by gigabytes, and writing new blocks
+    // is much slower than reusing compacted segments. A save that is cheap in comparison therefore
+    // does not wait. Any other value of `apart` is the application's choice, and always applies.
+    bool overrides_spacing(const growth& since) const noexcept {
+        constexpr trigger::relative_bytes large_log{.ratio = 32, .bytes_min = 128U << 20};
+        return apart == standard{}.apart &&
+               since.bytes >= large_log.threshold(since.snapshot_bytes);
+    }
     trigger_verdict first_due(const growth& since, instant now) noexcept {
         constexpr trigger::relative_bytes worth_it{.ratio = 1, .bytes_min = 0};
         const trigger_verdict by_time = interval.due(since, now);  // it remembers: always asked
