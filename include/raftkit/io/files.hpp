@@ -123,6 +123,15 @@ public:
     bool suits_direct_writes(const std::string& directory) noexcept {
         return detail::suits_direct_writes(directory.c_str());
     }
+    /// Reserves blocks for the first `bytes` of a new file without writing them. They read as zeros.
+    /// Returns false if the disk is full, or the system or the file system does not support this.
+    bool allocate_blocks([[maybe_unused]] handle& file, [[maybe_unused]] u64 bytes) noexcept {
+#if RAFTKIT_DETAIL_LINUX
+        return ::fallocate(file.fd(), 0, 0, static_cast<off_t>(bytes)) == 0;
+#else
+        return false;
+#endif
+    }
     /// Returns true if `file`, which was named `path`, has been deleted while it was open.
     bool is_deleted(handle& file, const std::string& path) noexcept;
     // Some descriptors of the process are kept for these calls from now on.

@@ -127,6 +127,8 @@ public:
     result<handle> lock(const std::string& path) noexcept;
     result<u64> free_bytes(const std::string& directory) noexcept;
     bool copies_on_write(const std::string&) noexcept;
+    /// Counts, and fails, as a call of truncate().
+    bool allocate_blocks(handle& file, u64 bytes) noexcept;
     bool suits_direct_writes(const std::string&) noexcept;
 
 private:

@@ -284,6 +284,14 @@ inline result<void> sim_files::truncate(handle& file, u64 bytes) noexcept {
     return {};
 }
 
+inline bool sim_files::allocate_blocks(handle& file, u64 bytes) noexcept {
+    if (!truncate(file, bytes)) return false;
+    const std::lock_guard<std::mutex> hold(disk_->guard_);
+    const std::vector<std::byte> zeros(static_cast<std::size_t>(bytes));
+    const byte_span piece(zeros);
+    return disk_->write_pieces(file, 0, std::span(&piece, 1), bytes).has_value();
+}
+
 // ---- names -------------------------------------------------------------------------------------
 
 template <class Change>
