@@ -7,8 +7,7 @@
 //   node.snapshot_now(asked);
 //   const error why = asked.wait();
 
-#include <atomic>
-
+#include <raftkit/io/detail/completion_flag.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -17,7 +16,7 @@ template <class Request>
 struct waited : Request {
     waited() noexcept : Request(&waited::wake) {}
     error wait() noexcept {
-        done_.wait(false, std::memory_order_acquire);
+        done_.wait();
         return how;
     }
 
@@ -31,11 +30,10 @@ private:
         waited& mine = static_cast<waited&>(self);
         mine.how = ended;
         if (mine.at_end != nullptr) mine.at_end(mine, reply);
-        mine.done_.store(true, std::memory_order_release);
-        mine.done_.notify_one();
+        mine.done_.set();
     }
 
-    std::atomic<bool> done_{false};
+    detail::completion_flag done_;
 };
 
 RAFTKIT_NAMESPACE_END

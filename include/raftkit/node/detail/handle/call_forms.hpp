@@ -7,12 +7,12 @@
 //               ▲                       │ yes
 //               └──────── pause ◀───────┘
 
-#include <atomic>
 #include <concepts>
 #include <utility>
 
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/io/detail/completion_flag.hpp>
 #include <raftkit/node/detail/handle/host_base.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -99,12 +99,9 @@ private:
 template <class Result>
 struct result_waiter {
     void operator()(Result&& arrived) noexcept { value.emplace(std::move(arrived)); }
-    void wake() noexcept {
-        ready.store(true, std::memory_order_release);
-        ready.notify_one();
-    }
+    void wake() noexcept { ready.set(); }
     lean_optional<Result> value;
-    std::atomic<bool> ready{false};
+    completion_flag ready;
 };
 
 template <class Call, class... Arguments>
@@ -114,7 +111,7 @@ call_result<Call> run_blocking(host_base& host, duration timeout, Arguments&&...
     result_waiter<call_result<Call>> waiter;
     running_call<Call, decltype(waiter)&> call(waiter, std::forward<Arguments>(arguments)...);
     call.start(host, timeout);
-    waiter.ready.wait(false, std::memory_order_acquire);
+    waiter.ready.wait();
     return std::move(*waiter.value);
 }
 
