@@ -99,7 +99,7 @@ TEST_CASE("the buffer for a large frame grows as data arrives, not when its leng
     CHECK(most <= 2'000);
 }
 
-TEST_CASE("frames are buffered until a flush, unless they exceed the limit or would need a copy") {
+TEST_CASE("frames are buffered until a flush, unless they exceed the limit") {
     small_buffer_connection both;
     block_pool pool;
     run_builder builder(pool);
@@ -112,8 +112,7 @@ TEST_CASE("frames are buffered until a flush, unless they exceed the limit or wo
         REQUIRE(both.near->send(made, true, 3000));
         return both.near->queued_bytes();
     };
-    CHECK(send(false) == 0);
-    CHECK(send(true) > 1000);
+    CHECK(send(false) > 1000);
     CHECK(send(true) > 2000);
     CHECK(send(true) == 0);
 }
@@ -147,4 +146,43 @@ TEST_CASE("a frame of typical size is never split across blocks") {
             CHECK(kept[0].view().owner->refs.load() == 2);
         }
     }
+}
+
+TEST_CASE("small borrowed frames share few writes, and arrive intact among other frames") {
+    // Takes at most 100,000 bytes per call.
+    struct counting_stream : tcp_streams::plain_stream {
+        result<u64> write(const tcp_socket&, std::span<const byte_span> pieces) {
+            std::string offered;
+            for (const byte_span each : pieces) offered += as_text(each);
+            offered.resize(std::min<std::size_t>(offered.size(), 100'000));
+            written += offered;
+            ++writes;
+            return u64{offered.size()};
+        }
+        std::string written;
+        std::size_t writes = 0;
+    };
+    poller loop;
+    REQUIRE(loop.open());
+    block_pool blocks;
+    detail::basic_connection<counting_stream> connection(
+        loop, blocks, *listen_tcp(*parse_address("127.0.0.1:0")), false);
+    REQUIRE(connection.watch());
+    std::string expected;
+    const auto send = [&](u64 number, std::size_t size) {
+        const std::string text(size, static_cast<char>(number));
+        const buffer owned = buffer::copy_of(as_bytes(text));
+        const bytes_view tail =
+            number % 500 == 7 ? bytes_view::of(owned) : bytes_view::of(as_bytes(text));
+        encoded_frame made;
+        REQUIRE(detail::encode_note(core::pass_ask{number, 0, {tail}}, made));
+        expected.append(as_text(made.head_span())).append(text);
+        REQUIRE(connection.send(made, true, 1U << 20));
+    };
+    for (u64 number = 0; number < 5000; ++number) send(number, number < 2000 ? 0 : number % 200);
+    CHECK(connection.stream.writes == 0);
+    while (connection.queued_bytes() != 0) REQUIRE(connection.flush());
+    CHECK(connection.stream.writes <= expected.size() / 100'000 + 2);
+    send(0, 20'000);  // A large borrowed frame is written instead of copied.
+    CHECK(bool(connection.stream.written == expected));
 }

@@ -90,6 +90,7 @@ public:
         socket_.close();
         phase = connection_phase::closed;
         queue_.clear();
+        copies_.reset();
         queued_bytes_ = 0;
     }
     // A step of its stream's handshake.
@@ -115,10 +116,15 @@ public:
     // is queued and it. What the socket does not take is kept. Requires: not closed.
     result<void> send(encoded_frame& made, bool may_wait, u64 gathered_max = block_bytes) noexcept {
         if (!queue_.empty() && stuck_) return push(made, 0), result<void>();
-        // Bytes that nobody owns would have to be copied to wait.
+        // Borrowed bytes must be copied to wait. For a few, that is cheaper than a system call.
         const bool lasts = made.tail.size == 0 || made.tail.owner != nullptr;
-        if (may_wait && lasts && queued_bytes_ + made.size() <= gathered_max)
-            return push(made, 0), result<void>();
+        if (may_wait && queued_bytes_ + made.size() <= gathered_max) {
+            // Frames without a tail, such as empty replies, are copied only if there are many.
+            const bool copies = made.tail.size == 0 ? queue_.size() >= frames_a_call / 2
+                                                    : !lasts && made.tail.size <= copied_bytes_max;
+            if (copies && push_copy(made)) return {};
+            if (lasts) return push(made, 0), result<void>();
+        }
         if (!queue_.empty()) {
             push(made, 0);
             return flush();
@@ -144,6 +150,7 @@ public:
             pop(*taken);
             if (*taken < offered) return mark_stuck(true), result<void>();
         }
+        copies_.reset();
         mark_stuck(stream.unsent());
         return {};
     }
@@ -212,6 +219,7 @@ public:
 
 private:
     static constexpr std::size_t frames_a_call = 64;
+    static constexpr u32 copied_bytes_max = 16u << 10;
     static constexpr u32 greeting_block_bytes = 512;
     static constexpr u32 worth_reading_bytes = 8u << 10;
     static_assert(greeting_block_bytes >= frame_header_bytes + frame_fixed_max);
@@ -254,6 +262,29 @@ private:
         kept.done = done;
         queued_bytes_ += kept.size() - done;
         queue_.push_back(std::move(kept));
+    }
+    // Copies a frame to the end of `copies_`. Consecutive copies share one element of the queue, so
+    // that one system call writes thousands of them. Returns false if memory is exhausted.
+    bool push_copy(const encoded_frame& made) noexcept {
+        const auto size = static_cast<u32>(made.size());
+        if (!copies_.valid() || size > copies_.size() - copied_) {
+            copies_ = buffer::allocate(block_bytes, *blocks_);
+            copied_ = 0;
+            if (!copies_.valid()) return false;
+        }
+        std::byte* const into = copies_.owner()->bytes() + copied_;
+        std::memcpy(into, made.head.data(), made.head_bytes);
+        std::copy_n(made.tail.data, made.tail.size, into + made.head_bytes);
+        if (!queue_.empty() && queue_.back().tail.owner() == copies_.owner()) {
+            buffer& last = queue_.back().tail;
+            const bytes_view before = bytes_view::of(last);
+            last = buffer(last.release(), before.data, before.size + size);
+        } else {
+            queue_.emplace_back().tail = copies_.slice(copied_, size);
+        }
+        copied_ += size;
+        queued_bytes_ += size;
+        return true;
     }
     // A frame of which a part is out can't be dropped: the stream would be garbage.
     void broken_by_memory(u64 done) noexcept {
@@ -350,6 +381,8 @@ private:
     tcp_socket socket_;
     ring<out_frame> queue_;
     u64 queued_bytes_ = 0;
+    buffer copies_;  // The block that push_copy() fills. Its first `copied_` bytes are used.
+    u32 copied_ = 0;
     block* input_ = nullptr;
     u32 parsed_ = 0, filled_ = 0;
     u32 usual_frame_ = 0;  // the largest of late
