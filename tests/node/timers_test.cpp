@@ -97,6 +97,23 @@ TEST_CASE("an idle cluster writes only while a timer is pending") {
     CHECK(c.status(leader).last == last);
 }
 
+TEST_CASE("idle leaders append their regular clock entries at common times, and never late") {
+    lease_cluster c;
+    const u64 leader = c.start_and_elect();
+    const duration interval = c.options().election_timeout_max;
+    for (const i64 pause_ms : {5003, 37, 411}) {
+        c.run(milliseconds(pause_ms));
+        REQUIRE(c.send(grant{"a", minutes(10)}));
+        for (int entries = 0; entries < 2; ++entries) {
+            const instant previous = c.now;
+            const index_t last = c.status(leader).last;
+            REQUIRE(c.run_until([&] { return c.status(leader).last != last; }));
+            CHECK(c.now - previous <= interval);
+            CHECK(c.now.ns % (interval / 4).ns <= c.tick_length.ns);
+        }
+    }
+}
+
 TEST_CASE("a lease of no length expires at once") {
     lease_cluster c;
     c.start_and_elect();

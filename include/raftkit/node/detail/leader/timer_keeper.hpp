@@ -58,7 +58,16 @@ private:
         const duration interval =
             std::clamp(last.reading - elected_at_, state_.options.heartbeat_interval,
                        state_.options.election_timeout_max);
-        return earliest(std::max(due, last.reading + clock_resolution), last.reading + interval);
+        return earliest(std::max(due, last.reading + clock_resolution),
+                        align(last.reading + interval, interval));
+    }
+
+    // Moves a regular clock entry back to a time that all groups of a host share, so that their
+    // entries share log pages, syncs and packets. Four times per interval keep the bursts small.
+    instant align(instant latest, duration interval) const noexcept {
+        if (interval != state_.options.election_timeout_max) return latest;
+        const i64 step = std::max<i64>(interval.ns / 4, 1);
+        return {latest.ns - (latest.ns % step + step) % step};
     }
 
     Admission& admission_;
