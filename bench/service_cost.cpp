@@ -3,9 +3,6 @@
 //
 //   service_cost --nodes 3 --rounds 15 --seconds 0.3 --directory .
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include <cstring>
 #include <latch>
 #include <semaphore>
@@ -14,9 +11,11 @@
 #include <raftkit/typed_commands.hpp>
 #include <raftkit/watch.hpp>
 
+#include "support/local_cluster.hpp"
 #include "support/measure.hpp"
 
 using namespace raftkit;
+using bench::require;
 
 namespace {
 
@@ -70,47 +69,10 @@ struct one_lease {
     instant due = never;
 };
 
-void require(error why) {
-    if (!why) return;
-    std::fprintf(stderr, "service_cost: %s\n", to_string(why).c_str());
-    std::_Exit(1);
-}
-
-std::string free_address() {
-    const int probe = ::socket(AF_INET, SOCK_STREAM, 0);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof address;
-    auto* const generic = static_cast<sockaddr*>(static_cast<void*>(&address));
-    if (::bind(probe, generic, size) != 0 || ::getsockname(probe, generic, &size) != 0)
-        require({errc::io, errno, "bind"});
-    ::close(probe);
-    return "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
-}
-
 template <class Machine>
-class cluster {
-public:
-    cluster(const std::string& directory, u64 size) {
-        open_options options;
-        options.log = false;
-        for (u64 id = 1; id <= size; ++id) options.member(id, free_address());
-        for (u64 id = 1; id <= size; ++id) {
-            options.self(id).data_in(directory + std::to_string(id));
-            auto node = open<Machine>(options.with(trigger::entries{1'000'000}));
-            require(node.why());
-            nodes_.push_back(std::move(*node));
-        }
-    }
-    replicated<Machine>& leader() {
-        const result<node_id> id = nodes_[0].wait_for_leader(timeout);
-        require(id.why());
-        return nodes_[id->value - 1];
-    }
-
-private:
-    std::vector<replicated<Machine>> nodes_;
+struct cluster : bench::local_cluster<Machine> {
+    cluster(const std::string& prefix, u64 size)
+        : bench::local_cluster<Machine>(prefix, size, trigger::entries{1'000'000}) {}
 };
 
 // Keeps `in_flight` commands in progress until the time `until`.
