@@ -57,16 +57,23 @@ def test_pipeline():
 def test_order_behind_an_open_number():
     """a number waits for the one before it on its connection, also when that one's try has ended undecided"""
     with Cluster(options=("--request-ms", 5000)) as cluster:
-        leader, follower = cluster.leader(), cluster.followers()[-1]
+        follower = cluster.followers()[-1]
+        others = [node for node in cluster.nodes if node is not follower]
         session = follower.ask("ONCE", "BEGIN")
         assert follower.ask("ONCE", session, 1, "SET", "k", "") == "OK"
         large, behind = ("ONCE", session, 2, "SET", "k", "x" * 70000), ("ONCE", session, 3, "APPEND", "k", "y")
         with follower.connect() as one:
-            assert one.ask(*large).startswith("MOVED")
+            for node in others:
+                node.kill()
+            wait_until(lambda: follower.raft()["leader_id"] == 0, "the follower to lose its leader")
+            assert one.ask(*large).startswith(("CLUSTERDOWN", "TRYAGAIN"))
+            for node in others:
+                node.start()
+            wait_until(lambda: follower.raft()["leader_id"] != 0, "an election")
             for _ in range(2):
                 said = one.ask(*behind)
                 assert isinstance(said, Error) and said.startswith(("TRYAGAIN", "UNKNOWN")), said
-            assert leader.ask(*large) == "OK"
+            assert cluster.followers()[-1].ask(*large) == "OK"
             assert one.ask(*behind) == 70001
             assert one.ask("ONCE", session, 7, "APPEND", "k", "z") == 70002  # nobody waits for a gap
 

@@ -82,7 +82,7 @@ fuzz::bytes note_frame(const core::note& body, std::string_view metadata = {}) {
 u32 check_note(byte_span rest) {
     const auto head = detail::peek_note(rest.data());
     if (!head || head->frame_bytes() > rest.size()) return 0;
-    FUZZ_PROPERTY(head->body_bytes <= detail::note_body_max + core::passed_bytes_max);
+    FUZZ_PROPERTY(head->body_bytes <= detail::note_bytes_max(static_cast<u8>(head->kind)));
     const fuzz::exact_copy alone(rest.first(head->frame_bytes()));
     const auto body = detail::decode_note(*head, alone.bytes().data());
     if (!body) return 0;

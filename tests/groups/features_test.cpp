@@ -45,6 +45,13 @@ struct account {
     ledger state;
 };
 
+struct byte_counter {
+    u64 apply(std::string_view text) { return total += text.size(); }
+    std::string snapshot() const { return std::to_string(total); }
+    void restore(std::string&& copy) { total = std::stoull(copy); }
+    u64 total = 0;
+};
+
 TEST_CASE("every member executes typed commands exactly once, reads, and sees timers fire") {
     hosts site(3);
     site.start_all();
@@ -79,6 +86,30 @@ TEST_CASE("every member executes typed commands exactly once, reads, and sees ti
         CHECK(must(reply) == 115);
     }
     CHECK(eventually([&] { return commands == 4 && timers == 1 && gains >= 1; }));
+}
+
+TEST_CASE("the groups of a host forward more large commands at once than a connection buffers") {
+    hosts site(2);
+    site.start_all();
+    std::vector<replicas<exactly_once<byte_counter>>> groups;
+    for (u64 id = 1; id <= 4; ++id)
+        groups.push_back(site.create<exactly_once<byte_counter>>(id, {1, 2}));
+    for (auto& group : groups) {
+        for (auto& each : group) {
+            // The first request makes the group enable request ids.
+            REQUIRE(eventually([&] {
+                return each.second.execute("", hang_timeout) && each.second.status().keyed;
+            }));
+        }
+    }
+    const std::string largest(site.common.node.command_bytes_max, 'x');
+    std::vector<std::future<result<u64>>> totals;
+    for (auto& group : groups) {
+        auto& follower = group[group[1].status().role == role_kind::leader ? 2 : 1];
+        totals.push_back(std::async(std::launch::async,
+                                    [&] { return follower.execute(largest, hang_timeout); }));
+    }
+    for (auto& total : totals) CHECK(must(total.get()) == largest.size());
 }
 
 TEST_CASE("idle groups batch their heartbeats, and still serve lease reads and commands") {

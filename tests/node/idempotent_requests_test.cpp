@@ -201,14 +201,9 @@ TEST_CASE("a forwarded request that times out has an unknown outcome until it is
     }
 }
 
-TEST_CASE("a request too large to forward fails with not_leader, and at most 4 MiB are in flight") {
+TEST_CASE("at most 4 MiB of forwarded requests are in flight") {
     keyed_cluster c;
     c.enable_idempotent_requests();
-    node_keyed_increment large(64 << 10), at_leader(64 << 10);
-    const error why = c.execute_once(c.other, large);
-    CHECK(why.code == errc::not_leader);
-    CHECK(why.detail == c.lead);
-    CHECK(c.execute_once(c.lead, at_leader).code == errc::ok);
     c.at(c.other).heard.drops_extension_messages = true;
     c.at(c.other).heard.notes.clear();
     std::deque<node_keyed_increment> requests;
@@ -218,7 +213,7 @@ TEST_CASE("a request too large to forward fails with not_leader, and at most 4 M
     CHECK(c.forwarded_by(c.other) == 68);
     c.at(c.other).heard.drops_extension_messages = false;
     for (node_keyed_increment& each : requests) CHECK(c.wait_for(each).code == errc::ok);
-    CHECK(c.count(c.other) == 102);
+    CHECK(c.count(c.other) == 101);
 }
 
 TEST_CASE("a former leader does not forward a forwarded request again") {

@@ -99,6 +99,9 @@ concept transport_send_note = requires(T& t, const core::note_envelope& e) {
 template <class T>
 concept transport_notes =
     transport_drain<T> && transport_announce_program<T> && transport_send_note<T>;
+// A transport whose extension messages may be as large as an AppendEntries.
+template <class T>
+concept transport_large_notes = transport_notes<T> && requires { requires T::carries_large_notes; };
 // A transport that many Raft groups share, and that sends the heartbeats of idle ones. Its drain()
 // also delivers core::peer_heard and core::peer_congested.
 template <class T>

@@ -181,6 +181,10 @@ public:
     bool heard(const peer_heard& batch) noexcept;
     /// Stops or resumes sending entries to a peer. Heartbeats are sent in either case.
     void congested(const peer_congested& report) noexcept;
+    /// Returns whether the connection to `id` was last reported as congested.
+    bool is_congested(node_id id) const noexcept {
+        return !congested_.empty() && detail::is_among(id, congested_);
+    }
     /// Decides whether this node is an idle leader, and returns what the host may do in its name.
     /// `reaches(peer)` is the host's view of each peer. Call it after every event-loop iteration.
     template <class Reaches>
@@ -398,9 +402,6 @@ private:
     // consensus/hosted.hpp
     bool has_nothing_to_do(leader_state& office) const noexcept;
     void send_idle_heartbeats(leader_state& office) noexcept;
-    bool is_congested(node_id id) const noexcept {
-        return !congested_.empty() && detail::is_among(id, congested_);
-    }
     void uncount_in_host() noexcept {
         const shared_blocks::traffic none{.committed = counted_in_host_.committed};
         if (counted_in_host_.uncommitted != 0)

@@ -39,6 +39,8 @@ struct about {
     bool wants_traits = false;
     /// The node is closing, or cannot store or apply its entries, so it would be no better leader.
     bool stalled = false;
+    /// The node can receive forwarded commands and replies that exceed `passed_bytes_max`.
+    bool accepts_large_notes = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -65,7 +67,8 @@ struct read_tell {
     friend bool operator==(const read_tell&, const read_tell&) = default;
 };
 
-/// The maximum size of a forwarded command or of its reply.
+/// The maximum size of a forwarded command or of its reply, unless both nodes have announced
+/// `about::accepts_large_notes`.
 inline constexpr u32 passed_bytes_max = 64u << 10;
 /// Borrowed bytes that are compared by content.
 struct passed_bytes : bytes_view {
@@ -129,7 +132,8 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
         list(m.speaks_max, m.speaks_min, m.level_max, m.level_min, m.traits, m.commands_max,
              m.commands_min, m.process, encoded{m.priority, as_record{1, core::about{}.priority}},
              encoded{m.wants_vote, as_record{2}}, encoded{m.takes_no_lease, as_record{4}},
-             encoded{m.wants_traits, as_record{5}}, encoded{m.stalled, as_record{7}});
+             encoded{m.wants_traits, as_record{5}}, encoded{m.stalled, as_record{7}},
+             encoded{m.accepts_large_notes, as_record{8}});
     }
 };
 
@@ -160,6 +164,15 @@ inline bytes_view* borrowed_bytes(core::note& body) noexcept {
         if constexpr (std::is_base_of_v<bytes_view, Field>) found = &field;
     });
     return found;
+}
+
+/// Returns true if a forwarded command or reply of `bytes` needs `about::accepts_large_notes`.
+constexpr bool is_large_payload(u64 bytes) noexcept { return bytes > core::passed_bytes_max; }
+inline bool is_large_note(const core::note& body) noexcept {
+    if (const auto* request = std::get_if<core::pass_ask>(&body))
+        return is_large_payload(request->entry.size);
+    const auto* reply = std::get_if<core::pass_tell>(&body);
+    return reply != nullptr && is_large_payload(reply->reply.size);
 }
 
 }  // namespace detail

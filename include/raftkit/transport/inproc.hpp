@@ -283,6 +283,8 @@ public:
         announced_ = true;
         hub_->announce_program(*inbox_, self);
     }
+    /// Forwarded commands and replies may be as large as a log entry.
+    static constexpr bool carries_large_notes = true;
     void send_note(const core::note_envelope& mail) noexcept
         requires Drained
     {

@@ -64,6 +64,8 @@ public:
     // open(), and whenever it changes. Without it the transport speaks wire 1.
     void announce_program(const core::about& self) noexcept;
     void send_note(const core::note_envelope& mail) noexcept;  // dropped for a peer that speaks 1
+    /// Forwarded commands and replies may be as large as a log entry.
+    static constexpr bool carries_large_notes = true;
     /// Announces `metadata`, such as the address of this node's client port, to every connected
     /// peer and on each later connection. The metadata is neither replicated nor stored, and peers
     /// of release 0.2 or earlier ignore it.

@@ -59,6 +59,7 @@ enum class note_defect {
     announces_once,
     forgets_second_life,
     loses_answers,
+    loses_large_notes,
     tells_everybody,
     sees_crashes
 };
@@ -72,6 +73,8 @@ struct noting_transport : inproc_transport {
     }
     void send_note(const core::note_envelope& mail) noexcept {
         if (how == note_defect::loses_answers && mail.body.index() == 2) return;
+        if (how == note_defect::loses_large_notes && raftkit::detail::is_large_note(mail.body))
+            return;
         if (how == note_defect::tells_everybody) inproc_transport::send_note({{3}, 0, mail.body});
         inproc_transport::send_note(mail);
     }
@@ -413,6 +416,8 @@ TEST_CASE("what is wrong about a transport's notes is caught by name") {
         {note_defect::forgets_second_life, "forgets a second life",
          "a restarted peer and the other nodes exchange their announcements"},
         {note_defect::loses_answers, "loses answers", arrives},
+        {note_defect::loses_large_notes, "loses large notes",
+         "a forwarded command or reply may exceed 64 KiB"},
         {note_defect::tells_everybody, "tells everybody", arrives},
         {note_defect::sees_crashes, "sees crashes",
          "process_ended() is not called for a running process"}};

@@ -280,8 +280,23 @@ TEST_CASE("a group that has resumed keeps its turn until it sends entries, withi
         CHECK(net.one.poll() == "");
     }
     SUBCASE("the group uses its turn") { net.one.send_entry(2, 10); }
+    SUBCASE("the group is a follower") { net.one.follow(2, 1, 1); }
     SUBCASE("other groups use theirs first") { set_unsent(3 * limit + 1); }
     CHECK(net.one.poll() == "congested2");
+}
+
+TEST_CASE("a large forwarded command is routed only to a replica that has announced support") {
+    pair net;
+    const std::string text(1U << 20, 'x');
+    for (const bool accepts : {false, true}) {
+        net.two.program.accepts_large_notes = accepts;
+        net.two.transport.announce_program(net.two.program);
+        net.settle_and_poll();
+        net.one.transport.send_note(
+            {{2}, 0, core::pass_ask{1, 0, {bytes_view::of(as_bytes(text))}}});
+        net.settle();
+        CHECK(net.two.poll() == (accepts ? "note1" : ""));
+    }
 }
 
 TEST_CASE("a disconnection ends a congestion") {

@@ -284,3 +284,17 @@ TEST_CASE("metadata reaches connected and later peers, and lasts until another p
     CHECK(arrives(*net.b, 1, longest));
     CHECK(arrives(net.a, 2, ""));
 }
+
+TEST_CASE("a large forwarded command is sent only to a peer that has announced support for it") {
+    pair_of_nodes net(200);
+    const std::string text(1U << 20, 'x');
+    const core::passed_bytes large{bytes_view::of(as_bytes(text))};
+    net.a.transport.send_note({{2}, 0, core::pass_ask{1, 0, large}});
+    core::about newer = capabilities_of(200);
+    newer.accepts_large_notes = true;
+    net.b->transport.announce_program(newer);
+    REQUIRE(net.until([&] { return net.a.programs[2] == newer; }));
+    net.a.transport.send_note({{2}, 0, core::pass_ask{2, 0, large}});
+    REQUIRE(net.until([&] { return !net.b->notes.empty(); }));
+    CHECK(std::get<core::pass_ask>(net.b->notes[0].body).number == 2);
+}

@@ -66,7 +66,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .priority = 0,
                                             .wants_vote = true,
                                             .wants_traits = true,
-                                            .stalled = true}};
+                                            .stalled = true,
+                                            .accepts_large_notes = true}};
 
 }  // namespace
 
@@ -104,7 +105,8 @@ TEST_CASE("the encoding of extension messages is stable, and version 1 rejects t
     CHECK(hex(frame_of(all_kinds[5]), 16) ==
           "0900000000000000 0800000000000000 0000000000000000 0000000000000000 6f6b");
     CHECK(hex(frame_of(all_kinds[6]), 40) ==
-          "0100010000000000 0200010001000000 0400010001000000 0500010001000000 0700010001000000");
+          "0100010000000000 0200010001000000 0400010001000000 0500010001000000 0700010001000000 "
+          "0800010001000000");
     for (const core::note& each : all_kinds) {
         CHECK(*decode_note_frame(frame_of(each)) == each);
         CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);
@@ -140,11 +142,12 @@ TEST_CASE("an extension message with a flipped bit or with invalid values is rej
     CHECK_FALSE(decode_note_frame(frame_of(core::read_tell{1, index_max, {}})));
 }
 
-TEST_CASE("a forwarded command may have 64 KiB, and a header that claims far more is rejected") {
-    const std::string most(core::passed_bytes_max, 'p');
+TEST_CASE(
+    "a forwarded command may exceed 64 KiB, but a header beyond the frame limit is rejected") {
+    const std::string most(2 * core::passed_bytes_max, 'p');
     bytes frame = frame_of(core::pass_ask{1, 0, forwarded_payload(most)});
     CHECK(decode_note_frame(frame));
-    store_le(frame.data() + 4, 2 * core::passed_bytes_max);
+    store_le(frame.data() + 4, detail::frame_body_max + 8);
     CHECK(detail::peek_note(frame.data()).why().code == errc::too_large);
 }
 

@@ -46,6 +46,8 @@ public:
     void send(const bulk_envelope& mail) noexcept;
     /// Sends an extension message, with the same guarantees as a Raft message.
     void send_note(const core::note_envelope& mail) noexcept;
+    /// Forwarded commands and replies may be as large as a log entry.
+    static constexpr bool carries_large_notes = true;
     /// Announces the node's capabilities to its current and future peers.
     void announce_program(const core::about& self) noexcept;
 

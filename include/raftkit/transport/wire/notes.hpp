@@ -24,7 +24,7 @@ namespace detail {
 
 inline constexpr u64 marker_magic = 0x6b616570736b7472;  // "rtkspeak"
 inline constexpr u8 note_version = 2;
-// The maximum body size of an extension message, not counting a forwarded command or its reply.
+// The maximum body size of an extension message other than a forwarded command or its reply.
 inline constexpr u32 note_body_max = 4096;
 // The tag of the record in `about` that holds the application's metadata. It is not a field of
 // core::about, because that struct is copied freely and cannot own bytes.
@@ -69,7 +69,7 @@ struct note_writer : frame_writer {
         records.put_u32(value);  // The value and its padding.
     }
 
-    std::array<std::byte, 40> record_space{};  // Each record takes 8 bytes.
+    std::array<std::byte, 48> record_space{};  // Each record takes 8 bytes.
     byte_writer records{record_space};
     bool has_records = false;
 };
@@ -121,7 +121,7 @@ inline bool is_note_frame(const std::byte* at) noexcept {
 /// Returns the maximum body size of an extension message of the given kind.
 constexpr u32 note_bytes_max(u8 kind) noexcept {
     const bool forwarded = kind == kind_of<core::pass_ask> || kind == kind_of<core::pass_tell>;
-    return note_body_max + (forwarded ? core::passed_bytes_max : 0);
+    return forwarded ? frame_body_max : note_body_max;
 }
 
 /// Decodes the header of an extension message, with the same contract as peek_frame().

@@ -63,7 +63,8 @@ inline constexpr struct request_error_group : error_group {
     cause table_corrupt{"once: the table of requests is damaged",
         "the deduplication table cannot be decoded"};
     message too_large_to_forward{"once: too large to pass on",
-        "the request exceeds 64 KiB, so a follower cannot forward it",
+        "the request exceeds 64 KiB, and the leader's version or transport does not let a follower "
+        "forward it",
         "Send the request to the leader, node #"};
     cause propose{"propose"};
     message reply_type_differs{"propose: a reply of another type",

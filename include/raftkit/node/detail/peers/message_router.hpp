@@ -57,6 +57,7 @@ public:
         void operator()(const core::peer_heard& batch) noexcept { router->on_batch(batch); }
         void operator()(const core::peer_congested& report) noexcept {
             if (router->state_.core) router->state_.core->congested(report);
+            router->requests_.idempotent.on_congestion(report);
         }
         void operator()(const transport_adapter::unreachable_report auto& report) noexcept {
             router->notify_(peer_changed{report.peer, false, report.why});
@@ -162,6 +163,7 @@ public:
         if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
         if (peer.reachable) changed_directories_.forget(peer.peer);
         if (!peer.reachable) peers_.on_disconnected(peer.peer);
+        if (!peer.reachable) requests_.idempotent.on_disconnected(peer.peer);
         notify_(peer_changed{peer.peer, peer.reachable});
         if (state_.core) state_.core->peer_changed(peer.peer, peer.reachable);
         if (snapshots_) snapshots_->peer_changed(peer.peer, peer.reachable);

@@ -40,6 +40,7 @@ public:
             own_.priority = 0;
             own_.speaks_max = core::wire_newest;
             own_.process = random.next() | 1;
+            own_.accepts_large_notes = need::transport_large_notes<Transport>;
             own_.takes_no_lease = !state_.options.lease_reads;
             transport_.announce_program(own_);
         }
@@ -83,6 +84,11 @@ public:
     u8 protocol_version(node_id peer) const noexcept {
         if (peer == state_.self.self) return own_.speaks_max;
         return has_extensions ? others_.speaks(peer) : u8{1};
+    }
+    /// Returns true if a forwarded command or reply for `peer` may exceed `passed_bytes_max`.
+    bool can_send_large_notes(node_id peer) const noexcept {
+        const core::peer_programs::entry* last = others_.find(peer);
+        return own_.accepts_large_notes && last != nullptr && last->program.accepts_large_notes;
     }
     void send([[maybe_unused]] node_id to, [[maybe_unused]] const core::note& body) noexcept {
         if constexpr (has_extensions) {

@@ -13,6 +13,7 @@
 #include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
+#include <raftkit/node/detail/requests/forwarding_window.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
 #include <raftkit/node/detail/requests/response_timer.hpp>
 
@@ -34,6 +35,7 @@ public:
           machine_(machine),
           applier_(applier),
           proposer_(proposer),
+          peers_(peers),
           levels_(levels),
           notify_(notify) {}
 
@@ -64,6 +66,7 @@ public:
     }
 
     void advance() {
+        this->flush_replies();
         const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
         if (new_leader) {
             leader_ = state_.leader();
@@ -71,12 +74,7 @@ public:
             disabled_since_ = never;
             responses_ = {};
             last_answered_ = ~u64{0};
-            for (u64 number = open_.first(); number != open_.end(); ++number) {
-                open_request& request = open_[number];
-                forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
-                request.retry_at = {};
-                request.timeout = {};
-            }
+            forget_attempts();
         }
         if (new_leader || state_.now >= due_) advance_all();
     }
@@ -90,7 +88,7 @@ public:
         request.local_attempts -= from == state_.self.self;
         if (request.decided_at) return;
         if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
-        forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
+        remove_from_window(request);
         if (at && is_table_decision(status)) {
             if (from == leader_ && request.timeout.ns != 0) record_response(number, request);
             if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
@@ -100,7 +98,7 @@ public:
                 --state_.operations;
                 return submitted.finish(submitted, status, reply);
             }
-            request.reply = reply.empty() ? buffer() : buffer::copy_of(reply);
+            request.reply = copy_reply(from, reply);
             if (request.reply.size() != reply.size())
                 status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
             request.status = status;
@@ -130,8 +128,21 @@ public:
         }
         request.retry_at = state_.now + state_.options.heartbeat_interval / 2;
         due_ = earliest(due_, request.retry_at);
+        // A later attempt has reached the leader, so the oldest one is no longer being transferred.
+        open_request& oldest = open_.front();
+        if (window_.has_large_attempt() && oldest.forwarded_bytes != 0 &&
+            oldest.attempt < request.attempt)
+            oldest.retry_at = earliest(oldest.retry_at, state_.now + oldest.timeout);
     }
 
+    void on_congestion(core::peer_congested report) noexcept {
+        if (blocked_ && !report.congested) due_ = earliest(due_, state_.now);
+    }
+    /// Schedules the retry of large attempts that were lost with the connection to `peer`, because
+    /// their timeout is long.
+    void on_disconnected(node_id peer) noexcept {
+        if (peer == leader_ && window_.has_large_attempt()) forget_attempts();
+    }
     void on_applied() {
         if (awaited_index_ != index_max && awaited_index_ <= state_.core->applied()) advance_all();
     }
@@ -141,12 +152,13 @@ public:
             if (open_.front().submitted != nullptr)
                 fail(open_.front(), {why, 0, request_errors.request});
         }
-        RAFTKIT_ASSERT(forwarded_bytes_ == 0);
+        RAFTKIT_ASSERT(window_.empty());
     }
     instant deadline() const noexcept { return open_.empty() ? never : due_; }
 
 private:
-    static constexpr u64 forwarded_bytes_max = 4U << 20;
+    // The limit for the large replies that wait until this node has applied their entries.
+    static constexpr u64 large_reply_bytes_max = 64U << 20;
 
     struct open_request {
         proposal* submitted = nullptr;  // Null once the request has completed.
@@ -162,7 +174,9 @@ private:
         instant retry_at{};
         instant forwarded_at{};  // The time of the first attempt with the current leader.
         duration timeout{};  // The wait for the leader's reply, which doubles with each attempt.
+        u64 attempt = 0;     // The position of the latest attempt among all forwarded attempts.
         u32 forwarded_bytes = 0;
+        u8 back_off = 1;                 // The factor for the transfer time of large attempts.
         bool may_have_executed = false;  // An attempt was forwarded, or had an unknown outcome.
         u32 local_attempts = 0;          // The undecided attempts in this node's log.
         error status;
@@ -184,8 +198,30 @@ private:
     void pop_completed() noexcept {
         while (!open_.empty() && open_.front().submitted == nullptr) open_.pop_front();
     }
+    void remove_from_window(open_request& request) noexcept {
+        window_.remove(std::exchange(request.forwarded_bytes, 0));
+    }
+    void forget_attempts() noexcept {
+        for (u64 number = open_.first(); number != open_.end(); ++number) {
+            open_request& request = open_[number];
+            remove_from_window(request);
+            request.retry_at = {};
+            request.timeout = {};
+        }
+        due_ = earliest(due_, state_.now);
+    }
+    // Returns an empty buffer if there is no memory for the reply.
+    buffer copy_reply(node_id from, byte_span reply) noexcept {
+        const bool large = is_large_payload(reply.size());
+        const bool limited = large && from != state_.self.self;
+        if (reply.empty() || (limited && large_reply_bytes_ >= large_reply_bytes_max)) return {};
+        buffer copy = buffer::copy_of(reply);
+        if (large) large_reply_bytes_ += copy.size();
+        return copy;
+    }
     proposal& release(open_request& request) noexcept {
-        forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
+        remove_from_window(request);
+        if (is_large_payload(request.reply.size())) large_reply_bytes_ -= request.reply.size();
         return *std::exchange(request.submitted, nullptr);
     }
 
@@ -244,6 +280,8 @@ private:
             awaited_index_ = std::min(awaited_index_, request.must_apply);
             blocked_ = true;
         } else if (request.retry_at <= state_.now) {
+            if (request.forwarded_bytes != 0 && request.back_off < 8) request.back_off *= 2;
+            remove_from_window(request);
             const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_ &&
                                !proposer_.waits_for_replay();
             if (!enabled) wait_or_fall_back(request);
@@ -293,10 +331,17 @@ private:
             request.retry_at = never;
         } else {
             const u64 bytes = frame.bytes().size() + command.size();
-            if (bytes > core::passed_bytes_max) {
-                return fail(request, {errc::not_leader, 0, request_errors.too_large_to_forward,
-                                      leader_.value});
+            if (is_large_payload(bytes)) {
+                // The request waits until the leader is connected and has announced its version.
+                if (peers_.others().running_at(leader_) == nullptr) return;
+                if (!peers_.can_send_large_notes(leader_)) {
+                    return fail(request, {errc::not_leader, 0, request_errors.too_large_to_forward,
+                                          leader_.value});
+                }
+                if (state_.core->is_congested(leader_)) return;
             }
+            if (!window_.try_add(bytes)) return;
+            request.forwarded_bytes = static_cast<u32>(bytes);
             // The leader validates typed commands too, but its rejection of a forwarded attempt
             // could be reported only as `outcome_unknown`.
             if (state_.check_command != nullptr && !id.settles) {
@@ -304,14 +349,13 @@ private:
                     state_.check_command, command, state_.core->members().commands);
                 if (why) return fail(request, why);
             }
-            forwarded_bytes_ -= std::exchange(request.forwarded_bytes, 0);
-            if (forwarded_bytes_ + bytes > forwarded_bytes_max) return;
-            forwarded_bytes_ += request.forwarded_bytes = static_cast<u32>(bytes);
+            request.attempt = ++forwarded_attempts_;
             request.may_have_executed = true;
             if (request.timeout.ns == 0) request.forwarded_at = state_.now;
             request.timeout = std::clamp(request.timeout * 2, responses_.timeout(state_.options),
                                          state_.options.election_timeout_max);
-            request.retry_at = state_.now + request.timeout;
+            request.retry_at = state_.now + request.timeout +
+                               window_.transfer_time(state_.options) * request.back_off;
         }
         this->send(leader_, number, frame.bytes(), command, submitted.deadline);
     }
@@ -335,21 +379,23 @@ private:
             if (why.code == errc::busy && has_cause) cause = errc(why.detail);
             why = unknown_outcome(cause, request_errors.propose);
         }
-        request.reply.reset();
         state_.complete(release(request), why);
+        request.reply.reset();
     }
 
     node_state& state_;
     typename Types::machine& machine_;
     typename Types::applier& applier_;
     Proposer& proposer_;
+    typename Types::peers& peers_;
     typename Types::levels& levels_;
     typename Types::notify notify_;
     ring<open_request> open_;  // Indexed by the request number that results carry.
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
     std::byte session_[8]{};
-    u64 next_sequence_ = 1, forwarded_bytes_ = 0;
+    u64 next_sequence_ = 1, forwarded_attempts_ = 0, large_reply_bytes_ = 0;
+    forwarding_window window_;
     response_timer responses_;  // Measures the responses of `leader_` to forwarded requests.
     u64 last_answered_ = ~u64{0};
     instant last_answered_at_{};

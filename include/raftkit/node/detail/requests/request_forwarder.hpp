@@ -8,6 +8,7 @@
 // Invariants: an attempt travels at most one hop, because a follower never forwards it again. A
 // result carries a log index only if it is the session table's decision. Event loop only.
 
+#include <algorithm>
 #include <string>
 
 #include <raftkit/base/detail/call_expected.hpp>
@@ -50,12 +51,21 @@ public:
     void send(node_id leader, u64 number, byte_span frame, byte_span command,
               instant deadline) noexcept {
         if (leader == state_.self.self) return propose(leader, number, frame, command, deadline);
-        entry_.clear();
-        entry_.append(frame.data(), frame.data() + frame.size());
-        entry_.append(command.data(), command.data() + command.size());
         const i64 left_ms = deadline == never ? 0 : (deadline - state_.now).ns / 1'000'000 + 1;
         const auto timeout_ms = static_cast<u32>(std::min<i64>(left_ms, ~u32{0}));
-        const byte_span entry(entry_.data(), entry_.size());
+        const auto size = static_cast<u32>(frame.size() + command.size());
+        if (!is_large_payload(size)) {
+            entry_.clear();
+            entry_.append(frame.data(), frame.data() + frame.size());
+            entry_.append(command.data(), command.data() + command.size());
+            const byte_span entry(entry_.data(), entry_.size());
+            return peers_.send(leader, core::pass_ask{number, timeout_ms, {bytes_view::of(entry)}});
+        }
+        // The transport shares this buffer instead of copying it, and frees it once it is sent.
+        buffer entry = buffer::allocate(size);
+        if (!entry.valid()) return;  // The attempt is retried like a lost message.
+        std::copy(command.begin(), command.end(),
+                  std::copy(frame.begin(), frame.end(), entry.data()));
         peers_.send(leader, core::pass_ask{number, timeout_ms, {bytes_view::of(entry)}});
     }
 
@@ -98,6 +108,11 @@ public:
     }
 
 protected:
+    /// Sends the queued replies, which must not wait while the leader blocks on its next log write.
+    void flush_replies() noexcept {
+        if (std::exchange(has_queued_replies_, false)) peers_.flush();
+    }
+
     bool applies_inline_ = true;  // Entries are applied on the event loop.
 
 private:
@@ -169,10 +184,13 @@ private:
                 status = reply_has_pointer;
             reply = status ? byte_span() : as_bytes(converted);
         }
-        const bool fits = reply.size() <= core::passed_bytes_max;
+        const bool fits =
+            !is_large_payload(reply.size()) ||
+            (reply.size() <= state_.options.command_bytes_max && peers_.can_send_large_notes(from));
         const errc code = fits ? status.code : errc::reply_lost;
         const bytes_view sent = bytes_view::of(fits ? reply : byte_span());
         peers_.send(from, core::pass_tell{number, at, state_.leader(), code, {sent}});
+        has_queued_replies_ = true;
         if (at) state_.core->tell_commit(from);
     }
 
@@ -183,6 +201,7 @@ private:
     lean_vector<owned<attempt>> attempts_;
     attempt* free_ = nullptr;  // The list of attempts that are not in flight.
     lean_vector<std::byte> entry_;
+    bool has_queued_replies_ = false;
 };
 
 }  // namespace detail

@@ -20,6 +20,8 @@ struct no_idempotent_requests {
     static void start(prng&, bool) noexcept {}
     static void on_forwarded_request(node_id, bool, const core::pass_ask&) noexcept {}
     static void on_forwarded_reply(node_id, const core::pass_tell&) noexcept {}
+    static void on_congestion(core::peer_congested) noexcept {}
+    static void on_disconnected(node_id) noexcept {}
     static void begin(proposal&) noexcept {}
     static void advance() noexcept {}
     static void on_applied() noexcept {}

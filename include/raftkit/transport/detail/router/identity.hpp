@@ -189,6 +189,7 @@ inline void router_state::on_announcement(routed_group& group, group_peer& peer,
     if (!peer.announced || theirs.sequence > peer.sequence)
         enqueue(group, {core::note_envelope{peer.id, incarnation, theirs.program}, {}});
     peer.announced = true;
+    peer.accepts_large_notes = theirs.program.accepts_large_notes;
     peer.process = theirs.program.process;
     peer.sequence = theirs.sequence;
     if (is_new_process || theirs.known_process != group.program.process) announce(group, peer);

@@ -1,7 +1,7 @@
 #pragma once
 // Sends the groups' messages, and limits how much they queue on one connection. While a connection
-// is congested, each group that is polled stops sending entries on it and joins a queue. The groups
-// resume in that order as the connection drains.
+// is congested, each group that is polled stops sending entries and large forwarded commands on it,
+// and joins a queue. The groups resume in that order as the connection drains.
 
 #include <raftkit/transport/detail/router/state.hpp>
 
@@ -16,6 +16,10 @@ void router_state::send(routed_group& group, node_id to, hosting::route way,
         const auto* const append = std::get_if<append_request>(&body);
         if (peer != nullptr && append != nullptr && !append->entries.empty())
             peer->has_turn = false;
+    } else if constexpr (std::is_same_v<Body, core::note>) {
+        // The node may not know yet that the peer has restarted with an older software version.
+        const bool accepts_large = peer != nullptr && peer->announced && peer->accepts_large_notes;
+        if (!accepts_large && is_large_note(body)) return void(++counters_.frames_dropped);
     }
     const identity& self = group.self;
     send_frame(to, way,
@@ -87,6 +91,8 @@ inline void router_state::report_congestion(routed_group& group, group_peer& pee
     peer_host* const host = hosts_.find(peer.id);
     const bool congested = host != nullptr && (host->congested || peer.flow == flow_state::waiting);
     if (!congested && peer.flow == flow_state::open) return;
+    // A follower forwards its commands as soon as it resumes, so it has no turn to keep.
+    if (group.heartbeat.role == core::heartbeat_state::kind::follower) peer.has_turn = false;
     if (congested && peer.has_turn && has_space_for_turn(peer.id, *host)) return;
     if (congested && peer.flow != flow_state::waiting) {
         ring<u64>& queue = peer.flow == flow_state::resumed ? host->overtaken : host->waiting;

@@ -52,9 +52,10 @@ struct group_peer {
     core::heartbeat_state::kind heartbeat_role : 2 = core::heartbeat_state::kind::none;
     flow_state flow : 2 = flow_state::open;
     bool has_turn : 1 =
-        false;         // The group has resumed after a congestion, and has sent no entry yet.
-    u32 sequence = 0;  // The sequence number of the peer's last announcement.
-    u64 process = 0;   // The process id in that announcement, or 0.
+        false;  // The group has resumed after a congestion, and has sent no entry yet.
+    bool accepts_large_notes : 1 = false;  // As of the peer's last announcement.
+    u32 sequence = 0;                      // The sequence number of the peer's last announcement.
+    u64 process = 0;                       // The process id in that announcement, or 0.
     u64 expected = 0;  // The incarnation that the peer must present, or 0 to accept any.
     // The rate limit for rejections: the same incarnation is not answered again before this time.
     u64 rejected_incarnation = 0;

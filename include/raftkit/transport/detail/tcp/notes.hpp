@@ -105,7 +105,10 @@ void tcp_state<Stream>::send_note(const core::note_envelope& mail) noexcept {
                                    [&](const core::pass_ask&) { preferred = link.answerer(); },
                                    ignoring<core::about, core::read_tell, core::pass_tell>{}});
     for (tcp_connection* connection : {preferred, link.dialled, link.accepted}) {
-        if (connection != nullptr && connection->speaks >= note_version)
+        if (connection == nullptr || connection->speaks < note_version) continue;
+        // The node may not know yet that the peer has restarted with an older software version.
+        if (!is_large_note(mail.body) ||
+            (connection->said && connection->said->accepts_large_notes))
             return write_extension_message(*connection, mail.body);
     }
     ++counters_.frames_dropped;

@@ -77,6 +77,19 @@ private:
         }
         return has_received(b, a, what) && !has_received(c, a, what);
     }
+    void check_large_payloads() {
+        core::about accepts = at(b).program;
+        accepts.accepts_large_notes = true;
+        at(b).announce_program(accepts);
+        const std::string text(std::min(this->command_bytes_max(), 4 * core::passed_bytes_max),
+                               'p');
+        const core::passed_bytes payload{bytes_view::of(as_bytes(text))};
+        check("a forwarded command or reply may exceed 64 KiB",
+              receives_announcement(a, b) &&
+                  extension_message_arrives(core::pass_ask{8, 500, payload}) &&
+                  extension_message_arrives(core::pass_tell{8, {9}, {}, errc::ok, payload}),
+              "a message was altered or lost; carry it, or set carries_large_notes to false");
+    }
     void check_extension_messages() {
         const std::string largest_payload(core::passed_bytes_max, 'p');
         const core::passed_bytes large{bytes_view::of(as_bytes(largest_payload))};
@@ -90,6 +103,7 @@ private:
             "an extension message arrives unchanged, only at its destination, with its sender's "
             "identity",
             arrive, "a message was altered, misdelivered or lost");
+        if constexpr (need::transport_large_notes<transport>) check_large_payloads();
         core::about changed = at(a).program;
         changed.priority = 7;
         changed.takes_no_lease = true;
