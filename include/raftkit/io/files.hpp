@@ -123,7 +123,7 @@ public:
     bool suits_direct_writes(const std::string& directory) noexcept {
         return detail::suits_direct_writes(directory.c_str());
     }
-    /// Reserves blocks for the first `bytes` of a new file without writing them. They read as zeros.
+    /// Reserves the first `bytes` of a new file without writing them. They read as zeros.
     /// Returns false if the disk is full, or the system or the file system does not support this.
     bool allocate_blocks([[maybe_unused]] handle& file, [[maybe_unused]] u64 bytes) noexcept {
 #if RAFTKIT_DETAIL_LINUX
