@@ -1,6 +1,5 @@
 #pragma once
-// Replicated timers. To use them, include this header and declare two functions in a state machine
-// that is not durable:
+// Replicated timers. To use them, include this header and declare two functions in a state machine:
 //
 //   raftkit::instant next_due() const;           // The next deadline, or raftkit::never.
 //   void on_due(const raftkit::command& entry);  // Called when entry.now has reached it.

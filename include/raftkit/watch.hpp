@@ -171,7 +171,8 @@ public:
     static shared_listener* make(const void* machine, Callback callback) {
         auto* const made =
             new shared_listener(machine, erased_ptr(new Callback(std::move(callback))));
-        made->accepts_batches = !is_exact && batch_machine<adapted_machine<Machine>>;
+        made->accepts_batches = !is_exact && (batch_machine<adapted_machine<Machine>> ||
+                                              transactional_machine<Adapted>);
         made->on_entry = &on_entry;
         made->on_skipped = [](listener& self, index_t first, index_t last, bool replay) noexcept {
             deliver(self, {{state_of(self), watch::cause::skipped, last, first, replay}, last});

@@ -1,6 +1,6 @@
-// expect: raftkit: exactly_once cannot wrap a durable state machine, or one whose images define
-// expect: `at`; store a once::table in the state machine's own transactions instead; see
-// expect: docs/guides/exactly-once.md
+// expect: raftkit: a durable state machine, or one whose images define `at`, needs
+// expect: `commit_batch` and `load_records` inside exactly_once; see
+// expect: docs/guides/state-machines.md
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/exactly_once.hpp>
 

@@ -122,6 +122,7 @@ TEST_CASE(
         const error why = c.start(2).why();
         CHECK(why.code == errc::corrupt);
         CHECK(to_string(why).find("compacted at its durable_index()") != std::string::npos);
+        CHECK((to_string(why).find("the state machine is empty") != std::string::npos) == empty);
         CHECK(to_string(why).find("corruption::repair") != std::string::npos);
         c.at(2).rules.corruption.on = true;
         c.must_start(2);

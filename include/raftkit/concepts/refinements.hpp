@@ -13,6 +13,7 @@
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/port/detail/clock_entry.hpp>
 #include <raftkit/port/detail/wrapper_sections.hpp>
+#include <raftkit/port/transactional.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -29,6 +30,24 @@ concept clocked_machine = requires(Machine& machine, const entry_view& entry) {
 // also ask it for the log time, the clock that the timestamps of log entries define.
 template <class Machine>
 concept keyed_machine = requires { requires Machine::takes_request_keys; };
+
+// A durable state machine that commits once per batch. A wrapper adds its records to the batch.
+template <class Machine>
+concept transactional_machine =
+    durable_machine<Machine> && requires(Machine& machine, transactional::batch& batch) {
+        { machine.commit_batch(batch) } -> std::same_as<result<void>>;
+    };
+// A transactional state machine that can hold the state of exactly_once and of the timer adapter.
+template <class Machine>
+concept stores_records = transactional_machine<Machine> &&
+                         requires(const Machine& machine, transactional::record_sink& records) {
+                             { machine.load_records(records) } -> std::same_as<result<void>>;
+                         };
+// A wrapper whose state is in such records.
+template <class Machine>
+concept reloads_records = transactional_machine<Machine> && requires(Machine& machine, u32 traits) {
+    { machine.reload_wrappers(traits) } -> std::same_as<error>;
+};
 
 template <class Machine>
 concept names_its_sections = sectioned_image<image_of<Machine>>;
@@ -63,6 +82,8 @@ error check_readable(const snapshot_manifest& of) noexcept {
         return {errc::incompatible, 0, detail::snapshot_errors.needs_exactly_once};
     if (!detail::clocked_machine<Machine> && detail::has_clock_section(of))
         return {errc::incompatible, 0, detail::service_errors.snapshot_timers};
+    if (detail::transactional_machine<Machine> && (has_table || detail::has_clock_section(of)))
+        return {errc::incompatible, 0, detail::service_errors.snapshot_not_transactional};
     const bool reads = detail::reads_schema<Machine>(of.schema);
     if (reads) return {};
     return {errc::incompatible, 0, detail::snapshot_errors.unsupported_schema, of.schema};
@@ -128,6 +149,7 @@ struct machine_capabilities {
     bool (*reads_schema)(u32 schema) noexcept;
     readable_check check_snapshot;
     command_check check_command;  ///< Null if the leader does not validate commands.
+    bool commits_batches;         ///< The node calls commit_batch() after each batch of entries.
     bool captures_typed_deltas;   ///< Deltas need core::trait_typed_deltas.
 };
 template <class Machine>
@@ -145,6 +167,7 @@ inline constexpr machine_capabilities declared_capabilities{
     .reads_schema = &reads_schema<Machine>,
     .check_snapshot = &check_readable<Machine>,
     .check_command = command_check_of<Machine>,
+    .commits_batches = transactional_machine<Machine>,
     .captures_typed_deltas = typed_delta_machine<Machine>};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
@@ -171,6 +194,16 @@ constexpr const reply_codec* reply_codec_of([[maybe_unused]] const Machine& mach
 template <class Machine>
 log_id durable_index_of(const Machine& machine) noexcept {
     if constexpr (durable_machine<Machine>) return machine.durable_index();
+    return {};
+}
+/// Makes the wrappers of a transactional state machine read their records. Call it at startup and
+/// after each restore, with the `traits` of the configuration at the state's log position.
+template <class Machine>
+error reload_records([[maybe_unused]] Machine& machine, [[maybe_unused]] u32 traits) {
+    if constexpr (reloads_records<Machine>) {
+        return call_machine([&] { return machine.reload_wrappers(traits); },
+                            [] { return call_at({}, "load_records", advice::database); });
+    }
     return {};
 }
 // The base class of the images that hold the result of snapshot().

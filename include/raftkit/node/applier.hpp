@@ -232,6 +232,7 @@ private:
     reply_sink replies_;
     log_feed<Machine> log_;
     index_t applied_, stored_;
+    u32 restored_traits_ = 0;  // The traits of the snapshot that is being restored.
     bool awaits_state_ = false;
     bool half_restored_ = false;  // an in_place_machine: nobody may look at it
     error lost_;                  // and it stays so until another restore is committed
@@ -300,6 +301,8 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
             if (failed_) return;
             const instant began = time();
             next.writer->commit();
+            progress_.failed = failed_ = detail::reload_records(*machine_, restored_traits_);
+            if (failed_) return;
             progress_.commit_took = time() - began;
             applied_ = next.upto;
             stored_ = {};
@@ -439,7 +442,11 @@ error applier<Machine>::skip_stored(run_view& entries) {
 
 template <class Machine>
 void applier<Machine>::note_durable(const run_view& entries) noexcept {
-    for (const command each : command_range(entries)) progress_.last_command = each.at.index;
+    if (detail::capabilities_of(*machine_).commits_batches) {
+        progress_.last_command = applied_;  // The state machine stores the position of every entry.
+    } else {
+        for (const command each : command_range(entries)) progress_.last_command = each.at.index;
+    }
     if (!detail::capabilities_of(*machine_).cuts_log) return;
     // More than was applied can only be of a state that a restore has replaced.
     const index_t synced = detail::durable_index_of(*machine_).index;
@@ -483,6 +490,7 @@ void applier<Machine>::capture_now(const item& next) noexcept {
 template <class Machine>
 void applier<Machine>::begin_restore_now(const snapshot_meta& of) noexcept {
     progress_.restoring = true;
+    restored_traits_ = of.members.traits;
     result<restore_writer> made = detail::call_machine(
         [&]() -> result<restore_writer> { return machine_->restore(of); },
         [&] { return detail::call_at(of.id.at.index, "restore", detail::advice::restore); });

@@ -19,6 +19,7 @@
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
+#include <raftkit/session/detail/table_records.hpp>
 #include <raftkit/session/table.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -72,10 +73,12 @@ class exactly_once : public detail::machine_wrapper<Machine> {
     using conversions = detail::reply_conversions<detail::reply_object_of<Machine>>;
     static constexpr bool converts_replies = conversions::form::converted;
     static_assert(detail::diagnose_state_machine<inner>::checked);
-    static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
-                  "raftkit: exactly_once cannot wrap a durable state machine, or one whose images "
-                  "define `at`; store a once::table in the state machine's own transactions "
-                  "instead; see docs/guides/exactly-once.md");
+    // Whether the table is in the state machine's records, rather than in a snapshot section.
+    static constexpr bool uses_records = detail::stores_records<inner>;
+    static_assert(uses_records || (!durable_machine<Machine> && !positioned_image<image_of<inner>>),
+                  "raftkit: a durable state machine, or one whose images define `at`, needs "
+                  "`commit_batch` and `load_records` inside exactly_once; see "
+                  "docs/guides/state-machines.md");
     static_assert(!stateless_machine<Machine>,
                   "raftkit: do not wrap witness_machine in exactly_once; a witness can join a "
                   "cluster that uses exactly_once without the wrapper");
@@ -85,7 +88,9 @@ class exactly_once : public detail::machine_wrapper<Machine> {
                   "`replies_a_session` must be at least 1");
 
 public:
-    using image = detail::image_with_section<detail::table_section<Bounds>, image_of<inner>>;
+    using image = std::conditional_t<
+        uses_records, image_of<inner>,
+        detail::image_with_section<detail::table_section<Bounds>, image_of<inner>>>;
     class restore_writer;
     static constexpr bool takes_request_keys = true;
     /// The functions of reply_encoding() as constants, so that the node can call them directly.
@@ -128,8 +133,8 @@ public:
     /// Returns the index of the last command that was not executed, because it was a duplicate or
     /// had expired.
     index_t last_skipped() const noexcept { return last_skipped_; }
-    /// Returns whether the latest call of apply() skipped its command at index `at`. Watches omit
-    /// such commands.
+    /// Returns whether the latest batch skipped its command at index `at`. Watches omit such
+    /// commands.
     bool was_skipped(index_t at) const noexcept {
         return at == last_skipped_ ||
                std::binary_search(skipped_in_batch_.begin(), skipped_in_batch_.end(), at);
@@ -162,15 +167,58 @@ public:
         if constexpr (membership_machine<inner>) inner_.on_membership(at, now);
     }
 
+    /// Adds the table's changed records to `batch`, and passes it on. Only the node calls it.
+    result<void> commit_batch(transactional::batch& batch)
+        requires uses_records
+    {
+        if (has_request_ids_ || detail::table_records::has_changed_sessions(table_))
+            detail::table_records::take_changes(table_, batch);
+        const index_t previous = std::exchange(committed_, batch.at().index);
+        std::erase_if(skipped_in_batch_, [previous](index_t at) { return at <= previous; });
+        return inner_.commit_batch(batch);
+    }
+    /// Rebuilds the table from the state machine's records. Only the node calls it.
+    error reload_wrappers(u32 traits)
+        requires uses_records
+    {
+        if (const error why = detail::reload_records(inner_, traits)) return why;
+        has_request_ids_ = (traits & core::trait_keyed) != 0;
+        portable_replies_ = (traits & core::trait_portable_replies) != 0;
+        transactional::record_sink records;
+        if (const error why = inner_.load_records(records).why()) return why;
+        result<once::table> loaded = detail::table_records::load(records, Bounds, has_request_ids_);
+        if (!loaded) return loaded.why();
+        table_ = std::move(*loaded);
+        latest_expiry_.set(table_.latest_until());
+        skipped_in_batch_.clear();
+        committed_ = {};
+        return {};
+    }
+
     result<image> capture() { return with_table(inner_.capture()); }
     result<image> capture_delta(const image& since)
         requires incremental_machine<inner>
     {
-        return since.has_section() == has_request_ids_
-                   ? with_table(inner_.capture_delta(since.inner()))
-                   : capture();
+        if constexpr (uses_records) {
+            return inner_.capture_delta(since);
+        } else {
+            return since.has_section() == has_request_ids_
+                       ? with_table(inner_.capture_delta(since.inner()))
+                       : capture();
+        }
     }
-    result<restore_writer> restore(const snapshot_meta& of);
+    auto restore(const snapshot_meta& of)
+        requires uses_records
+    {
+        return inner_.restore(of);
+    }
+    result<restore_writer> restore(const snapshot_meta& of)
+        requires(!uses_records)
+    {
+        result<restore_writer_of<inner>> own = inner_.restore(of);
+        if (!own) return own.why();
+        return restore_writer(*this, of, std::move(*own));
+    }
 
     /// Returns the digest of the wrapped state machine, combined with that of the deduplication
     /// table. The table is left out until the cluster has enabled request ids, because until then
@@ -217,12 +265,16 @@ private:
     void record_results(const run_view& executed, const reply_sink& replies);
     run_view executable_prefix(const run_view& entries) const;
     result<image> with_table(result<image_of<inner>> own) {
-        if (!own) return own.why();
-        return image(has_request_ids_ ? std::optional(table_.freeze()) : std::nullopt,
-                     std::move(*own));
+        if constexpr (uses_records) {
+            return own;
+        } else {
+            if (!own) return own.why();
+            return image(has_request_ids_ ? std::optional(table_.freeze()) : std::nullopt,
+                         std::move(*own));
+        }
     }
 
-    once::table table_{Bounds};
+    once::table table_ = uses_records ? detail::table_records::empty(Bounds) : once::table(Bounds);
     // True once the cluster has enabled core::trait_keyed. Every command then starts with a header
     // that carries its request id, if it has one.
     bool has_request_ids_ = false;
@@ -232,6 +284,7 @@ private:
     // A scratch buffer that is reused for the conversion of each reply.
     std::string converted_;
     index_t last_skipped_;
+    index_t committed_;  // The last entry of the previous commit_batch().
     std::vector<index_t> skipped_in_batch_;
     detail::shared_instant latest_expiry_{table_.latest_until()};
 };
@@ -280,13 +333,6 @@ private:
     detail::section_splitter<detail::table_section<Bounds>> splitter_;
 };
 
-template <class Machine, once::bounds Bounds>
-auto exactly_once<Machine, Bounds>::restore(const snapshot_meta& of) -> result<restore_writer> {
-    result<restore_writer_of<inner>> own = inner_.restore(of);
-    if (!own) return own.why();
-    return restore_writer(*this, of, std::move(*own));
-}
-
 // Calls `execute(const command&)` if the request is new or has no id. `execute` returns an error,
 // and leaves the command's reply in `replies`.
 template <class Machine, once::bounds Bounds>
@@ -309,6 +355,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
         return {};
     }
     last_skipped_ = entry.at.index;
+    if constexpr (uses_records && !batch_machine<inner>) skipped_in_batch_.push_back(last_skipped_);
     if (decision.what == once::verdict::same_reply) {
         repeat_reply(entry.at.index, decision.reply, replies);
     } else {

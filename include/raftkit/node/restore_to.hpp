@@ -38,7 +38,7 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
         detail::load_snapshot(into, *reader, whole.meta_for_restore());
     if (!writer) return writer.why();
     writer->commit();
-    return {};
+    return reload_records(into, whole.meta.members.traits);
 }
 
 // `reached`: where the machine is, and then was brought to.

@@ -21,8 +21,13 @@
 #include <raftkit/base/result.hpp>
 #include <raftkit/port/request_key.hpp>
 #include <raftkit/session/detail/record.hpp>
+#include <raftkit/session/detail/table_changes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+class table_records;
+}
 
 namespace any_member::once {
 
@@ -156,6 +161,7 @@ public:
     void rewrite_replies(bool (*rewrite)(std::string& reply)) {
         for (const auto& expiry : expiries_) {
             record& one = mutable_record(expiry.second);
+            if (changes_) changes_->change_all_runs(one);
             update_record(one, [&] { one.rewrite_replies(rewrite); });
         }
     }
@@ -169,6 +175,8 @@ public:
     static result<table> decode(byte_span bytes, const bounds& of);
 
 private:
+    friend class raftkit::detail::table_records;
+
     static constexpr u32 expirations_per_entry = 4;
     static constexpr std::size_t replies_when_half_full = 8;
 
@@ -206,6 +214,14 @@ private:
         how();
         bytes_ += one.bytes();
     }
+    void forget_below(record& in, u64 number) {
+        if (changes_ && number > in.answered()) changes_->change_runs_up_to(in, number - 1);
+        in.forget_below(number);
+    }
+    void discard_oldest_reply(record& in) {
+        if (changes_) changes_->discard_oldest_reply(in);
+        in.discard_oldest_reply();
+    }
     bool make_space_for_run(record& in, bool settles);
     void record_outcome(const request_key& key, raftkit::detail::request_outcome end,
                         byte_span reply);
@@ -221,6 +237,8 @@ private:
     // Caches the most recently used record, because consecutive requests usually share a session.
     record* last_ = nullptr;
     std::string last_session_;
+    // Null unless a transactional state machine stores the table.
+    std::unique_ptr<raftkit::detail::table_changes> changes_;
 };
 
 /// An immutable view of a table, which any thread may encode while the table keeps changing.
@@ -285,6 +303,7 @@ inline auto table::mutable_record(std::string_view session) -> record& {
         make_writable(make_writable(root_).buckets[bucket_of(session)]).records[last_session_];
     if (link == nullptr) bytes_ += record().bytes();
     last_ = &make_writable(link);
+    if (changes_) changes_->touch(last_session_, *last_);
     return *last_;
 }
 
@@ -294,7 +313,7 @@ inline decision table::judge(const request_key& key) {
     u64 answered = std::max<u64>(key.answered, 1);
     if (known != nullptr) {
         if (answered > known->answered())
-            update_record(*known, [&] { known->forget_below(answered); });
+            update_record(*known, [&] { forget_below(*known, answered); });
         answered = known->answered();
         if (const auto* run = known->find(key.number)) {
             if (run->end == request_outcome::replied)
@@ -329,7 +348,7 @@ inline bool table::make_space_for_run(record& in, bool settles) {
         return in.runs().size() < record::runs_prepaid ||
                (in.runs().size() < runs_max() && bytes_ + record::run_bytes <= room);
     };
-    while (!fits() && in.replies() != 0) update_record(in, [&] { in.discard_oldest_reply(); });
+    while (!fits() && in.replies() != 0) update_record(in, [&] { discard_oldest_reply(in); });
     return fits();
 }
 
@@ -350,9 +369,10 @@ inline void table::record_outcome(const request_key& key, raftkit::detail::reque
     std::size_t kept = bounds_.replies_a_session;
     if (bytes_ > bounds_.table_bytes / 2) kept = std::min(kept, replies_when_half_full);
     update_record(one, [&] {
-        one.forget_below(key.answered);
+        forget_below(one, key.answered);
+        if (changes_) changes_->change_run(key.number, key.number);
         one.add(key.number, end, as_text(reply));
-        while (one.replies() > kept) one.discard_oldest_reply();
+        while (one.replies() > kept) discard_oldest_reply(one);
     });
     if (one.expires >= key.until + bounds_.window) return;
     // Extend the expiry a little further than needed, so that the next requests need not update it.
@@ -368,6 +388,7 @@ inline void table::drop_expired() {
     for (u32 left = expirations_per_entry; left > 0 && !expiries_.empty(); --left) {
         const auto& [expires, session] = *expiries_.begin();
         if (expires >= clock_.now) return;
+        if (changes_) changes_->erase(session, *find(session));
         auto& records = make_writable(make_writable(root_).buckets[bucket_of(session)]).records;
         bytes_ -= records.extract(session).mapped()->bytes();
         expiries_.erase(expiries_.begin());

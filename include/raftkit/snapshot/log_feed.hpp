@@ -20,7 +20,10 @@ public:
     // `compare(entry)` is called where one asks for a digest of the state.
     template <class Compare>
     error apply(Machine& machine, const run_view& entries, reply_sink& replies,
-                const Compare& compare);
+                const Compare& compare) {
+        const error why = apply_entries(machine, entries, replies, compare);
+        return why || entries.empty() ? why : commit(machine, {entries.last(), entries.term});
+    }
 
     // After an error or an exception: which call it was.
     const detail::machine_call& failed() const noexcept { return failed_; }
@@ -41,6 +44,19 @@ private:
     }
     template <class Compare>
     error heed(Machine& machine, const entry_view& entry, block* owner, const Compare& compare);
+    template <class Compare>
+    error apply_entries(Machine& machine, const run_view& entries, reply_sink& replies,
+                        const Compare& compare);
+    // Ends the transaction of a transactional state machine, whose last entry is `at`.
+    error commit([[maybe_unused]] Machine& machine, [[maybe_unused]] log_id at) {
+        if constexpr (detail::transactional_machine<Machine>) {
+            if (!detail::capabilities_of(machine).commits_batches) return {};
+            failed_ = detail::call_at(at.index, "commit_batch", detail::advice::database);
+            transactional::batch batch(at);
+            return machine.commit_batch(batch).why();
+        }
+        return {};
+    }
 
     replacement<Machine> incoming_;
     detail::machine_call failed_;
@@ -74,8 +90,8 @@ error check_commands(const run_view& entries) noexcept {
 
 template <class Machine>
 template <class Compare>
-error log_feed<Machine>::apply(Machine& machine, const run_view& entries, reply_sink& replies,
-                               const Compare& compare) {
+error log_feed<Machine>::apply_entries(Machine& machine, const run_view& entries,
+                                       reply_sink& replies, const Compare& compare) {
     incoming_.enters(entries.term);
     if (entries.commands_only && !entries.empty())
         return apply_commands(machine, entries, replies, &failed_);
@@ -85,6 +101,11 @@ error log_feed<Machine>::apply(Machine& machine, const run_view& entries, reply_
         if (from < entry.at.index) {
             const run_view before = entries.slice(from, entry.at.index.previous());
             if (const error why = apply_commands(machine, before, replies, &failed_)) return why;
+        }
+        // digest() and next_due() must see a committed state.
+        if (entries.first < entry.at.index) {
+            if (const error why = commit(machine, {entry.at.index.previous(), entries.term}))
+                return why;
         }
         if (const error why = heed(machine, entry, entries.owner, compare)) return why;
         from = entry.at.index.next();

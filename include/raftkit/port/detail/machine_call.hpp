@@ -61,6 +61,9 @@ inline constexpr const char* restore =
     "Return an error instead of throwing. The node then tries another snapshot, if it has one.";
 inline constexpr const char* commit =
     "This step must not throw. Do any work that can fail in the state machine's read function.";
+inline constexpr char database[] =
+    "Check the state machine's own storage. The node resumes from durable_index() when it "
+    "restarts.";
 inline constexpr const char* memory =
     "If the process ran out of memory, give it more and restart it. Otherwise: ";
 inline constexpr const char* machine =
@@ -97,6 +100,7 @@ struct failure_message {
 
 // Describes a call that has returned the error `why` for a committed entry.
 [[gnu::cold]] inline failure_message describe_failure(machine_call call, error why) noexcept {
+    if (call.advice == advice::database) return {call, "failed", why.where};
     if (why.code != errc::incompatible) return {call, "failed", why.where, advice::machine};
     call.advice = advice::incompatible;
     return {call, "failed", why.where};

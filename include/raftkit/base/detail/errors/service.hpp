@@ -1,5 +1,5 @@
 #pragma once
-// The errors of typed commands, replicated timers, watches and admin.hpp.
+// The errors of typed commands, replicated timers, durable state machines, watches and admin.hpp.
 
 #include <raftkit/base/detail/errors/definition.hpp>
 
@@ -57,6 +57,25 @@ inline constexpr struct service_error_group : error_group {
         "the snapshot contains deltas of a typed state, which this cluster has not enabled",
         "Use a full snapshot, or open every member with incremental_snapshots{} and call "
         "raise_level()"};
+    message records_incomplete{"load_records: the records are incomplete",
+        "the state machine's load_records() did not return the records that commit_batch() "
+        "received",
+        "Check that the state machine stores and erases every record in the batch's transaction, "
+        "and that its snapshots include the records"};
+    message snapshot_not_transactional{"load_records: the snapshot has no records",
+        "the snapshot comes from a state machine without commit_batch(), so this state machine "
+        "cannot restore its deduplication table or its clock",
+        "Use the state machine that wrote the snapshot"};
+    message directory_wiped{"start: a stored state without its log",
+        "the state machine has applied the log up to entry #, but the node's data directory is new "
+        "or was wiped",
+        "Check both paths. If the data directory was wiped on purpose, move the state machine's "
+        "files aside too, and the node will fetch the state from its cluster or its backup"};
+    message state_wiped{"start: a log without its stored state",
+        "the state machine is empty, but the log was compacted at its durable_index(), and no "
+        "snapshot can rebuild the state",
+        "Check the path of the state machine's files. If they were wiped, start with "
+        "corruption::repair to fetch the state from the leader. A single node needs a backup"};
     message watcher_type{"watch: another state machine type",
         "open_options::watch() was called for a different state machine type than open()",
         "Give both the same template argument, including exactly_once"};

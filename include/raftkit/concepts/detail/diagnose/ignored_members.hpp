@@ -61,6 +61,9 @@ RAFTKIT_MISDECLARED(
     capture_delta,
     "result<Image> capture_delta(const Image&)` and the image has `section_meta section() const");
 RAFTKIT_MISDECLARED(commands, "static constexpr u32 commands");
+RAFTKIT_MISDECLARED(commit_batch,
+                    "result<void> commit_batch(const transactional::batch&)` together with `log_id "
+                    "durable_index() const noexcept");
 RAFTKIT_MISDECLARED(cuts_log_at_durable_index,
                     "static constexpr bool` together with `log_id durable_index() const noexcept");
 RAFTKIT_MISDECLARED(digest, "u64 digest() const noexcept");
@@ -79,6 +82,7 @@ RAFTKIT_WARNING(timers,
 
 namespace unused_member {
 RAFTKIT_NEEDS_FULL(capture_delta, "no snapshot is incremental");
+RAFTKIT_NEEDS_FULL(commit_batch, "no batch is committed");
 RAFTKIT_NEEDS_FULL(cuts_log_at_durable_index, "each compaction needs a snapshot");
 RAFTKIT_NEEDS_FULL(keeps_no_state, "the member is not a witness");
 RAFTKIT_NEEDS_FULL(restores_in_place, "a restore needs memory for two states");
@@ -136,6 +140,8 @@ constexpr bool check_members_with_capture() noexcept {
         check_common_members<M>();
         warn_if<misdeclared::cuts_log_at_durable_index, M,
                 (RAFTKIT_MAY_SET(M, cuts_log_at_durable_index) && !cuts)>();
+        warn_if<misdeclared::commit_batch, M,
+                (RAFTKIT_NAMES_FUNCTION(M, commit_batch) && !transactional_machine<M>)>();
         warn_if<misdeclared::restores_in_place, M, RAFTKIT_IS_BAD_FLAG(M, restores_in_place)>();
         warn_if<misdeclared::capture_delta, M,
                 (RAFTKIT_NAMES_FUNCTION(M, capture_delta) && !captures_deltas<M>)>();
@@ -156,6 +162,7 @@ constexpr bool check_members_with_snapshot() noexcept {
     check_common_members<M>();
     warn_if<unused_member::on_membership, M, (membership_machine<M> && !has_chosen)>();
     warn_if<unused_member::capture_delta, M, RAFTKIT_NAMES_FUNCTION(M, capture_delta)>();
+    warn_if<unused_member::commit_batch, M, transactional_machine<M>>();
     warn_if<unused_member::cuts_log_at_durable_index, M,
             RAFTKIT_MAY_SET(M, cuts_log_at_durable_index)>();
     warn_if<unused_member::keeps_no_state, M, RAFTKIT_MAY_SET(M, keeps_no_state)>();

@@ -72,6 +72,8 @@ struct machine_calls {
     const reply_codec* (*reply_encoding)(const void*) noexcept = nullptr;
     error (*on_clock)(void*, const entry_view&) = nullptr;
     detail::timer_state (*timer_state)(const void*) = nullptr;
+    result<void> (*commit_batch)(void*, transactional::batch&) = nullptr;
+    error (*reload_wrappers)(void*, u32 traits) = nullptr;
 };
 
 // A non-owning, type-erased reference to a state machine. The proxy has every optional member
@@ -99,6 +101,13 @@ public:
     }
     void on_membership(log_id at, const configuration& now) {
         if (calls_->on_membership != nullptr) calls_->on_membership(machine_, at, now);
+    }
+    result<void> commit_batch(transactional::batch& batch) {
+        return calls_->commit_batch(machine_, batch);
+    }
+    error reload_wrappers(u32 traits) {
+        return calls_->reload_wrappers != nullptr ? calls_->reload_wrappers(machine_, traits)
+                                                  : error{};
     }
     instant latest_until() const noexcept { return calls_->latest_until(machine_); }
     const reply_codec* reply_encoding() const noexcept {
@@ -188,6 +197,16 @@ struct machine_table {
             calls.durable_index = [](const void* self) noexcept {
                 return of(self).durable_index();
             };
+        if constexpr (transactional_machine<Machine>) {
+            calls.commit_batch = [](void* self, transactional::batch& batch) {
+                return of(self).commit_batch(batch);
+            };
+        }
+        if constexpr (reloads_records<Machine>) {
+            calls.reload_wrappers = [](void* self, u32 traits) {
+                return of(self).reload_wrappers(traits);
+            };
+        }
         if constexpr (adapts_stored_state<Machine>) {
             calls.stored_position = [](const void* self) noexcept {
                 return stored_position_of(of(self));

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,8 @@ namespace detail {
 struct clock_section {
     static constexpr std::string_view name = core::clock_section_name,
                                       magic = "\x89raftkit clock\r\n\x1a";
+    // The key of the record in which a transactional state machine stores the same bytes.
+    static constexpr std::string_view record_key = "c";
     static constexpr std::size_t bytes = magic.size() + sizeof(i64);
 
     struct frozen {
@@ -54,13 +57,17 @@ class timer_adapter<Machine> : public machine_wrapper<Machine, untimed_machine<M
         },
         "raftkit: a state machine with `on_due` also needs `instant next_due() const`; see "
         "docs/guides/services.md");
-    static_assert(!durable_machine<Machine> && !positioned_image<image_of<inner>>,
-                  "raftkit: a durable state machine, or one whose images define `at`, cannot have "
-                  "timers, because the replicated clock is stored only in snapshots");
+    // Whether the clock is a record of the state machine, rather than a section of its snapshots.
+    static constexpr bool uses_records = stores_records<inner>;
+    static_assert(uses_records || (!durable_machine<Machine> && !positioned_image<image_of<inner>>),
+                  "raftkit: a durable state machine, or one whose images define `at`, needs "
+                  "`commit_batch` and `load_records` to have timers; see "
+                  "docs/guides/state-machines.md");
     static_assert(check_members_with_capture<inner>());
 
 public:
-    using image = image_with_section<clock_section, image_of<inner>>;
+    using image = std::conditional_t<uses_records, image_of<inner>,
+                                     image_with_section<clock_section, image_of<inner>>>;
 
     class restore_writer {
     public:
@@ -120,14 +127,48 @@ public:
         return current;
     }
 
+    result<void> commit_batch(transactional::batch& batch)
+        requires uses_records
+    {
+        if (std::exchange(stored_now_, state_.now) != state_.now)
+            batch.add(clock_section::record_key,
+                      as_text(clock_section::frozen{state_.now}.encode()));
+        return inner_.commit_batch(batch);
+    }
+    error reload_wrappers(u32)
+        requires uses_records
+    {
+        transactional::record_sink records;
+        if (const error why = inner_.load_records(records).why()) return why;
+        result<instant> now = instant{};
+        for (const transactional::record each : records) {
+            if (each.key == clock_section::record_key)
+                now = clock_section::decode(as_bytes(each.value));
+        }
+        if (!now) return {errc::corrupt, 0, service_errors.records_incomplete};
+        state_.now = stored_now_ = *now;
+        return {};
+    }
+
     result<image> capture() { return with_clock(inner_.capture()); }
     result<image> capture_delta(const image& since)
         requires incremental_machine<inner>
     {
-        if (since.has_section() != has_started()) return capture();
-        return with_clock(inner_.capture_delta(since.inner()));
+        if constexpr (uses_records) {
+            return inner_.capture_delta(since);
+        } else {
+            if (since.has_section() != has_started()) return capture();
+            return with_clock(inner_.capture_delta(since.inner()));
+        }
     }
-    result<restore_writer> restore(const snapshot_meta& snapshot) {
+    auto restore(const snapshot_meta& snapshot)
+        requires uses_records
+    {
+        return inner_.restore(snapshot);
+    }
+    result<restore_writer> restore(const snapshot_meta& snapshot)
+        requires(!uses_records)
+    {
         result<restore_writer_of<inner>> own = inner_.restore(snapshot);
         if (!own) return own.why();
         return restore_writer(*this, snapshot, std::move(*own));
@@ -138,13 +179,18 @@ private:
     // clock section, so that members which run a version without timers can read them.
     bool has_started() const noexcept { return state_.now != instant{}; }
     result<image> with_clock(result<image_of<inner>> own) const {
-        if (!own) return own.why();
-        std::optional<clock_section::frozen> clock;
-        if (has_started()) clock.emplace().now = state_.now;
-        return image(clock, std::move(*own));
+        if constexpr (uses_records) {
+            return own;
+        } else {
+            if (!own) return own.why();
+            std::optional<clock_section::frozen> clock;
+            if (has_started()) clock.emplace().now = state_.now;
+            return image(clock, std::move(*own));
+        }
     }
 
     detail::timer_state state_;
+    instant stored_now_{};  // The value of the clock's record.
 };
 
 }  // namespace detail

@@ -45,6 +45,16 @@ public:
     {
         return static_cast<const Inner&>(inner_).durable_index();
     }
+    result<void> commit_batch(transactional::batch& batch)
+        requires transactional_machine<Inner>
+    {
+        return static_cast<Inner&>(inner_).commit_batch(batch);
+    }
+    result<void> load_records(transactional::record_sink& records) const
+        requires stores_records<Inner>
+    {
+        return static_cast<const Inner&>(inner_).load_records(records);
+    }
     void on_membership(log_id at, const configuration& now)
         requires membership_machine<Inner>
     {

@@ -34,6 +34,25 @@ inline std::optional<snapshot_meta> snapshot_to_restore(const core::recovered& s
     return state.restore_skipped ? std::nullopt : state.snapshot;
 }
 
+// Returns the traits of the configuration at the position of a durable state machine.
+inline u32 traits_of_stored_state(const core::recovered& state) noexcept {
+    // After an interrupted installation, the log may conflict with the snapshot.
+    if (state.snapshot && state.snapshot->id.at.index == state.machine_applied)
+        return state.snapshot->members.traits;
+    u32 traits = state.base.members.traits;
+    for (const configuration& each : state.members) {
+        if (each.index <= state.machine_applied) traits = each.traits;
+    }
+    return traits;
+}
+
+// Returns true if the data directory holds no vote and no entry, but at most an imported snapshot.
+inline bool is_new_directory(const core::recovered& state) noexcept {
+    const bool imported = state.snapshot && state.snapshot->origin == snapshot_origin::imported;
+    const log_id first = imported ? state.snapshot->id.at : log_id{};
+    return state.last == first && state.hard.term == first.term && !state.fence;
+}
+
 template <class Parts>
 class startup {
 public:
@@ -47,6 +66,7 @@ public:
 
 private:
     [[gnu::cold]] result<u64> cluster_id();
+    [[gnu::cold]] error check_wiped(const chosen_start& start, log_id machine_applied);
     [[gnu::cold]] void locate(damage& corruption, const store_report& report);
 
     // The following three functions are defined in repair.hpp.
@@ -136,6 +156,8 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
     core::recovered& state = start->seen;
     report_damage(parts_, start->gone);
     if (start->refused) {
+        if (const error why = machine_applied ? check_wiped(*start, *machine_applied) : error{})
+            return why;
         if (start->corrupt.empty()) locate(*start->refused, found.report);
         const result<bool> must_plan_again = start_without_state(*start, listing);
         if (!must_plan_again) return must_plan_again.why();
@@ -150,7 +172,26 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
         // Corruption is left to the restore, which can fall back to an older snapshot.
         if (const error why = check_readable(each); why.code == errc::incompatible) return why;
     }
+    if (state.restore_skipped && state.machine_applied) {
+        if (const error why = reload_records(parts_.machine, traits_of_stored_state(state)))
+            return why;
+    }
     return std::move(state);
+}
+
+// Explains a rejected start if only one of the data directory and a durable state machine's files
+// was wiped. No disk has failed in that case, so the observer receives no report of corruption.
+template <class Parts>
+error startup<Parts>::check_wiped(const chosen_start& start, log_id machine_applied) {
+    if (!start.corrupt.empty()) return {};
+    if (machine_applied.index && is_new_directory(start.seen))
+        return {errc::corrupt, 0, service_errors.directory_wiped, machine_applied.index.value};
+    const bool lacks_state = !machine_applied.index &&
+                             start.refused->part == damaged_part::no_snapshot &&
+                             detail::capabilities_of(parts_.machine).cuts_log;
+    if (lacks_state && !corruption_.wants_repair(*start.refused))
+        return {errc::corrupt, 0, service_errors.state_wiped};
+    return {};
 }
 
 // Stores in `corruption` the file that an operator should look at. If the log needs a snapshot and

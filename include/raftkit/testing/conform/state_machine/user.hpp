@@ -13,6 +13,7 @@
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
+#include <raftkit/testing/conform/detail/state_machine/records.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -183,6 +184,12 @@ private:
         const run_view& view = entries.view();
         sink_.clear();
         apply_entries(view);
+        if constexpr (raftkit::detail::transactional_machine<Machine>) {
+            transactional::batch batch({view.last(), view.term});
+            if (raftkit::detail::stores_records<Machine>)
+                detail::add_sample_records(applied_, batch);
+            judge([&] { return machine_.commit_batch(batch); });
+        }
         applied_ = view.last().value;
         replies_ordered = replies_ordered && sink_.ordered();
         replies_within = replies_within && sink_.within(view.first, view.last());

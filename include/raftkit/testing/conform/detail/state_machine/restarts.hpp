@@ -16,6 +16,7 @@ public:
     restart_checks(Places& places, Report& report) : places_(places), report_(report) {}
 
     void run_all() {
+        if constexpr (raftkit::detail::stores_records<Machine>) check_records();
         if constexpr (requires(Machine& machine) { places_.reopen(machine); }) {
             check_restarts();
             check_restart_after_restore();
@@ -38,6 +39,9 @@ private:
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
 
     bool equals_state_at(user& opened, u64 index) {
+        if constexpr (raftkit::detail::stores_records<Machine>) {
+            if (records_of(opened.machine()) != sample_records(index)) return false;
+        }
         user twin(places_);
         twin.apply_upto(index, range_cut::whole);
         return opened.fingerprint() == twin.fingerprint();
@@ -53,8 +57,11 @@ private:
         return equals_state_at(opened, at.index.value);
     }
     static constexpr const char* atomicity_hint =
-        "the state or the term does not match durable_index(); store command.at in the same "
-        "transaction as the command's effect";
+        raftkit::detail::transactional_machine<Machine>
+            ? "the state, the records or the term do not match durable_index(); store batch.at() "
+              "and the records in the same transaction as the commands' effects"
+            : "the state or the term does not match durable_index(); store command.at in the same "
+              "transaction as the command's effect";
 
     void check_restarts() {
         user subject(places_);
@@ -83,6 +90,21 @@ private:
         made.at = raftkit::detail::position_of(*image).value_or(made.at);
         if (auto bytes = read_image(*image, 4096)) made.bytes = std::move(*bytes);
         return made;
+    }
+
+    void check_records() {
+        user subject(places_);
+        subject.apply_upto(early, range_cut::one_by_one);
+        check("load_records() returns the records of all batches",
+              records_of(subject.machine()) == sample_records(early),
+              "load_records() failed or returned other records; keys and values are binary, and an "
+              "erased record must be deleted");
+        const snapshot from = snapshot_at_barrier();
+        if (auto writer = subject.restore(from.at); writer && fill_writer(*writer, from.bytes, 64))
+            writer->commit();
+        check("a restore replaces the records with those of the snapshot",
+              records_of(subject.machine()) == sample_records(from.at.index.value),
+              "the records differ; include them in the snapshot");
     }
 
     void check_restart_after_restore() {

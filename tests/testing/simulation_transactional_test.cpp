@@ -1,0 +1,105 @@
+// Checks that simulation() and the conformance suite pass a correct transactional state machine,
+// which loses its unflushed batches, and name the bug in each incorrect one.
+
+#include <raftkit/testing/simulation.hpp>
+
+#include <doctest/doctest.h>
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/testing/conform/state_machine.hpp>
+
+#include <support/conform_checks.hpp>
+#include <support/stored_leases.hpp>
+
+namespace {
+
+using namespace stored_tests;
+
+stored_leases open_leases(testing::sim_files files, storage_bug bug, bool syncs) {
+    (void)files.sync_directory(".");
+    std::string stored;
+    if (auto file = files.open("leases", {})) {
+        stored.resize(1U << 16);
+        const auto size = files.read_at(*file, 0, std::as_writable_bytes(std::span(stored)));
+        stored.resize(size ? *size : 0);
+    }
+    const auto write = [files, syncs](const std::string& contents) mutable {
+        const byte_span bytes[] = {as_bytes(contents)};
+        (void)files.remove("next");
+        auto file = files.open("next", {.write = true, .create = true});
+        return file && files.write_at(*file, 0, bytes) && (!syncs || files.sync_data(*file)) &&
+               files.rename("next", "leases") && files.sync_directory(".");
+    };
+    return stored_leases({stored, write, 9, bug});
+}
+
+testing::simulation_report simulate_stored(u64 seed, storage_bug bug, bool syncs = true) {
+    return testing::simulation<exactly_once<stored_leases>>(
+        seed, [](prng& random) { return grant{static_cast<u32>(random.below(500))}; },
+        testing::simulation_options{.faults = 8, .print = false, .wait_for_clock = false},
+        testing::use::machine(
+            [=](testing::simulated_host& host) { return open_leases(host.files(), bug, syncs); }));
+}
+
+void expect_failure(std::string_view phrase, storage_bug bug, bool syncs = true) {
+    testing::simulation_report report = simulate_stored(1, bug, syncs);
+    for (u64 seed = 2; seed <= 10 && report.ok; ++seed) report = simulate_stored(seed, bug, syncs);
+    CHECK_MESSAGE(report.text.find(phrase) != std::string::npos, report.text);
+}
+
+TEST_CASE("a transactional state machine keeps its timers and replies through lost writes") {
+    u64 retries = 0, installs = 0;
+    for (u64 seed = 1; seed <= 3; ++seed) {
+        const testing::simulation_report report = simulate_stored(seed, storage_bug::none);
+        CHECK_MESSAGE(report.ok, report.text);
+        retries += report.retries;
+        installs += report.installs;
+    }
+    CHECK(retries > 0);
+    CHECK(installs > 0);
+}
+
+TEST_CASE("simulation() names the bug in a transactional state machine") {
+    expect_failure("load_records() returned other records", storage_bug::records_lag);
+    expect_failure("load_records() returned other records", storage_bug::records_not_flushed);
+    expect_failure("load_records() returned other records", storage_bug::snapshot_without_records);
+    expect_failure("durable_index() went back", storage_bug::reports_unflushed);
+    expect_failure("durable_index() went back", storage_bug::none, false);
+}
+
+struct lease_places {
+    using machine = typed::adapter<stored_leases>;
+    storage_bug bug;
+
+    machine fresh() const { return machine(stored_leases({.batches_per_flush = 3, .bug = bug})); }
+    static conform::byte_string command(u64 n) {
+        const std::string text = typed::encode<stored_leases>(grant{static_cast<u32>(n)});
+        return {as_bytes(text).begin(), as_bytes(text).end()};
+    }
+    static void a_second_passes() {}
+    static void reopen(machine& opened) {
+        stored_leases closing = opened.machine();
+        REQUIRE(closing.flush());
+        opened = machine(stored_leases(closing.disk));
+    }
+    static void crash(machine& opened) { opened = machine(stored_leases(opened.machine().disk)); }
+};
+
+TEST_CASE("the conformance suite names the bug in a transactional state machine") {
+    const conform_support::defect_case<storage_bug> bugs[] = {
+        {storage_bug::keeps_erased, "keeps erased records",
+         "load_records() returns the records of all batches"},
+        {storage_bug::snapshot_without_records, "omits records from snapshots",
+         "a restore replaces the records with those of the snapshot"},
+        {storage_bug::records_lag, "stores records late",
+         "after a power cut the state matches durable_index()"},
+        {storage_bug::position_of_command, "ignores batch.at()",
+         "after a restart the state matches durable_index()"},
+        {storage_bug::reports_unflushed, "reports what is not flushed",
+         "durable_index() does not decrease in a power cut"}};
+    conform_support::check_defects(bugs, [](storage_bug bug, conform_support::findings& report) {
+        conform::check_state_machine(lease_places{bug}, report);
+    });
+}
+
+}  // namespace
