@@ -98,7 +98,7 @@ TEST_CASE("no reply, read or watch sees a batch whose commit failed") {
             const auto granted = [](const stored_leases& state) { return state.now.granted; };
             CHECK_FALSE(node.read_local(granted, hang_timeout));
             CHECK_FALSE(node.read(granted, hang_timeout));
-            CHECK(eventually([&] { return node.status().phase == node_phase::failed; }));
+            CHECK(eventually([&] { return node.status().stop_cause.code == errc::io; }));
         }
         CHECK(watched == 1);
         file.fails_at = 9;

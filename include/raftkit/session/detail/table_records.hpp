@@ -87,6 +87,7 @@ private:
                 sorted.push_back(each);
         }
         std::sort(sorted.begin(), sorted.end(), [](auto& a, auto& b) { return a.key < b.key; });
+        if (!sorted.empty() && sorted.front().key != header_key) return {};
         std::string bytes(any_member::once::table_magic);
         std::string_view last_page;
         for (const auto& [key, value] : sorted) {

@@ -273,6 +273,7 @@ instant cluster_member<Node>::wipe() {
     kill();
     record_fault(" is wiped");
     state_.disk.wipe("");
+    state_.synced_state = {};
     if (shared_.erase_custom_data) {
         (*shared_.erase_custom_data)(id());
         state_.must_start_empty = true;

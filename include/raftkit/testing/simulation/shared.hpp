@@ -1,6 +1,7 @@
 #pragma once
 // State shared by all nodes of one simulation.
 
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -55,6 +56,8 @@ struct shared {
     bool may_wipe = false;
     /// The function that was passed to use::wipe, if any.
     std::optional<callback<void, node_id>> erase_custom_data;
+    /// The digest of a transactional state machine's records after each batch.
+    std::map<index_t, digest128> record_digests;
 };
 
 }  // namespace testing::simulated

@@ -15,6 +15,7 @@
 #include <raftkit/node/simple_machine.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
+#include <raftkit/testing/simulation/detail/checked_commits.hpp>
 #include <raftkit/testing/simulation/typed_text.hpp>
 #include <raftkit/testing/simulation/watched_parts.hpp>
 
@@ -70,6 +71,7 @@ class watched_machine : public raftkit::detail::machine_wrapper<Machine> {
     using raftkit::detail::machine_wrapper<Machine>::inner_;
     using inner = raftkit::detail::adapted_machine<Machine>;
     using application = raftkit::detail::application_machine<Machine>;
+    static constexpr bool is_transactional = raftkit::detail::transactional_machine<inner>;
     static_assert(raftkit::detail::diagnose_state_machine<inner>::checked);
 
 public:
@@ -82,6 +84,7 @@ public:
 
         result<void> write(const chunk& part) { return into.write(part); }
         void commit() noexcept {
+            of->member_->synced_state = {};  // An interrupted restore may leave an empty state.
             into.commit();
             of->on_restored(at);
         }
@@ -93,12 +96,14 @@ public:
           checks_(checks),
           shared_(member.in),
           member_(&member),
-          lineage_{member.id} {
+          lineage_{member.id},
+          commits_(member) {
         lineage_.at = raftkit::detail::stored_position_of(inner_).index;
         if constexpr (durable_machine<inner>) lineage_.at = inner_.durable_index().index;
         has_state_ = bool(lineage_.at);
         if (has_state_) lineage_.from = lineage::kind::own_files;
         member.applied = lineage_.at;
+        if constexpr (is_transactional) commits_.check_start(lineage_);
     }
 
     result<void> apply(command_range batch, reply_sink& replies);
@@ -108,6 +113,7 @@ public:
         return image(std::move(*made));
     }
     result<writer> restore(const snapshot_meta& of) {
+        if (in_place_machine<inner>) member_->synced_state = {};
         result<restore_writer_of<inner>> made = inner_.restore(of);
         if (!made) return made.why();
         return writer{std::move(*made), this, of.id.at.index};
@@ -124,9 +130,24 @@ public:
         if (!should_check()) return {};
         shared_->past.entry(lineage_, entry);
         if (const error why = inner_.on_clock(entry)) return why;
+        commit(entry.at);
         has_state_ = true;
         on_applied(entry.at);
         return {};
+    }
+    result<void> commit_batch(transactional::batch& batch)
+        requires is_transactional
+    {
+        commit(batch.at());
+        return {};
+    }
+    error reload_wrappers(u32 traits)
+        requires is_transactional
+    {
+        commits_.check_records(inner_, lineage_);
+        const error why = raftkit::detail::reload_records(inner_, traits);
+        if (!why && should_check()) check_state(lineage_.at);
+        return why;
     }
     // A watch of an exactly_once state machine calls these two functions.
     bool takes_keys_now() const noexcept { return inner_.takes_keys_now(); }
@@ -137,6 +158,11 @@ private:
     // node runs to the end of its poll(), and its results are ignored.
     bool should_check() const noexcept { return shared_->log.ok() && !member_->disk.crashed(); }
     void apply_and_check(const run_view& entries, reply_sink& replies);
+    void commit([[maybe_unused]] log_id at) {
+        if constexpr (is_transactional) {
+            if (should_check()) commits_.commit(inner_, at);
+        }
+    }
     void on_applied(log_id at);
     void on_restored(index_t at);
     void check_state(index_t at);
@@ -146,6 +172,7 @@ private:
     shared* shared_;
     member_state* member_;
     lineage lineage_;
+    checked_commits commits_;
     bool has_state_ = false;
     std::set<index_t> skipped_;  // the commands of the last apply() that exactly_once skipped
 };
@@ -158,8 +185,9 @@ result<void> watched_machine<Machine>::apply(command_range batch, reply_sink& re
     const run all = batch.keep();
     skipped_.clear();
     for (index_t first = batch.first(); first <= batch.last() && should_check();) {
-        const index_t last =
-            batch_machine<inner> ? std::clamp(shared_->past.last(), first, batch.last()) : first;
+        const index_t last = batch_machine<inner> || is_transactional
+                                 ? std::clamp(shared_->past.last(), first, batch.last())
+                                 : first;
         apply_and_check(all.view().slice(first, last), replies);
         first = last.next();
     }
@@ -175,6 +203,7 @@ void watched_machine<Machine>::apply_and_check(const run_view& entries, reply_si
     raftkit::detail::machine_call call;
     const error why = raftkit::detail::call_machine(
         [&] { return apply_commands(inner_, entries, own_replies, &call); }, [&] { return call; });
+    if (!why) commit({entries.last(), entries.term});
     if (!should_check()) return;
     const auto fail = [&](const std::string& what, const char* hint) {
         shared_->log.fail("At " + shared_->past.entry_name(entries.last()) + " on " +
@@ -226,7 +255,7 @@ void watched_machine<Machine>::on_restored(index_t at) {
     if (!should_check()) return;
     shared_->log.event(lineage_.node, lane_row::snapshot, "restored",
                        node_name(lineage_.node) + " restores the snapshot of entry " + words(at));
-    check_state(at);
+    if (!is_transactional) check_state(at);  // Otherwise reload_wrappers() follows.
 }
 
 template <class Machine>

@@ -30,6 +30,8 @@ struct member_state {
     index_t applied{};      // the last entry that the state of the node's state machine includes
     // True from the call of the use::wipe function until the node has started again.
     bool must_start_empty = false;
+    // The last position that a transactional state machine has promised to keep in a power cut.
+    index_t synced_state{};
 
     simulated_host host() { return {id, disk, work}; }
 };

@@ -24,7 +24,8 @@ public:
         if (origin.at >= member_->synced_state) return;
         fail("After a restart of " + node_name(origin.node) + ", durable_index() went back from " +
                  words(member_->synced_state) + " to " + words(origin.at) + ".",
-             "With cuts_log_at_durable_index, report only a position that has been synced, because the node discards the log up to it.");
+             "With cuts_log_at_durable_index, report only a position that has been synced, because "
+             "the node discards the log up to it.");
     }
 
     /// Commits the entries up to `at`, unless they are already committed.
@@ -34,8 +35,10 @@ public:
         transactional::batch batch(at);
         const error why = machine.commit_batch(batch).why();
         if (why || member_->disk.crashed()) {
-            return fail("At entry " + words(at.index) + " on " + node_name(member_->id) + ", commit_batch() failed: " + to_string(why),
-                        "An error from commit_batch() stops the node. Return one only if the disk fails.");
+            return fail(
+                "At entry " + words(at.index) + " on " + node_name(member_->id) +
+                    ", commit_batch() failed: " + to_string(why),
+                "An error from commit_batch() stops the node. Return one only if the disk fails.");
         }
         conform::detail::apply_records(batch, records_);
         member_->in->record_digests.try_emplace(at.index, digest());
@@ -45,16 +48,21 @@ public:
 
     /// Checks the records of a state machine that has just been started or restored.
     template <class Machine>
-    void check_records([[maybe_unused]] const Machine& machine, [[maybe_unused]] const lineage& origin) {
+    void check_records([[maybe_unused]] const Machine& machine,
+                       [[maybe_unused]] const lineage& origin) {
         committed_ = {};
         if constexpr (raftkit::detail::stores_records<Machine>) {
-            const std::optional<conform::detail::record_map> loaded = conform::detail::records_of(machine);
+            const std::optional<conform::detail::record_map> loaded =
+                conform::detail::records_of(machine);
             if (loaded) records_ = *loaded;
             const auto& digests = member_->in->record_digests;
             const auto expected = digests.find(origin.at);
             if (loaded && (expected == digests.end() || expected->second == digest())) return;
-            fail("On " + origin.in_words() + ", load_records() returned other records than commit_batch() had received up to that entry.",
-                 "Store batch.at() and the records in one transaction, delete the erased records, and include the records in snapshots.");
+            fail("On " + origin.in_words() +
+                     ", load_records() returned other records than commit_batch() had received up "
+                     "to that entry.",
+                 "Store batch.at() and the records in one transaction, delete the erased records, "
+                 "and include the records in snapshots.");
         }
     }
 
