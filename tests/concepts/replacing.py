@@ -23,7 +23,8 @@ NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
           "QuotaSlot": "QuotaSlot(const auto&, bulk_use, completion_port); "}
 # Optional members that have no public concept.
 INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
-            "needs_time": "detail::timed_machine"}
+            "needs_time": "detail::timed_machine", "commit_batch": "detail::transactional_machine",
+            "load_records": "detail::stores_records"}
 # Members that only a hosted group's components have. The page lists them separately.
 HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage", "open_after", "exceeds_capacity"},
                "Transport": {"reaches", "allows_idle", "report"}}

@@ -49,6 +49,10 @@ struct durable : plain {
 struct log_cutting : durable {
     static constexpr bool cuts_log_at_durable_index = true;
 };
+struct committing : log_cutting {
+    result<void> commit_batch(const transactional::batch&) { return {}; }
+    result<void> load_records(transactional::record_sink&) const { return {}; }
+};
 struct with_typed_deltas : plain {
     static constexpr bool captures_typed_deltas = true;
 };
@@ -75,7 +79,7 @@ struct with_timers : Machine {
 names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
-                 schema, reads_schema, check_snapshot, check_command, typed_deltas] = all;
+                 schema, reads_schema, check_snapshot, check_command, commits, typed_deltas] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -87,6 +91,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     if (no_state) found.insert("no state");
     if (in_place) found.insert("in place");
     if (is_durable) found.insert("durable");
+    if (commits) found.insert("commits");
     if (cuts_log) found.insert("cuts log");
     if (typed_deltas) found.insert("typed deltas");
     if (commands != 0) found.insert("commands " + std::to_string(commands));

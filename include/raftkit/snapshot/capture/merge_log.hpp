@@ -25,7 +25,7 @@ public:
     explicit merge_log(Machine empty = {}) noexcept : machine_(std::move(empty)) {}
     merge_log(merge_log&&) = delete;  // images and restore writers may point into the machine
 
-    // An error leaves the state as it was.
+    // An error leaves the state as it was, unless it comes from load_records().
     template <class Reader>
     result<void> restore(Reader&& from);
     // What it has already is passed over; `not_applied` if something is missing before it. After an

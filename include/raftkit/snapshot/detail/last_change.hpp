@@ -2,6 +2,7 @@
 // An image that defines at() may be older than its state machine. The tools that replay a log use
 // this class so that they never label such an image with an index whose state it lacks.
 
+#include <raftkit/port/detail/clock_entry.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -13,7 +14,8 @@ public:
     /// Records entries that the state machine has applied.
     void record(const run_view& entries) noexcept {
         for (const entry_view each : entries) {
-            if (each.kind == entry_kind::command) index_ = each.at.index;
+            if (each.kind == entry_kind::command || clock_entry::matches(each))
+                index_ = each.at.index;
             if (each.kind != entry_kind::replacement) continue;
             // A state from replace_state() has the position of the first entry that carried it.
             const result<replacement_part> part = decode_replacement(each.body);
