@@ -141,7 +141,9 @@ else()
     add_dependencies(raftkit_layer_groups raftkit_exit_in_writer)
     foreach(owner IN ITEMS node group)
         add_test(NAME groups/exit_in_writer_of_${owner} COMMAND raftkit_exit_in_writer ${owner})
-        set_tests_properties(groups/exit_in_writer_of_${owner} PROPERTIES LABELS groups)
+        add_test(NAME groups/exit_in_apply_of_${owner} COMMAND raftkit_exit_in_writer ${owner} apply)
+        set_tests_properties(groups/exit_in_writer_of_${owner} groups/exit_in_apply_of_${owner}
+            PROPERTIES LABELS groups)
     endforeach()
     raftkit_test_program(groups_header_only groups "${header_only}")
 

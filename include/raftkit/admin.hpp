@@ -110,7 +110,7 @@ template <class Policy, class Edit>
 class update_policy_call : public basic_call<operation> {
 public:
     update_policy_call(const admin_calls* admin, Edit&& edit)
-        : basic_call(kind::job), admin_(admin), edit_(std::move(edit)) {}
+        : basic_call(kind::exclusive_job), admin_(admin), edit_(std::move(edit)) {}
     result<void> outcome(error why, byte_span) {
         if (why) return why;
         auto* const policy =

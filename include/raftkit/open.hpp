@@ -31,15 +31,6 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-template <class Policies>
-struct diagnose_open {
-    static_assert(
-        runs_in_poll<decltype(Policies::apply_on)>,
-        "raftkit: open() applies commands on the event loop, so `apply_on` cannot name another "
-        "thread; use node<> with drive::loop instead; see docs/guides/threading.md");
-    static constexpr bool checked = true;
-};
-
 // Creates and starts the object that owns a node and its event loop. Moves from all three
 // arguments. Defined in impl/host.hpp for header-only mode, and in impl/open_compiled.hpp for
 // precompiled mode.

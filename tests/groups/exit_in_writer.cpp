@@ -1,5 +1,5 @@
-// exit_in_writer node|group: calls exit() while it writes a snapshot. Fails if the event loop still
-// runs callbacks after exit() has stopped the static handles.
+// exit_in_writer node|group [apply]: calls exit() while it writes a snapshot, or on an apply
+// thread. Fails if the event loop still runs callbacks after exit() has stopped the static handles.
 
 #include <unistd.h>
 
@@ -18,7 +18,9 @@ namespace {
 constexpr duration hang_timeout = seconds(30);
 
 struct exiting {
-    void apply(std::string_view) {}
+    void apply(std::string_view command) {
+        if (command == "exit") std::exit(0);
+    }
     int snapshot() const { return 0; }
     void restore(int&&) {}
     static result<void> write(const int&, byte_sink&) { std::exit(0); }
@@ -55,13 +57,15 @@ struct stops_handle {
 }  // namespace
 
 int main(int count, char** arguments) {
-    if (count != 2) fail("usage: exit_in_writer node|group");
+    if (count < 2) fail("usage: exit_in_writer node|group [apply]");
+    const bool exits_in_apply = count > 2;
     if (::mkdtemp(directory.data()) == nullptr) fail("cannot create the data directory");
     wal_options disk;
     disk.segment_bytes = 1U << 20;
     disk.sync = wal_sync::none_unsafe;  // exit() waits only a few seconds for a blocked loop.
     const auto configure = [&](auto options) {
         options.storage = &disk;
+        options.node.apply_off_loop = exits_in_apply;
         options.node.snapshot_free_min = 0;
         options.node.election_timeout_min = seconds(10);
         options.node.election_timeout_max = seconds(15);
@@ -75,7 +79,11 @@ int main(int count, char** arguments) {
         handle.emplace(open<exiting>(configure(open_options())).value());
     }
     handle->execute("word", hang_timeout).value();
-    handle->snapshot(hang_timeout, [](const result<snapshot_id>&) {});
+    if (exits_in_apply) {
+        handle->execute("exit", hang_timeout, [](const result<void>&) {});
+    } else {
+        handle->snapshot(hang_timeout, [](const result<snapshot_id>&) {});
+    }
     sleep_until(monotonic_now() + hang_timeout);
     fail("exit() was not called, or did not complete");
 }

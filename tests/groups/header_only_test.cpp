@@ -1,6 +1,6 @@
 // Runs hosts in header-only mode. The other tests in this folder use precompiled mode.
 
-#include <groups/support/hosts.hpp>
+#include <groups/support/off_loop.hpp>
 #include <support/admin_checks.hpp>
 
 using namespace group_tests;
@@ -15,6 +15,14 @@ TEST_CASE("three hosts replicate several groups in header-only mode") {
         CHECK(first.applies(host, "one"));
         CHECK(second.applies(host, "two"));
     }
+}
+
+TEST_CASE("a group applies on the host's pool in header-only mode") {
+    hosts site(1);
+    site.use_long_election_timeouts();
+    site.common.node.apply_off_loop = true;
+    site.start(1);
+    check_applies_off_loop(site.create(1, {1})[1]);
 }
 
 TEST_CASE("a group can be administered in header-only mode") {

@@ -6,6 +6,55 @@
 
 using namespace node_tests;
 
+TEST_CASE("a follower stops although its apply thread always has more entries and requests") {
+    gated_cluster nodes(3);
+    nodes.start_all();
+    nodes.elect();
+    const u64 slow = nodes.follower();
+    nodes.at(slow).gate.closed = true;
+    REQUIRE(nodes.set(0, 0).code == errc::ok);
+    nodes.run(milliseconds(200));
+
+    nodes.node(slow).close(nodes.now);
+    std::deque<set_command> rejected;
+    for (u32 step = 1; step < 10 && !nodes.node(slow).closed(); ++step) {
+        const std::size_t applied = nodes.values(slow).size();
+        nodes.node(slow).propose(rejected.emplace_back(step, step));
+        REQUIRE(nodes.set(step, step).code == errc::ok);
+        nodes.run(milliseconds(200));
+        CHECK(nodes.values(slow).size() == applied);  // The event loop applies nothing.
+        nodes.at(slow).gate.step();
+    }
+    CHECK(nodes.node(slow).closed());
+    for (const set_command& each : rejected) CHECK(each.how.code == errc::stopped);
+}
+
+TEST_CASE("a loss of leadership is reported after the running step, and before the next one") {
+    struct recording_listener : raftkit::detail::listener {
+        std::vector<bool> reports;
+    } heard;
+    heard.what = operation::kind::listen;
+    heard.finish = [](operation&, error, byte_span) noexcept {};
+    heard.on_leadership = [](raftkit::detail::listener& self, bool gained, term_t) noexcept {
+        static_cast<recording_listener&>(self).reports.push_back(gained);
+    };
+    set_command slow(1, 1);
+    gated_cluster nodes(3);
+    nodes.start_all();
+    const u64 leader = nodes.elect();
+    nodes.node(leader).inbox().submit(heard);
+    REQUIRE(nodes.run_until([&] { return !heard.reports.empty(); }));
+    nodes.at(leader).gate.closed = true;
+    nodes.node(leader).propose(slow);
+
+    REQUIRE(nodes.run_until([&] { return nodes.leader() != 0 && nodes.leader() != leader; }));
+    nodes.run(milliseconds(200));
+    CHECK(heard.reports == std::vector{true});
+    nodes.at(leader).gate.step();
+    nodes.poll();
+    CHECK(heard.reports == std::vector{true, false});
+}
+
 TEST_CASE("an install waits for a busy machine, and a later leader's follows it") {
     gated_cluster c(3);
     c.start_all();

@@ -58,9 +58,22 @@ TEST_CASE("a third job starts once two jobs are slow, unless it shares a queue w
     pool.run(1, jobs[2]);
     pool.run(3, jobs[3]);
     CHECK(eventually([&] { return jobs[3].has_begun.load(); }));
-    CHECK(monotonic_now() - start >= work_pool::slow_after);
+    CHECK(monotonic_now() - start >= raftkit::detail::pool_limits{}.slow_after);
     CHECK_FALSE(jobs[2].has_begun);
     CHECK(pool.oldest_job().queue == 1);
+    for (blocking_job& job : jobs) {
+        job.may_end = true;
+        job.may_end.notify_one();
+    }
+}
+
+TEST_CASE("slow jobs make a pool start no more threads than its limit") {
+    std::array<blocking_job, 4> jobs;
+    work_pool pool({.concurrent_jobs = 1, .slow_after = {}, .threads_max = 3});
+    for (u64 queue = 0; queue < jobs.size(); ++queue) pool.run(queue, jobs[queue]);
+    CHECK(eventually([&] { return jobs[2].has_begun.load(); }));
+    sleep_until(monotonic_now() + milliseconds(50));
+    CHECK_FALSE(jobs[3].has_begun);
     for (blocking_job& job : jobs) {
         job.may_end = true;
         job.may_end.notify_one();

@@ -27,6 +27,7 @@ inline std::string describe(const hosts_plan& plan, const std::vector<host_actio
         for (const u64 id : group.founders) text += " " + std::to_string(id);
         if (group.witness) text += ", with witness " + words(group.witness);
         if (group.timer_delay.ns != 0) text += ", with timers";
+        if (group.has_apply_thread) text += ", on the apply pool";
         if (group.features.heals) text += ", with the autopilot";
         if (group.features.from_backup) text += ", from a backup";
         text += "\n";

@@ -287,6 +287,25 @@ TEST_CASE("a leader with a full log does not keep entries for a follower whose i
     hosts.await(seconds(10), [](hosted_group& each) { return each.has_converged(); });
 }
 
+TEST_CASE("an apply of 2.5 seconds on the pool changes no term and delays no other group") {
+    hosts_plan plan = calm_hosts(3, 60);
+    for (group_plan& group : plan.groups) group.has_apply_thread = true;
+    settled_hosts hosts(plan);
+    const std::map<u64, term_t> before = hosts.terms();
+    hosted_group& slow = *hosts.groups().front();
+
+    for (const node_id id : {host_1, host_2, host_3}) slow.seat(id).stall_apply();
+    hosts.write_everywhere();
+    hosts.await(milliseconds(200), [&](hosted_group& group) {
+        return acknowledged_writes(group) == (&group == &slow ? 0 : 1);
+    });
+    hosts.run_for(milliseconds(2500));
+    for (const node_id id : {host_1, host_2, host_3}) slow.seat(id).resume_jobs();
+
+    hosts.await(seconds(1), [](hosted_group& group) { return group.has_converged(); });
+    CHECK(hosts.terms() == before);
+}
+
 TEST_CASE("a group with timers accepts commands while another group holds the host's memory") {
     hosts_plan plan = calm_hosts(1, 2);
     plan.scheduler.memory = {.resident_bytes = 0, .bytes_max = 1};

@@ -54,6 +54,11 @@ TEST_CASE(
     const simulation_report correct = counter_cluster().run(mirror);
     CHECK_MESSAGE(correct.ok, correct.text);
     CHECK(replayed > 0);
+    counter_cluster threaded;
+    threaded.options.node.apply_off_loop = true;
+    const simulation_report off_loop = threaded.run(mirror);
+    CHECK_MESSAGE(off_loop.ok, off_loop.text);
+    CHECK(off_loop.text != correct.text);
     rebuilds = false;
     const simulation_report wrong = counter_cluster().run(mirror);
     CHECK_FALSE(wrong.ok);

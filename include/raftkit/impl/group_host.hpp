@@ -18,9 +18,13 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+RAFTKIT_INLINE bool must_not_wait_for(const drive::shared_loop& loop) noexcept {
+    return loop.here() || loop.steps().include_caller() || exit_halt::has_halted(&loop);
+}
+
 RAFTKIT_INLINE result<hosting::group_parts> prepare_group(drive::shared_loop& loop,
                                                           const group_options& options) {
-    if (loop.here() || exit_halt::has_halted(&loop))
+    if (must_not_wait_for(loop))
         return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
     return loop.prepare(options);
 }
@@ -36,13 +40,13 @@ RAFTKIT_INLINE result<void> hosted_group::start(const initial_watch& watcher) {
 }
 
 RAFTKIT_INLINE void hosted_group::stop() noexcept {
-    if (exit_halt::halt_if_exiting(*loop_)) return;
+    if (exit_halt::halt_if_exiting(*loop_, loop_->steps())) return;
     loop_->stop(hosted_, configured_stop_timeout);
     loop_->join(hosted_);
 }
 
 RAFTKIT_INLINE void hosted_group::destroy() noexcept {
-    if (exit_halt::halt_if_exiting(*loop_)) return;
+    if (exit_halt::halt_if_exiting(*loop_, loop_->steps())) return;
     if (job_scope::is_active()) {
         loop_->stop(hosted_, configured_stop_timeout);
         return destroy_in_background([this] { destroy(); });
@@ -70,8 +74,7 @@ RAFTKIT_INLINE const host_calls& hosted_group::table() noexcept {
         [](host_base& self) noexcept { return static_cast<hosted_group&>(self).hosted_.status(); },
         [](host_base& self) noexcept { return static_cast<hosted_group&>(self).hosted_.members(); },
         [](host_base& self) noexcept {
-            const drive::shared_loop& loop = *static_cast<hosted_group&>(self).loop_;
-            return loop.here() || exit_halt::has_halted(&loop);
+            return must_not_wait_for(*static_cast<hosted_group&>(self).loop_);
         },
         [](host_base& self, const node_options& next) noexcept {
             return static_cast<hosted_group&>(self).reconfigure(next);
@@ -119,7 +122,7 @@ RAFTKIT_INLINE group_host& group_host::operator=(group_host&& other) noexcept {
 RAFTKIT_INLINE group_host::~group_host() {
     if (loop_ == nullptr) return;
     // Overwriting the reference without releasing it ensures that the loop is never destroyed.
-    if (!process_.is_current() || detail::exit_halt::halt_if_exiting(*loop_)) {
+    if (!process_.is_current() || detail::exit_halt::halt_if_exiting(*loop_, loop_->steps())) {
         std::construct_at(&loop_);
     } else if (loop_->here() || detail::job_scope::is_active()) {
         loop_->stop(detail::configured_stop_timeout);
@@ -136,7 +139,7 @@ RAFTKIT_INLINE std::vector<hosting::group_info> group_host::groups() const {
 
 RAFTKIT_INLINE result<void> group_host::remove(u64 group, detail::any_duration timeout) {
     if (!process_.is_current()) return error{errc::stopped, 0, detail::node_errors.forked};
-    if (loop_->here() || detail::exit_halt::has_halted(loop_.get()))
+    if (detail::must_not_wait_for(*loop_))
         return error{errc::invalid_option, 0, detail::node_errors.blocking_on_loop};
     const auto removal = std::make_shared<detail::awaited_removal>();
     removal->keep_alive = removal;
@@ -162,7 +165,8 @@ RAFTKIT_INLINE const node_options& group_host::node_defaults() const noexcept {
 RAFTKIT_INLINE error group_host::failure() const noexcept { return loop_->failure(); }
 
 RAFTKIT_INLINE void group_host::stop() noexcept {
-    if (!process_.is_current() || detail::exit_halt::halt_if_exiting(*loop_)) return;
+    if (!process_.is_current() || detail::exit_halt::halt_if_exiting(*loop_, loop_->steps()))
+        return;
     loop_->stop(detail::configured_stop_timeout);
     loop_->join();
 }

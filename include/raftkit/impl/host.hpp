@@ -85,12 +85,12 @@ private:
         if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);
     }
     static void stop(host_base& base) noexcept {
-        if (exit_halt::halt_if_exiting(of(base).loop_)) return;
+        if (exit_halt::halt_if_exiting(of(base).loop_, base.inbox->steps())) return;
         of(base).loop_.stop(of(base).stop_timeout_.load());
-        of(base).loop_.join();
+        if (!base.inbox->steps().include_caller()) of(base).loop_.join();
     }
     static void destroy(host_base& base) noexcept {
-        if (exit_halt::halt_if_exiting(of(base).loop_)) return;
+        if (exit_halt::halt_if_exiting(of(base).loop_, base.inbox->steps())) return;
         // A callback or a snapshot function is destroying the handle, and the node waits for both.
         if (on_loop(base) || job_scope::is_active()) {
             of(base).loop_.stop(of(base).stop_timeout_.load());
@@ -107,7 +107,8 @@ private:
         return of(base).node_.members();
     }
     static bool on_loop(host_base& base) noexcept {
-        return of(base).loop_.here() || exit_halt::has_halted(&of(base).loop_);
+        return of(base).loop_.here() || base.inbox->steps().include_caller() ||
+               exit_halt::has_halted(&of(base).loop_);
     }
     static result<void> reconfigure(host_base& base, const node_options& next) noexcept {
         const result<void> accepted = of(base).node_.reconfigure(next);
@@ -150,7 +151,6 @@ struct typed_host {
         requires(!std::is_same_v<Policies, default_policies>)
     static result<host_base*> open(open_options& options, Machine& machine, Policies& policies,
                                    open_components<Storage, Store, Network>& components) {
-        static_assert(diagnose_open<Policies>::checked);
         constexpr const char* warning = store_warning<adapted, Store>();
         if (const error why = options.watcher.check_type<Machine>()) return why;
         if (const error why = list_members(options)) return why;

@@ -117,15 +117,31 @@ auto take_preset_policy(Declared& policy, const hosting::group_parts& parts) {
     return detail::take_group_policy(policy, parts);
 }
 
+template <class Executor>
+struct policies_applying_on : hosting::policies {
+    Executor apply_on;
+};
+// Returns the host's policies, with the preset's `apply_on` if that has a thread.
+template <class Preset>
+auto take_apply_executor([[maybe_unused]] Preset& preset, const hosting::group_parts& parts) {
+    using declared = decltype(preset.apply_on);
+    if constexpr (runs_in_poll<declared>) {
+        return parts.policies;
+    } else {
+        return policies_applying_on<declared>{parts.policies,
+                                              std::forward<declared>(preset.apply_on)};
+    }
+}
+
 // Returns the policies that the other arguments of group_options::with() override.
 template <class Preset>
 auto base_group_policies([[maybe_unused]] Preset& preset, const hosting::group_parts& parts) {
     if constexpr (std::is_same_v<Preset, default_component>) {
         return parts.policies;
     } else {
-        static_assert(diagnose_open<Preset>::checked && diagnose_policies<Preset>::checked);
+        static_assert(diagnose_policies<Preset>::checked);
         return detail::override_policies(
-            parts.policies,
+            detail::take_apply_executor(preset, parts),
             detail::take_preset_policy<decltype(preset.trigger)>(preset.trigger, parts),
             detail::take_preset_policy<decltype(preset.compaction)>(preset.compaction, parts),
             detail::take_preset_policy<decltype(preset.retention)>(preset.retention, parts),

@@ -55,7 +55,6 @@ result<host_base*> open_single_node(open_options& options, Machine& machine, Pol
     if constexpr (std::is_same_v<Policies, default_policies>) {
         return open_erased(options, std::move(erased), policies);
     } else {
-        static_assert(diagnose_open<Policies>::checked);
         static_assert(diagnose_policies<Policies>::checked && diagnose_loop<Policies>::checked);
         static_assert(
             diagnose_together<adapted, open_store<adapted, file_snapshots>, Policies>::checked);

@@ -33,6 +33,7 @@ class driver {
 public:
     explicit driver(Parts& parts) : parts_(parts) {}
     driver(driver&&) = delete;
+    ~driver() { apply_.join(); }
 
     /// Handles everything that is due at `now`, and returns when to call again at the latest.
     instant poll(instant now) noexcept {
@@ -186,7 +187,7 @@ private:
         using policies = typename Parts::policies_type;
         using notify = detail::notifier<policies>;
         using applier = raftkit::applier<machine>;
-        using scheduler = detail::apply_scheduler<applier>;
+        using scheduler = detail::apply_scheduler<applier, need::transport_shared<transport>>;
         using snapshots = detail::snapshots_of<Parts>;
         using admission = detail::log_admission<storage, snapshots>;
         using peers = detail::peer_capabilities<transport>;
@@ -278,7 +279,7 @@ private:
                 [this](const applied&) {
                     apply_.on_step_completed();
                     on_apply_progress();
-                    requests_.resume(requests_.waiting.take_put_off());
+                    requests_.on_step_completed();
                 },
                 [this](const snapshot_step& step) {
                     if (!background_.stepped(step.job, *this) && snapshots_)

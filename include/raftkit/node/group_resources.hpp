@@ -2,6 +2,8 @@
 // The objects that the nodes of one host use in common, other than their components and policies.
 
 #include <raftkit/core/shared_blocks.hpp>
+#include <raftkit/io/detail/apply_steps.hpp>
+#include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/snapshot/send_quota.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -18,6 +20,9 @@ struct group_resources {
 
     core::shared_blocks blocks;
     send_quota sends;
+    /// The threads of the groups that set `apply_off_loop`. If null, each of them starts its own.
+    raftkit::detail::work_pool* apply_pool = nullptr;
+    raftkit::detail::apply_steps steps;
 };
 
 }  // namespace hosting

@@ -62,6 +62,10 @@ struct node_options : core::options, snapshot_options {
     /// Opens a data directory that was stopped as the founder of a second cluster, and clears that
     /// mark. The other cluster can stop the node again. Set this option for one start only.
     bool resume_superseded = false;
+    /// Runs the state machine, reads, watches and callbacks outside the event loop, so that a slow
+    /// command delays no heartbeat. A single node starts one more thread, and the groups of a host
+    /// share a pool. Only the value at startup counts. See docs/guides/threading.md.
+    bool apply_off_loop = false;
 
     // invalid_option; `where` names the row.
     result<void> validate() const noexcept;

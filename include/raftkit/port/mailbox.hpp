@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/io/detail/apply_steps.hpp>
 #include <raftkit/io/detail/known_thread.hpp>
 #include <raftkit/io/waker.hpp>
 #include <raftkit/port/completion_port.hpp>
@@ -96,6 +97,8 @@ public:
     bool is_abandoned() const noexcept { return abandoned_.load(std::memory_order_seq_cst); }
     /// Returns the thread of the drive::loop that reads this mailbox. Other drives do not set it.
     detail::known_thread& reader() noexcept { return reader_; }
+    /// Returns the steps that the node applies on other threads. Hosts use group_resources instead.
+    detail::apply_steps& steps() noexcept { return steps_; }
     bool take_nudge() noexcept {
         return nudged_.load(std::memory_order_relaxed) && nudged_.exchange(false);
     }
@@ -136,6 +139,7 @@ private:
     std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};
     std::atomic<bool> abandoned_{false};
     std::atomic<operation*> submitted_{nullptr};
+    detail::apply_steps steps_;
     detail::known_thread reader_;
     waker waker_;
     void (*on_wake_)(void*) noexcept = nullptr;

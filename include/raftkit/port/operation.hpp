@@ -30,7 +30,8 @@ struct operation {
         propose_once,
         propose_keyed,
         replace_member,
-        listen
+        listen,
+        exclusive_job  // A job that does not overlap with the state machine or a callback.
     };
 
     finish_fn finish = nullptr;

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/io/detail/apply_steps.hpp>
 #include <raftkit/io/watcher.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/hosting/hosted_node.hpp>
@@ -85,7 +86,7 @@ public:
     /// Starts to close `node`, which has `timeout` to transfer leadership and save a last snapshot.
     /// The largest duration selects the limit in the node's options. Thread-safe and idempotent.
     void stop(hosting::hosted_node& node, duration timeout) noexcept;
-    /// Waits until `node` has closed. Thread-safe. Returns at once on the event loop.
+    /// Waits until `node` has closed. Thread-safe. Returns at once in a callback.
     void join(const hosting::hosted_node& node) noexcept;
     /// Deletes the local replica of a closed group, including its snapshot files, and then calls
     /// the callback of `done` on an unspecified thread. Thread-safe. The callback receives the
@@ -109,10 +110,12 @@ public:
     /// Starts to close all groups in parallel, as stop(node, timeout) does, and then ends the loop.
     /// Thread-safe, and returns at once.
     void stop(duration timeout) noexcept;
-    /// Waits for the thread that start() created. Thread-safe. Returns at once on the event loop.
+    /// Waits for the thread that start() created. Thread-safe. Returns at once in a callback.
     void join() noexcept;
     /// Returns whether the caller is on the event loop.
     bool here() const noexcept;
+    /// For internal use: returns the steps that the groups apply on other threads. Thread-safe.
+    const detail::apply_steps& steps() const noexcept;
     /// Returns whether the host has stopped. Thread-safe.
     bool ended() const noexcept;
     /// Returns the error of the log or the poller that has stopped the host, if any. Thread-safe.

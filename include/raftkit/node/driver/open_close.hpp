@@ -37,7 +37,8 @@ result<void> driver<Parts>::open() {
     requests_.reads.outgoing.set_first_number(random.next());
     peers_.introduce(parts_.machine, random);
     prng per_node(random.next() ^ parts_.self.incarnation ^ parts_.self.self.value);
-    requests_.idempotent.start(per_node, detail::applies_in_poll(parts_.policies.apply_on));
+    apply_.open(parts_.policies.apply_on);
+    requests_.idempotent.start(per_node, apply_.stays_on_loop());
 
     const core::recovered& start = bootstrap_.state();
     const configuration& latest = start.members.empty() ? start.base.members : start.members.back();
@@ -163,11 +164,14 @@ void driver<Parts>::close(instant deadline) noexcept {
 
 template <class Parts>
 void driver<Parts>::advance_close() noexcept {
-    if (!shutdown_.advance(snapshots_.get()) || !apply_.is_idle() || !background_.idle()) return;
+    if (!shutdown_.advance(snapshots_.get()) || !background_.idle()) return apply_.cancel_drain();
+    if (apply_.stays_on_loop() && !apply_.is_idle()) return;
     if (snapshots_) snapshots_->release_quota();
     requests_.fail_proposals(errc::stopped, detail::node_errors.closed);
     requests_.fail_waiting();
     stop_core();
+    // The stopped core releases no more entries, so only completions and reads remain afterwards.
+    if (!apply_.drain()) return;
     drain_applier();
     parts_.queue.fail_waiting_reads({errc::stopped, 0, detail::node_errors.closed});
     report_to_host();

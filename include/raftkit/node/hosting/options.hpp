@@ -69,6 +69,9 @@ struct host_options {
     bool spread_leaders = true;
     /// Whether the heartbeats of idle groups travel in one message per peer.
     bool batches_heartbeats = true;
+    /// How many groups with node_options::apply_off_loop apply commands at the same time. 0 selects
+    /// the number of cores, but at least 2. Further threads stand in for those of slow commands.
+    u32 apply_threads = 0;
 
     /// Sets the id of this host, which must not be 0. It is the host's member id in every group.
     host_options& self(u64 id) noexcept;

@@ -117,6 +117,8 @@ public:
 
     /// Returns the mailbox that other threads and the nodes wake when the scheduler has work.
     mailbox& inbox() noexcept { return inbox_; }
+    /// Returns the objects that the groups share. Set their `apply_pool` before prepare().
+    group_resources& resources() noexcept { return resources_; }
     /// Returns the host's options, which never change. Thread-safe.
     const host_options& options() const noexcept { return options_; }
     shared_log& log() noexcept { return log_; }

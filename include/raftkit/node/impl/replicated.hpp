@@ -23,8 +23,8 @@ RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) 
 }
 
 RAFTKIT_INLINE bool host_base::on_loop() noexcept {
-    // A thread that has halted the event loop in exit() takes its place (exit_halt.hpp).
-    return (inbox->reader().may_be_current() || job_scope::is_exiting()) && calls->on_loop(*this);
+    // A job may be a step of the applier, or may have halted the loop in exit() (exit_halt.hpp).
+    return (inbox->reader().may_be_current() || job_scope::is_active()) && calls->on_loop(*this);
 }
 
 // Polls the status instead of submitting a request, so the limit holds even if the event loop is
@@ -85,7 +85,7 @@ RAFTKIT_INLINE error call_attempts::explain(error why) const noexcept {
     return why.code == errc::not_leader ? explain_first_start(why, host_->status()) : why;
 }
 
-RAFTKIT_INLINE members_call::members_call() noexcept : basic_call(kind::job) {}
+RAFTKIT_INLINE members_call::members_call() noexcept : basic_call(kind::exclusive_job) {}
 
 RAFTKIT_INLINE bool members_call::continues(error& why) noexcept {
     if (!why && attempts.host().members() == nullptr)
@@ -124,6 +124,11 @@ RAFTKIT_INLINE edit_member_call::edit_member_call(member_edit edit, node_id id,
 
 RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
     if (!why && what == kind::read) {
+        // A read may complete on an apply thread, but the configuration belongs to the event loop.
+        attempts.host().submit(*this, kind::exclusive_job);
+        return true;
+    }
+    if (!why && what == kind::exclusive_job) {
         host_base& host = attempts.host();
         const configuration& latest = *host.members();
         next = latest;

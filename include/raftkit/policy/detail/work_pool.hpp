@@ -1,11 +1,11 @@
 #pragma once
 // The threads behind hosting::shared_executor. Each Raft group has its own queue, whose jobs run in
-// order and one at a time. The queues take turns, and normally two jobs run at once. A job that
-// takes longer than `slow_after` stops counting against that limit, so blocked jobs cannot hold up
-// the other queues, however many there are.
+// order and one at a time. The queues take turns, and normally `concurrent_jobs` run at once. A job
+// that takes longer than `slow_after` stops counting against that limit, so blocked jobs do not
+// hold up the other queues.
 //
-// Invariant: while a queue waits for its turn, a thread is idle, unless the system could not start
-// one. The pool therefore never has more threads than it has had queues at one time.
+// Invariant: while a queue waits for its turn, a thread is idle, unless no more threads can be
+// started. The pool therefore never has more threads than it has had queues at one time.
 
 #include <atomic>
 #include <chrono>
@@ -24,12 +24,16 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+// The defaults are the limits of snapshot work.
+struct pool_limits {
+    std::size_t concurrent_jobs = 2;
+    duration slow_after = milliseconds(500);
+    std::size_t threads_max = ~std::size_t{0};
+};
+
 // All member functions are thread-safe.
 class work_pool {
 public:
-    static constexpr std::size_t concurrent_jobs = 2;
-    static constexpr duration slow_after = milliseconds(500);
-
     struct running_job {
         u64 queue = 0;
         instant began = never;
@@ -41,7 +45,7 @@ public:
         }
     };
 
-    work_pool() = default;
+    explicit work_pool(const pool_limits& limits = {}) : limits_(limits) {}
     work_pool(work_pool&&) = delete;
     ~work_pool() {
         wait_until_idle();
@@ -92,13 +96,15 @@ private:
 
     void wake_or_start_thread() noexcept {
         if (threads_.size() > running_.size()) return has_work_.notify_one();
+        if (threads_.size() >= limits_.threads_max) return;
         const auto body = [](void* self) noexcept { static_cast<work_pool*>(self)->work(); };
         if (!threads_.push_back(make_owned<thread>())->start(body, this)) threads_.pop_back();
     }
 
     duration time_until_next_turn() const noexcept {
-        if (running_.size() < concurrent_jobs) return {};
-        return running_[running_.size() - concurrent_jobs].began + slow_after - monotonic_now();
+        if (running_.size() < limits_.concurrent_jobs) return {};
+        return running_[running_.size() - limits_.concurrent_jobs].began + limits_.slow_after -
+               monotonic_now();
     }
 
     void work() noexcept {
@@ -133,6 +139,7 @@ private:
         job_finished_.notify_all();
     }
 
+    const pool_limits limits_;
     mutable std::mutex mutex_;
     std::condition_variable has_work_, job_finished_;
     // A queue exists only while it is in `waiting_` or in `running_`.

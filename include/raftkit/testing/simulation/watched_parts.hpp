@@ -131,10 +131,13 @@ struct watched_policies : Policies {
     static_assert(raftkit::detail::diagnose_policies<Policies>::checked);
 
     watched_policies(Policies&& users, member_state& of)
-        : Policies(std::move(users)), work_on(of.work), observer{&of} {}
+        : Policies(std::move(users)), work_on(of.work), observer{&of} {
+        if (of.in->options.node.apply_off_loop) apply_on = sim_apply_thread(of.work);
+        of.work->apply_max = of.work->job_max / 2;
+    }
     void connect_observer() noexcept { observer.users = &static_cast<Policies&>(*this).observer; }
 
-    inline_executor apply_on{};
+    sim_apply_thread apply_on{};
     sim_executor work_on;
     recording_observer<std::remove_reference_t<decltype(Policies::observer)>> observer;
 };

@@ -4,8 +4,8 @@
 //
 // Invariants: a watch receives increasing indexes, and every index is either reported as an entry
 // or covered by a call of `on_skipped`. Each leadership listener receives gains and losses
-// alternately, starting with a gain. Event loop only. A node that open() started also applies its
-// entries on that thread.
+// alternately, starting with a gain. The list belongs to the applier during a step, and to the
+// event loop otherwise. The loop may call term_led(), gain() and lose() at any time.
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/record.hpp>
@@ -46,8 +46,8 @@ public:
         remove_cancelled();
         all_.push_back(&added);
         has_watches_ |= added.on_entry != nullptr;
-        if (term_led_ && added.on_leadership != nullptr)
-            added.on_leadership(added, true, term_led_);
+        if (term_reported_ && added.on_leadership != nullptr)
+            added.on_leadership(added, true, term_reported_);
     }
     void remove_cancelled() noexcept {
         has_watches_ = false;
@@ -93,12 +93,22 @@ public:
         }
     }
 
-    /// Returns the term of the leadership that was last reported as gained, or 0 if it was lost.
+    /// Returns the term of the leadership that was last gained, or 0 if it was lost.
     term_t term_led() const noexcept { return term_led_; }
-    void gain(term_t term) noexcept { report_leadership(true, term_led_ = term); }
-    void lose() noexcept {
-        if (term_led_) report_leadership(false, term_led_);
-        term_led_ = {};
+    void gain(term_t term) noexcept {
+        term_led_ = term;
+        if (!holds_leadership_) release_leadership();
+    }
+    void lose() noexcept { gain({}); }
+    /// Postpones the reports of gain() and lose(), because a step starts on another thread.
+    void hold_leadership() noexcept { holds_leadership_ = true; }
+    /// Reports how the leadership differs from the last report.
+    void release_leadership() noexcept {
+        holds_leadership_ = false;
+        if (term_reported_ == term_led_) return;
+        if (term_reported_) report_leadership(false, term_reported_);
+        term_reported_ = term_led_;
+        if (term_reported_) report_leadership(true, term_reported_);
     }
 
     void report_stop(error cause) noexcept {
@@ -118,9 +128,9 @@ private:
 
     lean_vector<listener*> all_;
     operation* stop_listeners_ = nullptr;
-    bool has_watches_ = false;
+    bool has_watches_ = false, holds_leadership_ = false;
     log_id recovered_;
-    term_t term_led_;
+    term_t term_led_, term_reported_;
 };
 
 }  // namespace detail

@@ -33,7 +33,7 @@ struct host_calls {
 struct host_base {
     // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
     void submit(operation& request, operation::kind kind) noexcept;
-    // Returns true if the caller runs on the node's event loop. Thread-safe.
+    // Returns true if the caller runs on the event loop or an apply thread of it. Thread-safe.
     bool on_loop() noexcept;
     // If the node has been outdated for `tolerance`, waits for a limited time until it has caught
     // up with a leader. Thread-safe.

@@ -41,7 +41,7 @@ class request_router {
 
 public:
     request_router(node_state& state, machine_type& machine, typename Types::applier& applier,
-                   const typename Types::scheduler& apply, typename Types::admission& admission,
+                   typename Types::scheduler& apply, typename Types::admission& admission,
                    peers_type& peers, typename Types::duties& duties,
                    const owned<typename Types::snapshots>& snapshots,
                    typename Types::notify notify) noexcept
@@ -74,19 +74,20 @@ public:
         });
         unlink_each(*oldest_first, [this](operation& request) {
             if (request.what == operation::kind::job) return request.finish(request, {}, {});
-            if (request.what == operation::kind::listen) {
-                state_.listeners.add(static_cast<listener&>(request));
-                return applier_.update_watches();
-            }
+            if (request.what == operation::kind::listen ||
+                request.what == operation::kind::exclusive_job)
+                return run_between_steps(request);
             ++state_.operations;
             route(request);
         });
         return true;
     }
 
-    /// Begins operations that were postponed. They are already counted in `state_.operations`.
-    void resume(const lean_vector<operation*>& waited) noexcept {
-        for (operation* request : waited) route(*request);
+    /// Begins the operations that have waited for a step of the applier on another thread.
+    void on_step_completed() noexcept {
+        for (operation* request : between_steps_) run_between_steps(*request);
+        between_steps_.clear();
+        for (operation* request : waiting.take_put_off()) route(*request);
     }
 
     /// Completes the operations that waited for the entries that have now been applied.
@@ -156,6 +157,13 @@ private:
             command.valid() ? proposals.propose_bytes(command.bytes(), *request) : route(*request);
     }
 
+    void run_between_steps(operation& request) noexcept {
+        if (apply_.is_running()) return void(between_steps_.push_back(&request));
+        if (request.what != operation::kind::listen) return request.finish(request, {}, {});
+        state_.listeners.add(static_cast<listener&>(request));
+        apply_.on_watch_added();
+    }
+
     void route(operation& request) noexcept {
         using enum operation::kind;
         RAFTKIT_ASSERT(state_.operations > 0);
@@ -168,6 +176,7 @@ private:
             return proposals.reject(request, why, 0);
         switch (request.what) {
             case job:
+            case exclusive_job:
             case listen:
             case propose: return;
             case propose_once:
@@ -221,9 +230,10 @@ private:
 
     node_state& state_;
     typename Types::applier& applier_;
-    const typename Types::scheduler& apply_;
+    typename Types::scheduler& apply_;
     typename Types::duties& duties_;
     const owned<typename Types::snapshots>& snapshots_;
+    lean_vector<operation*> between_steps_;
 };
 
 }  // namespace detail

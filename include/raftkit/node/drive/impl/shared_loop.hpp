@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
@@ -39,7 +40,9 @@ public:
                            : hosting::make_router(options,
                                                   tcp_transport(hosting::tcp_options_of(options)))),
           scheduler_(host_options(options).observe(monitor_), *log_, *network_, scheduler_limits()),
-          quota_(options.quota) {}
+          quota_(options.quota) {
+        scheduler_.resources().apply_pool = apply_pool_.get();
+    }
     // A removal that is still deleting files uses the other members.
     ~impl() { workers_->wait_until_idle(); }
 
@@ -136,6 +139,15 @@ private:
         // Stopping or destroying a group's handle must not block forever on a full disk.
         options.drain_time_max = seconds(10);
         return options;
+    }
+
+    // Extra threads stand in for those that slow commands occupy. Their number is limited, because
+    // commands that are slow for lack of CPU time would otherwise starve the event loop.
+    static detail::pool_limits apply_limits(const host_options& options) noexcept {
+        const std::size_t threads = options.apply_threads != 0
+                                        ? options.apply_threads
+                                        : std::max(std::thread::hardware_concurrency(), 2U);
+        return {threads, milliseconds(100), threads * 8};
     }
 
     error open_poller() {
@@ -244,6 +256,8 @@ private:
     std::mutex joining_;
     thread thread_;
     std::unique_ptr<detail::work_pool, detail::work_pool::release> workers_{new detail::work_pool};
+    std::unique_ptr<detail::work_pool, detail::work_pool::release> apply_pool_{
+        new detail::work_pool(apply_limits(scheduler_.options()))};
     detail::free_space_probe free_space_{
         detail::anchored_path<posix_files>(scheduler_.options().directory), monitor_,
         executor_of(0)};
@@ -293,7 +307,7 @@ RAFTKIT_INLINE void shared_loop::stop(hosting::hosted_node& node, duration timeo
     hosting::scheduler::close(node, timeout);
 }
 RAFTKIT_INLINE void shared_loop::join(const hosting::hosted_node& node) noexcept {
-    if (here()) return;
+    if (here() || steps().include_caller()) return;
     std::unique_lock hold(impl_->mutex_);
     impl_->group_closed_.wait(hold, [&] { return node.closed(); });
 }
@@ -321,11 +335,14 @@ RAFTKIT_INLINE void shared_loop::stop(duration timeout) noexcept {
     impl_->scheduler_.stop(timeout);
 }
 RAFTKIT_INLINE void shared_loop::join() noexcept {
-    if (here()) return;
+    if (here() || steps().include_caller()) return;
     const std::lock_guard hold(impl_->joining_);
     impl_->thread_.join();
 }
 RAFTKIT_INLINE bool shared_loop::here() const noexcept { return impl::running_here == impl_.get(); }
+RAFTKIT_INLINE const detail::apply_steps& shared_loop::steps() const noexcept {
+    return impl_->scheduler_.resources().steps;
+}
 RAFTKIT_INLINE bool shared_loop::ended() const noexcept { return impl_->scheduler_.stopped(); }
 RAFTKIT_INLINE error shared_loop::failure() const noexcept { return impl_->scheduler_.failure(); }
 

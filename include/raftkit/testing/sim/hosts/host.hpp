@@ -122,6 +122,7 @@ public:
     void add_replica(u64 group, Replica& replica) { replicas_[group] = &replica; }
     /// Returns a new queue for snapshot jobs. As on a real host, each group has its own.
     sim_executor make_executor() const { return sim_executor(workshop_); }
+    sim_apply_thread make_apply_thread() const { return sim_apply_thread(workshop_); }
     void count_poll() noexcept { ++polls_; }
     /// Calls `task` after `delay`, unless the host has crashed or stopped by then.
     template <class Task>
@@ -239,7 +240,7 @@ void basic_sim_host<Replica>::make_workshop() {
     workshop_->time = &in_->time;
     workshop_->group = task_group();
     workshop_->dice = prng(dice_.next());
-    workshop_->commit_max = workshop_->job_max =
+    workshop_->commit_max = workshop_->job_max = workshop_->apply_max =
         in_->faults ? in_->plan.common.disk_max : microseconds(500);
     workshop_->who = this;
     workshop_->durable = [](void*, const persisted&) {};  // The checkers hear it from each group.

@@ -100,7 +100,7 @@ void basic_sim_host<Replica>::end_faults() {
     if (up() && disk_.crashed()) kill(death::process, for_good);
     if (!up() && !broken_) start();
     if (!up()) return;
-    workshop_->commit_max = workshop_->job_max = microseconds(500);
+    workshop_->commit_max = workshop_->job_max = workshop_->apply_max = microseconds(500);
     slow_disk({}, {});
     hang_disk({});
     set_clock(0);

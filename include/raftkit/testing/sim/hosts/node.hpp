@@ -16,7 +16,7 @@ class sim_replica;
 
 struct hosted_sim_policies : sim_policies {
     snapshot_quota quota;
-    gated_executor<inline_executor> apply_on;
+    gated_executor<sim_apply_thread> apply_on;
     gated_executor<sim_executor> work_on;
 };
 

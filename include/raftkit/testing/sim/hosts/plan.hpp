@@ -297,6 +297,9 @@ inline hosts_plan draw_hosts_plan(u64 seed) {
     if (made.common.voters > 1 && (contact == 0 || made.contact_during_faults))
         made.contact =
             one_of(dice, {unrelated_contact::leftover_directory, unrelated_contact::wrong_address});
+    const bool has_apply_pool = dice.below(3) == 0;
+    for (group_plan& each : made.groups)
+        each.has_apply_thread |= has_apply_pool && dice.below(4) != 0;
     return made;
 }
 

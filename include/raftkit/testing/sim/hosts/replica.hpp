@@ -128,7 +128,7 @@ private:
     duration closed_for_;
     std::optional<renewal> renewal_;
     removal removal_;
-    job_gate<inline_executor> apply_gate_;
+    job_gate<sim_apply_thread> apply_gate_;
     job_gate<sim_executor> snapshot_gate_;
     std::unique_ptr<hosting::hosted_node> handle_;  // Outlives the node and a crashed scheduler.
 };
@@ -169,6 +169,7 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
         }};
     sim_host::process& host = host_->running();
     host.resources = options_.resources;
+    apply_gate_.reset(host_->make_apply_thread());
     snapshot_gate_.reset(host_->make_executor());
     node_ = std::make_unique<hosted_sim_node>(
         options_, observed_group_log(witness_, host.log.log_of(plan_->id)),
@@ -237,6 +238,10 @@ inline instant sim_replica::poll(instant now) noexcept {
     for (const kept_note& note : witness_->notes_leaving) trace_sent(note.mail);
     witness_->leaving.clear();
     witness_->notes_leaving.clear();
+    if (witness_->failed && plan_->has_apply_thread) {
+        const node_status last = node_->status();
+        in_->check.applies_in_background(id_, std::min(last.commit, last.stable));
+    }
     if (witness_->failed) in_->check.failed(id_);
     if (leads() && id_ == plan_->witness) RAFTKIT_MARK(hosts_witness_led);
     host_->run().collect(*in_);
