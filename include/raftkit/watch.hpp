@@ -4,8 +4,8 @@
 //   auto applied = node->watch([](const watch::event<words>& e) { std::cout << e.command; });
 //   auto leading = node->on_leadership([](watch::leadership now) { std::cout << now.term.value; });
 //
-// All callbacks of a node run on its event loop, one at a time and in the order of their events.
-// They may submit commands without waiting, but must not block or throw. See
+// All callbacks of a node run on its event loop or its apply thread, one at a time and in the order
+// of their events. They may submit commands without waiting, but must not block or throw. See
 // docs/guides/services.md.
 
 #include <atomic>

@@ -24,8 +24,8 @@ RAFTKIT_NAMESPACE_BEGIN
 /// not copied.
 ///
 /// All member functions are thread-safe, but moving or destroying the handle must not overlap with
-/// another call. Callbacks run on the node's event loop. A blocking function that a callback calls
-/// fails with `invalid_option`.
+/// another call. Callbacks run one at a time on the node's event loop, or on its apply thread with
+/// `apply_off_loop`. A blocking function that a callback calls fails with `invalid_option`.
 ///
 /// Commands, reads and membership calls have two more forms, which do not block and may be called
 /// on the event loop. Both copy their arguments, and have the results of the blocking form.
