@@ -67,7 +67,7 @@ def member_checks(component: str, members: Members) -> list[str]:
              f"static_assert({CONCEPTS[component].format(component)});"]
     lines += [f"static_assert({concept}<{component}>);" for _, concept in required if concept]
     for signature, concept in optional:
-        concept = concept or INTERNAL[signature.split(" = ")[0].split()[-1]]
+        concept = concept or INTERNAL[re.split(r" = |\(", signature)[0].split()[-1]]
         lines.append(f"static_assert({concept}<{full}> && !{concept}<{component}>);")
     if component in LISTS:
         known = f"detail::optional_in_{LISTS[component]}::all{{}}"
