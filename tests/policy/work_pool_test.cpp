@@ -58,7 +58,7 @@ TEST_CASE("a third job starts once two jobs are slow, unless it shares a queue w
     pool.run(1, jobs[2]);
     pool.run(3, jobs[3]);
     CHECK(eventually([&] { return jobs[3].has_begun.load(); }));
-    CHECK(monotonic_now() - start >= raftkit::detail::pool_limits{}.slow_after);
+    CHECK(monotonic_now() - start >= raftkit::detail::pool_sizing{}.slow_after);
     CHECK_FALSE(jobs[2].has_begun);
     CHECK(pool.oldest_job().queue == 1);
     for (blocking_job& job : jobs) {

@@ -25,7 +25,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // The defaults are the limits of snapshot work.
-struct pool_limits {
+struct pool_sizing {
     std::size_t concurrent_jobs = 2;
     duration slow_after = milliseconds(500);
     std::size_t threads_max = ~std::size_t{0};
@@ -45,7 +45,7 @@ public:
         }
     };
 
-    explicit work_pool(const pool_limits& limits = {}) : limits_(limits) {}
+    explicit work_pool(const pool_sizing& limits = {}) : limits_(limits) {}
     work_pool(work_pool&&) = delete;
     ~work_pool() {
         wait_until_idle();
@@ -139,7 +139,7 @@ private:
         job_finished_.notify_all();
     }
 
-    const pool_limits limits_;
+    const pool_sizing limits_;
     mutable std::mutex mutex_;
     std::condition_variable has_work_, job_finished_;
     // A queue exists only while it is in `waiting_` or in `running_`.

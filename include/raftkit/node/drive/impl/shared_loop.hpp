@@ -143,7 +143,7 @@ private:
 
     // Extra threads stand in for those that slow commands occupy. Their number is limited, because
     // commands that are slow for lack of CPU time would otherwise starve the event loop.
-    static detail::pool_limits apply_limits(const host_options& options) noexcept {
+    static detail::pool_sizing apply_limits(const host_options& options) noexcept {
         const std::size_t threads = options.apply_threads != 0
                                         ? options.apply_threads
                                         : std::max(std::thread::hardware_concurrency(), 2U);
