@@ -46,6 +46,21 @@ std::string read_text(posix_files& files, posix_file& file, u64 offset, std::siz
 
 }  // namespace
 
+TEST_CASE("allocated blocks take disk space and read as zeros") {
+    scratch directory;
+    posix_files files;
+    auto file = files.open(directory / "a", fresh);
+    REQUIRE(file);
+    if (!files.allocate_blocks(*file, 1U << 20)) {
+        CHECK_FALSE(files.suits_direct_writes(directory.path));  // ext4 and XFS can allocate.
+        return;
+    }
+    struct stat seen {};
+    REQUIRE(::fstat(file->fd(), &seen) == 0);
+    CHECK(seen.st_blocks >= 2048);
+    CHECK(read_text(files, *file, 500'000, 8) == std::string(8, '\0'));
+}
+
 TEST_CASE("what was written is read back, short only at the end of the file") {
     scratch directory;
     posix_files files;

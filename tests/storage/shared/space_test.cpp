@@ -251,4 +251,27 @@ TEST_CASE_FIXTURE(finite_host,
     check_writes_continue(segment_bytes);
 }
 
+TEST_CASE("a growing shared log writes the entries of large commits once") {
+    constexpr u32 entry_bytes = 60'000;
+    sim_disk disk(1);
+    wal_options files = small_segments();
+    files.segment_bytes = 512U << 10;
+    files.spare_segments = wal_options().spare_segments;
+    test_host host(disk, {}, files);
+    REQUIRE(host.open());
+    test_group group(host, 1);
+    REQUIRE(group.open());
+    for (u64 index = 1; index <= 60; ++index) {
+        disk.keep_trace(index > 20);
+        group.append(index, 1, 1, 7, entry_bytes);
+        for (int step = 0; step < 4; ++step) host.pass(milliseconds(5));
+        REQUIRE(group.is_acknowledged());
+    }
+    u64 written = 0;
+    for (const auto& each : disk.trace())
+        written += each.call == testing::disk_call::write ? each.bytes : 0;
+    CHECK(written > 40 * entry_bytes);
+    CHECK(written < 44 * entry_bytes);
+}
+
 }  // namespace shared_log_space_test

@@ -157,6 +157,14 @@ const std::vector<script>& scripts() {
          1,
          2,
          true},
+        // The spares run out, and the log allocates its next segments.
+        {"streaming",
+         {append(1, 1, 1, 8200), append(2, 1, 1, 8200), append(3, 1, 1, 8200),
+          append(4, 1, 1, 8200), vote(2, 1), append(5, 2, 1, 8200), compact(4, 1),
+          append(6, 2, 1, 8200)},
+         1,
+         1,
+         true},
         {"closed with a placeholder", {append(1, 1, 2, 2000), append(3, 1, 1, 1100)}, 1, 2, true},
     };
     return all;

@@ -320,10 +320,20 @@ void wal_engine<Files, Clock>::note_written(u64 offset, instant now) noexcept {
     marks_.on_frame_written(now);
     const u64 end = writer_.end().offset;
     pace_.wrote(end - offset, now);
+    writer_.set_streaming(pace_.streaming(now) && options_->background_rotation &&
+                          options_->spare_segments > 1 && !copies_on_write_);
+    if (now >= renew_recycling_at_ && pace_.busy(now)) keep_recycling(now);
     const wal_disk::segment_header& current = writer_.segment();
     const bool ends_soon = end + pace_.lead_bytes() + wal_disk::page_bytes >= current.bytes;
     if (ends_soon && works_in_background(now) && !writer_.has_holes() && successor_.want(current))
-        spares_.keep_recycling();
+        keep_recycling(now);
+}
+
+// Recycling starts with a rotation, and continues for as long as the log is busy.
+template <files Files, class Clock>
+void wal_engine<Files, Clock>::keep_recycling(instant now) noexcept {
+    spares_.keep_recycling(writer_.is_streaming());
+    renew_recycling_at_ = now + seconds(1);
 }
 
 // Not where room is short or can't be held: there a compaction's room must be free at once.
@@ -343,12 +353,11 @@ bool wal_engine<Files, Clock>::begins_segment(u64 frame_bytes) noexcept {
     return !free || *free >= wanted + (draft_.has_entries() ? kept_bytes() : 0);
 }
 
-// Commits into a segment that was not zero-filled in advance are slower and cannot use direct
-// writes. Once the log has used up the part that it filled itself, it continues in a spare, unless
-// that spare is the reserve.
+// Commits into a segment that was not zero-filled in advance are slower. Once the log has used up
+// the part that it filled itself, it continues in a spare, unless that spare is the reserve.
 template <files Files, class Clock>
 bool wal_engine<Files, Clock>::should_leave_sparse_segment(u64 frame_bytes) const noexcept {
-    return writer_.has_holes() && frame_bytes > writer_.room_allocated() &&
+    return writer_.needs_zeros(frame_bytes) &&
            writer_.end().offset >= wal_disk::zero_ahead_bytes / 2 && spares_.ready() > 1;
 }
 
@@ -387,8 +396,10 @@ result<void> wal_engine<Files, Clock>::rotate(u64 frame_bytes) noexcept {
     checkpoint.hard.commit_hint = std::min(hard_.commit_hint, last_.index);
     checkpoint.base = base_;
     checkpoint.last = last_;
-    if (options_->background_rotation && pace_.busy(clock_.now())) spares_.keep_recycling();
-    if (!writer_.has_holes()) places_.note_filled(writer_.segment().seq);
+    if (options_->background_rotation && pace_.busy(clock_.now())) keep_recycling(clock_.now());
+    // An allocated segment that is left early is not reused, because much of it was never written.
+    if (!writer_.has_holes() || (writer_.is_allocated() && !writer_.fits(frame_bytes)))
+        places_.note_filled(writer_.segment().seq);
     if (auto done = writer_.rotate(checkpoint, frame_bytes); !done) return done;
     const wal_disk::segment_header& now = writer_.segment();
     if (now.bytes > options_->segment_bytes) RAFTKIT_MARK(wal_frame_oversize);

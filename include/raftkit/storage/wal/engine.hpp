@@ -162,6 +162,7 @@ private:
     result<void> rotate(u64 frame_bytes) noexcept;
     result<void> write_draft() noexcept;
     void note_written(u64 offset, instant now) noexcept;
+    void keep_recycling(instant now) noexcept;
     bool works_in_background(instant now) const noexcept;
     u32 spares_held() const noexcept {
         return spares_.ready() + (successor_.holds_spare() ? 1 : 0);
@@ -212,6 +213,7 @@ private:
     std::optional<fence_mark> fence_;
     std::array<std::byte, record_bytes(wal_disk::fence_payload_bytes)> own_fence_{};
     wal_disk::write_pace pace_;
+    instant renew_recycling_at_ = never;
     ticket accepted_, durable_;
     error failed_;
     // The position in `working_` from which an interrupted commit resumes.

@@ -38,6 +38,7 @@ struct segment_file {
     file_name name;
     bool direct = false;
     u64 cached = 0;  // for a buffered file: the pages below this offset are in the page cache
+    bool allocated = false;  // The file was given all its blocks without being zero-filled.
 };
 
 template <files Files>
@@ -210,7 +211,7 @@ result<void> page_writer<Files>::fall_back_to_buffered(file& of, const error& wh
     direct_ = false;
     auto reopened = open(of.name, false);
     if (!reopened) return reopened.why();
-    of = file{std::move(*reopened), of.name};
+    of = file{.handle = std::move(*reopened), .name = of.name, .allocated = of.allocated};
     return {};
 }
 

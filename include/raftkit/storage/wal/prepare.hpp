@@ -29,17 +29,19 @@ inline constexpr u64 shrink_step_bytes = 1u << 20;
 inline constexpr u64 fill_bytes_per_second = 25'000'000;           // beside a working log
 inline constexpr u64 fill_bytes_per_second_starved = 100'000'000;  // when no spare is left
 inline constexpr duration shrink_interval = milliseconds(4);
-// A busy log gets its segments back from compactions: for so long after its last rotation it keeps
-// up to so many spares more than it was asked to, and fills none while it has two.
+// A busy log reuses the segments that compactions free. It keeps them as extra spares until
+// `recycling_lasts` after the last call of keep_recycling().
 inline constexpr duration recycling_lasts = seconds(3);
-inline constexpr u32 recycled_extra_max = 8;
+inline constexpr u32 recycled_extra_max = 64;
+// With less free space than this, the log takes no more of it than `spare_segments` requires.
+inline constexpr u32 ample_free_segments = 32;
 
 // step() belongs to one thread at a time; everything else may run beside it on another.
 template <files Files>
 class segment_preparer {
 public:
     segment_preparer(Files files, const wal_options& options) : files_(files), options_(&options) {
-        ready_.reserve(16);
+        ready_.reserve(16 + recycled_extra_max);
         surplus_.reserve(64);
     }
     segment_preparer(segment_preparer&&) = delete;
@@ -67,16 +69,16 @@ public:
     // that the caller can use the space.
     void release_spares(u32 kept) noexcept {
         const std::lock_guard hold(guard_);
-        for (; ready_.size() > kept; ready_.pop_back()) {
-            surplus_.push_back({ready_.back(), file_kind::spare});
-            resting_ = false;
-            released_ = true;
-        }
-        ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
+        if (ready_.size() <= kept) return;
+        discard_spares_above(kept);
+        resting_ = false;
+        released_ = true;
     }
-    // The log is busy, and about to take a spare.
-    void keep_recycling() noexcept {
+    // Reports that the log is busy. A busy log needs only two spares to be filled. A streaming log
+    // allocates its segments itself, and needs only the reserve.
+    void keep_recycling(bool streaming = false) noexcept {
         const std::lock_guard hold(guard_);
+        filled_min_ = streaming ? 1 : 2;
         recycling_ = renewed_ = options_->spare_segments > 1;
         resting_ = false;
     }
@@ -112,7 +114,7 @@ private:
     };
 
     bool lacks_spare() const noexcept {
-        if (recycling_) return ready_.size() < 2;  // a file that was begun waits
+        if (recycling_) return ready_.size() < filled_min_;  // a file that was begun waits
         return filling_number_ != 0 || ready_.size() < options_->spare_segments;
     }
     instant end_of_recycling(instant now) noexcept;
@@ -128,6 +130,11 @@ private:
         if (ready_.size() >= options_->spare_segments) note_refusal(false);
         ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
     }
+    void discard_spares_above(u64 kept) noexcept {
+        for (; ready_.size() > kept; ready_.pop_back())
+            surplus_.push_back({ready_.back(), file_kind::spare});
+        ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
+    }
     void note_refusal(bool now) noexcept { refused_.store(now, std::memory_order_relaxed); }
     duration pace() const noexcept {
         const u64 rate = ready() == 0 ? fill_bytes_per_second_starved : fill_bytes_per_second;
@@ -140,6 +147,7 @@ private:
     std::vector<u64> ready_;
     detail::lean_vector<doomed> surplus_;
     u64 next_ = 1;
+    u32 filled_min_ = 2;  // While recycling, no spare is filled if this many are ready.
     bool recycling_ = false, renewed_ = false, released_ = false;
     bool resting_ = false;  // a fill has failed, and nothing has changed since
     std::atomic<u32> ready_count_{0};
@@ -208,7 +216,8 @@ instant segment_preparer<Files>::step(instant now) noexcept {
     return earliest(recycling_ends, fill_or_shrink(now));
 }
 
-// It ends early where the extra spares would be much of what is free: a snapshot needs the room.
+// Snapshots need free space, so the extra spares are limited to a quarter of it, and recycling ends
+// early if it is scarce.
 template <files Files>
 instant segment_preparer<Files>::end_of_recycling(instant now) noexcept {
     std::unique_lock hold(guard_);
@@ -216,20 +225,19 @@ instant segment_preparer<Files>::end_of_recycling(instant now) noexcept {
     if (std::exchange(renewed_, false)) {
         hold.unlock();
         const auto free = files_.free_bytes(options_->directory);
-        const bool tight = free && *free < 4 * recycled_extra_max * options_->segment_bytes;
-        recycling_until_ = tight ? now : now + recycling_lasts;
+        const u64 segments = free ? *free / options_->segment_bytes : ample_free_segments;
+        recycling_until_ = segments < ample_free_segments ? now : now + recycling_lasts;
         hold.lock();
+        discard_spares_above(options_->spare_segments + segments / 4);
     }
     if (now < recycling_until_) return recycling_until_;
     if (renewed_) return now;
     recycling_ = false;
-    for (; ready_.size() > options_->spare_segments; ready_.pop_back())
-        surplus_.push_back({ready_.back(), file_kind::spare});
+    discard_spares_above(options_->spare_segments);
     if (filling_number_ != 0 && ready_.size() == options_->spare_segments) {
         surplus_.push_back({std::exchange(filling_number_, 0), file_kind::unfinished});
         filling_file_ = handle{};
     }
-    ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
     return never;
 }
 

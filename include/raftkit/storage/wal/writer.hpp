@@ -14,11 +14,17 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace marks {
 RAFTKIT_DECLARE_MARK(wal_rotated_sealed_early);
 RAFTKIT_DECLARE_MARK(wal_rotated_named_early);  // but not sealed
+RAFTKIT_DECLARE_MARK(wal_rotated_allocated);
 }  // namespace marks
 
 namespace wal_disk {
 
 inline constexpr u64 zero_ahead_bytes = 1u << 20;  // in a segment that was not filled before
+
+template <class Files>
+concept allocates_blocks = requires(Files& files, typename Files::handle& file, u64 bytes) {
+    { files.allocate_blocks(file, bytes) } -> std::same_as<bool>;
+};
 
 template <files Files>
 class segment_writer {
@@ -53,6 +59,9 @@ public:
     /// durable after the next sync at the latest. Requires all_durable(). If an earlier call failed
     /// after naming the segment, this call completes that rotation and ignores its arguments.
     result<void> rotate(const segment_header& checkpoint, u64 frame_bytes) noexcept;
+    /// While `on`, new segments are allocated instead of zero-filled, if the disk allows it.
+    void set_streaming(bool on) noexcept { streaming_ = on && allocates_blocks<Files>; }
+    bool is_streaming() const noexcept { return streaming_; }
     // A rotation waits in the middle: rotate() ends it.
     bool next_is_named() const noexcept { return next_named_; }
     // Fills holes before a frame of this size would meet them. Requires: fits.
@@ -97,15 +106,23 @@ public:
     const segment_header& segment() const noexcept { return header_; }
     const chain_place& end() const noexcept { return at_; }
     bool has_holes() const noexcept { return zeroed_ < header_.bytes; }
+    bool is_allocated() const noexcept { return file_.allocated; }
+    bool needs_zeros(u64 frame_bytes) const noexcept {
+        return has_holes() && !skips_zeros() && frame_bytes > room_below(zeroed_);
+    }
     bool all_durable() const noexcept { return durable_ == at_.number && !unsynced_page_; }
     bool writes_directly() const noexcept { return file_.direct; }
     // Bytes of frames that fit without asking the file system for blocks.
     u64 room_allocated() const noexcept {
-        const u64 used = at_.offset + footer_bytes() + frame_header_bytes;
-        return zeroed_ > used && !next_named_ ? zeroed_ - used : 0;
+        return room_below(file_.allocated ? header_.bytes : zeroed_);
     }
 
 private:
+    u64 room_below(u64 end) const noexcept {
+        const u64 used = at_.offset + footer_bytes() + frame_header_bytes;
+        return end > used && !next_named_ ? end - used : 0;
+    }
+    bool skips_zeros() const noexcept { return streaming_ && file_.allocated; }
     result<void> spoil(const result<void>& failed) noexcept {
         spoilt_ = !detail::lacks_descriptor(failed.why());
         return failed;
@@ -121,6 +138,7 @@ private:
     result<void> write_note(frame_kind kind, const hard_state& hard, log_id last) noexcept;
     result<void> zero_ahead(u64 end) noexcept;
     result<u64> make_file(u64 bytes) noexcept;
+    u64 make_allocated_file() noexcept;
     result<void> name_next(u64 number, bool taken, segment_header next) noexcept;
     result<void> write_next(bool taken) noexcept;
     result<void> put_next_header() noexcept;
@@ -141,9 +159,10 @@ private:
     bool copy_stands_ = false;    // of this segment's placeholder, in its last page
     bool unsynced_page_ = false;  // an early seal, or this segment's header
     bool spoilt_ = false;
+    bool streaming_ = false;
     chain_place at_;
     u64 durable_ = 0;  // the highest frame that is known to be on disk
-    u64 zeroed_ = 0;   // the file has no holes below this
+    u64 zeroed_ = 0;   // Zero-filling continues here. The file has no holes below this offset.
     instant next_deletion_check_;
     std::string path_, other_path_;
     std::array<std::byte, frame_header_bytes> frame_bytes_{};
@@ -193,6 +212,24 @@ result<u64> segment_writer<Files>::make_file(u64 bytes) noexcept {
     return number;
 }
 
+// Creates a file whose blocks are reserved but not written, and returns its number. Returns 0 if
+// that fails or free space is scarce, and the rotation then uses a zero-filled file.
+template <files Files>
+u64 segment_writer<Files>::make_allocated_file() noexcept {
+    if constexpr (allocates_blocks<Files>) {
+        const u64 bytes = options_->segment_bytes;
+        const auto free = files_.free_bytes(options_->directory);
+        if (!free || *free / bytes < ample_free_segments) return 0;
+        const auto number = make_file(bytes);
+        if (!number) return 0;
+        next_file_.allocated = files_.allocate_blocks(next_file_.handle, bytes);
+        if (next_file_.allocated) return *number;
+        next_file_ = {};
+        spares_->retire(*number, file_kind::unfinished);
+    }
+    return 0;
+}
+
 // Header, sync, name, directory: in this order, so that a wal- file always has a good header. A
 // file that does not get so far for now goes back to where it came from.
 template <files Files>
@@ -218,9 +255,11 @@ result<void> segment_writer<Files>::name_next(u64 number, bool taken,
 
 template <files Files>
 result<void> segment_writer<Files>::write_next(bool taken) noexcept {
-    if (taken) {
+    if (taken || next_file_.allocated) {
+        next_file_.handle = {};  // A rotation must not need a second file descriptor.
         auto opened = pages_.open_filled(next_file_.name);
         if (!opened) return opened.why();
+        opened->allocated = !taken;
         next_file_ = std::move(*opened);
     }
     if (auto done = put_next_header(); !done) return done;
@@ -300,6 +339,13 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
         return enter_next();
     }
     const bool oversize = frame_bytes > frame_room(next.bytes) + frame_header_bytes;
+    if (streaming_ && !oversize && spares_->ready() <= 1) {  // The last spare is the reserve.
+        if (const u64 allocated = make_allocated_file(); allocated != 0) {
+            RAFTKIT_MARK(wal_rotated_allocated);
+            const result<void> done = name_next(allocated, false, next);
+            return done ? enter_next() : done;
+        }
+    }
     u64 number = oversize ? 0 : spares_->take();
     const bool taken = number != 0;
     if (!taken) {
@@ -349,6 +395,7 @@ result<void> segment_writer<Files>::seal_early(u64 frame_bytes) noexcept {
 template <files Files>
 result<void> segment_writer<Files>::zero_ahead(u64 end) noexcept {
     end = std::min(round_up(end + segment_footer_bytes, page_bytes), header_.bytes);
+    if (skips_zeros()) zeroed_ = std::max(zeroed_, end);
     if (header_.filled || end <= zeroed_) return {};
     const u64 wanted = std::min(end + zero_ahead_bytes, header_.bytes);
     while (zeroed_ < wanted) {
