@@ -60,6 +60,8 @@ BENCHES = (
           (EACH.strip(),),
           ("--seconds 0.05 --warm-up 0.05 --in-flight 16 --busy-groups 3 --idle-groups 20 --restart-groups 5 "
            "--restart-entries 50 --segment-mib 1 --no-balancing" + ONCE,)),
+    Bench("apply_pool", "Hosts that apply commands on a pool of threads, compared with applying on the event loop.",
+          (EACH.strip(),), ("--groups 3 --slow-ms 20 --seconds 0.02" + ONCE,)),
     Bench("wal_bench", "A group commit of the log, beside one write and one fdatasync into a zero-filled file.",
           ("--benchmark_repetitions={rounds} --benchmark_min_time=0.15" + HERE,),
           (BRIEFLY + " --segment-mib 2" + HERE,), packages=GOOGLE),
