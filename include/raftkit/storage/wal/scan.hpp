@@ -4,6 +4,7 @@
 // torn tail is told from damage. Everything here is given bytes that may be anything.
 
 #include <algorithm>
+#include <span>
 #include <vector>
 
 #include <raftkit/io/files.hpp>
@@ -27,26 +28,33 @@ public:
         bytes = std::min(bytes, size_ - offset);
         if (offset < start_ || offset + bytes > start_ + held_) {
             const u64 wanted = std::min(std::max(bytes, read_bytes), size_ - offset);
-            if (buffer_.size() < wanted) buffer_.resize(wanted);
+            if (memory().size() < wanted) buffer_.resize(wanted / sizeof(cache_line) + 1);
             held_ = 0;
             start_ = offset;
-            auto read = files_->read_at(*file_, offset, mutable_byte_span(buffer_).first(wanted));
+            auto read = files_->read_at(*file_, offset, memory().first(wanted));
             if (!read) return read.why();
             held_ = *read;
             bytes = std::min(bytes, held_);
         }
-        return byte_span(buffer_).subspan(static_cast<std::size_t>(offset - start_),
-                                          static_cast<std::size_t>(bytes));
+        return byte_span(memory().subspan(static_cast<std::size_t>(offset - start_),
+                                          static_cast<std::size_t>(bytes)));
     }
     u64 size() const noexcept { return size_; }
 
 private:
     static constexpr u64 read_bytes = 256u << 10;
+    // On some AMD processors, the kernel copies about five times more slowly to an address that is
+    // 16 bytes after a page boundary, which is where malloc() puts a large block.
+    struct alignas(64) cache_line {
+        std::byte bytes[64];
+    };
+
+    mutable_byte_span memory() noexcept { return std::as_writable_bytes(std::span(buffer_)); }
 
     Files* files_;
     typename Files::handle* file_;
     u64 size_, start_ = 0, held_ = 0;
-    std::vector<std::byte> buffer_;
+    std::vector<cache_line> buffer_;
 };
 
 // Where a reader stands in the chain of frames.
