@@ -6,9 +6,11 @@
 
 #include <atomic>
 #include <map>
+#include <thread>
 #include <unordered_map>
 
 #include <support/sanitizer.hpp>
+#include <support/waiting.hpp>
 
 #include "sample_values.hpp"
 #include "snapshot_bytes.hpp"
@@ -122,11 +124,39 @@ TEST_CASE_TEMPLATE("a cancelled image does not encode the rest of the state", Ma
     CHECK(visited < 800);
 }
 
+TEST_CASE("a job on another thread reads ahead of the decoder") {
+    const hash_table state = filled<hash_table>(5 * window);
+    const std::vector<std::byte> bytes = sample::encoded(state);
+    for (const std::size_t size : {bytes.size(), 3 * window}) {
+        hash_table decoded;
+        std::atomic<bool> has_written = false;
+        const auto decode = [&](detail::byte_input& from) {
+            CHECK(testing_support::eventually([&] { return has_written.load(); }));
+            return detail::binary_format::decoder<detail::byte_input>(&from).decode(decoded).why();
+        };
+        detail::streamed_reader reader(decode, bytes.size());
+        std::thread([&] {
+            const std::atomic<bool> cancelled = false;
+            const detail::job_scope job(cancelled);
+            for (std::size_t at = 0; at < size; at += window) {
+                reader.write(byte_span(bytes).subspan(at, std::min(window, size - at)));
+                has_written = true;
+            }
+        }).join();
+        if (size != bytes.size()) continue;  // The reader is dropped while the decoder runs.
+        CHECK_FALSE(reader.finish());
+        CHECK((decoded == state));
+    }
+}
+
 TEST_CASE("a writer decodes chunks as they arrive, and may be dropped at any time") {
     const counted<std::string> state(40, std::string(window / 10, 'x'));
     const std::vector<std::byte> bytes = sample::encoded(state);
     typed::adapter<holder<counted<std::string>>> machine;
     added = 0;
+    // A job on the event loop's own thread must not leave the decoder running.
+    const std::atomic<bool> cancelled = false;
+    const detail::job_scope job(cancelled);
     auto writer = machine.restore({});
     REQUIRE(
         writer->write({0, 0, buffer::copy_of(byte_span(bytes).first(2 * window)), false, false}));

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstring>
 #include <limits>
+#include <string>
 
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/result.hpp>
@@ -147,6 +148,12 @@ private:
 
     template <class Unsigned>
     bool take_varint(Unsigned& number) noexcept {
+        if (left() == 0 || from_[at_] >= std::byte{0x80}) return take_long_varint(number);
+        number = static_cast<u8>(from_[at_++]);
+        return true;
+    }
+    template <class Unsigned>
+    [[gnu::noinline]] bool take_long_varint(Unsigned& number) noexcept {
         constexpr unsigned width = 8 * sizeof number;
         number = 0;
         for (unsigned shift = 0;; shift += 7) {
@@ -276,6 +283,13 @@ private:
 
     template <class T>
     bool take_string(T& all, u64 count) {
+        if constexpr (std::is_same_v<T, std::string>) {
+            if (count <= left()) {
+                all.append(as_text(from_.subspan(at_, count)));
+                at_ += count;
+                return true;
+            }
+        }
         if constexpr (streams && requires { all.reserve(count); }) {
             if (count > left() && count <= source_->size_hint()) all.reserve(count);
         }

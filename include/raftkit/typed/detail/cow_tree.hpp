@@ -79,9 +79,9 @@ public:
     /// Replaces the element at `target`, and returns the old one.
     element_ptr<Value> replace(const iterator& target, element_ptr<Value> added) {
         element<Value>*& held = unshare_path(target)->elements[target.path_[0]];
-        element_ptr<Value> old(std::exchange(held, added.detach()));
-        update_separators(target.path_);
-        return old;
+        element<Value>* old = std::exchange(held, added.detach());
+        replace_separator(target.path_, old, held);
+        return element_ptr<Value>(old);
     }
 
     /// Returns the address of the root of the tree to which `any` belongs.
@@ -126,13 +126,12 @@ private:
         while (at->level != 0) at = node::unshare(at->children()[to[at->level]]);
         return at;
     }
-    /// Updates the branches along an unshared path, whose leaf may have a new last element.
-    void update_separators(const path& to) noexcept {
-        std::array<node*, levels_max> ancestors{};
-        node* at = root_;
-        for (; at->level != 0; at = at->children()[to[at->level]]) ancestors[at->level] = at;
-        for (u32 level = 1; level <= root_->level; at = ancestors[level++])
-            ancestors[level]->elements[to[level]] = at->last();
+    /// Updates the branches along an unshared path that have `old` as the last element of a child.
+    void replace_separator(const path& to, const element<Value>* old,
+                           element<Value>* last) noexcept {
+        for (node* at = root_; at->level != 0; at = at->children()[to[at->level]]) {
+            if (at->elements[to[at->level]] == old) at->elements[to[at->level]] = last;
+        }
     }
     node* split(node* parent, node* full, path& to, bool appends);
     static void widen_child(node& parent, path& to);
@@ -247,7 +246,7 @@ auto tree<Value>::insert(const iterator& next, element_ptr<Value> added) -> iter
     at->open_gap(to[0], 1);
     at->elements[to[0]] = added.detach();
     ++size_;
-    if (appends) update_separators(to);
+    if (appends) replace_separator(to, root_->last(), at->last());
     return iterator(this, at, to);
 }
 
@@ -290,12 +289,13 @@ auto tree<Value>::erase(const iterator& target) -> iterator {
             node::release(std::exchange(root_, at));
         }
     }
-    const element_ptr<Value> erased(at->elements[to[0]]);
+    element<Value>* old = at->elements[to[0]];
+    const element_ptr<Value> erased(old);
     at->close_gap(to[0], 1);
     --size_;
     iterator next(this, at, to);
     if (to[0] == at->width) {
-        update_separators(to);
+        replace_separator(to, old, at->last());
         next.advance(1);
     }
     return next;

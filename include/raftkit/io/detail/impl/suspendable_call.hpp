@@ -22,8 +22,9 @@ struct suspendable_call::helper {
         self.switch_to(side::caller);
     }
     void switch_to(side next) noexcept {
-        const std::lock_guard hold(mutex);
+        std::unique_lock hold(mutex);
         running = next;
+        hold.unlock();
         switched.notify_all();
     }
     void wait_for(side own) noexcept {
@@ -51,9 +52,13 @@ RAFTKIT_INLINE result<void> suspendable_call::prepare(void (*body)(void*) noexce
     return started.why();
 }
 
-RAFTKIT_INLINE void suspendable_call::resume() noexcept {
+RAFTKIT_INLINE void suspendable_call::start() noexcept {
     RAFTKIT_ASSERT(is_active());
     helper_->switch_to(helper::side::callee);
+}
+
+RAFTKIT_INLINE void suspendable_call::wait() noexcept {
+    if (!is_active()) return;
     helper_->wait_for(helper::side::caller);
     if (!helper_->has_returned) return;
     helper_->runner.join();
