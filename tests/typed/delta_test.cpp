@@ -228,6 +228,25 @@ TEST_CASE("a restored state is the base of a delta only if restore() kept its co
         continues_chain([](cow_catalog& state) { state.shards[1].insert_or_assign(7, ""); }));
 }
 
+TEST_CASE("the restore writer keeps the old elements alive even if restore() assigns") {
+    texts state = many_texts(10, 1);
+    adapted<texts> machine({&state});
+    texts old = state;
+    // A write copies an element only if another container shares it.
+    const auto is_shared = [&](u64 key) {
+        const std::string* before = &old.at(key);
+        return old.update(key, [&](std::string& text) { return &text != before; });
+    };
+    {
+        auto writer = machine.restore({}).value();
+        REQUIRE(writer.write({0, 0, buffer::copy_of(sample::encoded(texts())), true, true}));
+        writer.commit();
+        CHECK(state.empty());
+        CHECK(is_shared(0));
+    }
+    CHECK_FALSE(is_shared(1));
+}
+
 TEST_CASE("a delta that could not be restored is not saved") {
     // Every NaN has the same encoding, so these two keys collide when they are decoded.
     struct by_sign {

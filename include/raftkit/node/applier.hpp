@@ -483,8 +483,8 @@ void applier<Machine>::capture_now(const item& next) noexcept {
         }
         progress_.captured_at = at == from ? incoming.at() : at;
     }
+    if (keeps_states_) progress_.state = detail::delta_base_after(*machine_, *made, applied_);
     progress_.captured_image.emplace(std::move(*made));
-    if (keeps_states_) progress_.state = state_of(*machine_, applied_);
 }
 
 template <class Machine>

@@ -36,6 +36,23 @@ std::optional<image_of<Machine>> state_of(Machine& machine, index_t at = {}) noe
     return std::nullopt;
 }
 
+namespace detail {
+
+/// Returns the base for the delta after `captured`, which is an unread image of the current state.
+/// An image that can provide the base itself spares the state machine a second capture.
+template <class Machine>
+std::optional<image_of<Machine>> delta_base_after(Machine& machine,
+                                                  const image_of<Machine>& captured,
+                                                  index_t at) noexcept {
+    if constexpr (requires { captured.next_delta_base(); }) {
+        return captured.next_delta_base();
+    } else {
+        return state_of(machine, at);
+    }
+}
+
+}  // namespace detail
+
 // Raft context. Every change returns what is not needed any more: it may hold much of an old state,
 // and should die where that hurts nobody.
 template <class Image>

@@ -56,6 +56,8 @@ public:
 
     /// Returns the base for a delta against this image, or null if there can be no such delta.
     shared_state as_base() const noexcept { return can_be_base_ ? current_ : nullptr; }
+    /// Returns the image that the next delta can be based on once this image has been saved.
+    delta_image next_delta_base() const noexcept { return {current_, nullptr, true}; }
 
     section_meta section() const {
         section_meta meta;

@@ -31,12 +31,12 @@ concept has_copy_on_write_state =
     std::is_same_v<serializer_of<Machine>, typed::binary> && !selects_fork<Machine> &&
     (binary_format::holds_copy_on_write<simple_copy_of<Machine>>());
 
-/// Decodes a state while its chunks arrive. After commit(), the writer holds whatever `restore`
-/// has left in its argument, and the node destroys that on the work executor.
+/// Decodes a state while its chunks arrive. After commit(), the writer holds the result of `install`
+/// and whatever `restore` has left in its argument. The node destroys both on the work executor.
 class streamed_restore_writer {
 public:
     template <class State>
-    streamed_restore_writer(void* machine, void (*install)(void* machine, void* state),
+    streamed_restore_writer(void* machine, erased_ptr (*install)(void* machine, void* state),
                             std::type_identity<State>, u64 size_hint)
         : machine_(machine),
           install_(install),
@@ -54,14 +54,14 @@ public:
         return part.end ? reader_.finish() : error{};
     }
     void commit() noexcept {
-        call_machine([this] { install_(machine_, state_.get()); },
+        call_machine([this] { old_state_ = install_(machine_, state_.get()); },
                      [] { return call_at({}, "restore", advice::commit); });
     }
 
 private:
     void* machine_;
-    void (*install_)(void*, void*);
-    erased_ptr state_;
+    erased_ptr (*install_)(void*, void*);
+    erased_ptr state_, old_state_;
     streamed_reader reader_;  // Refers to `state_`, and is therefore destroyed first.
 };
 
@@ -187,6 +187,16 @@ private:
         warn_if<large_state_by_value, Machine, (by_value && sizeof(State) > 1U << 20)>();
         static_cast<Machine*>(machine)->restore(std::move(*static_cast<State*>(copy)));
     }
+    // If `restore` assigns, a copy of the old state keeps it from freeing the elements of the
+    // copy-on-write containers on the event loop. Copying other states would only add to the pause.
+    template <class State>
+    static erased_ptr exchange_state(void* machine, void* copy) {
+        erased_ptr old;
+        if constexpr (has_copy_on_write_state<Machine>)
+            old = erased_ptr(new state(static_cast<const Machine*>(machine)->snapshot()));
+        install<State>(machine, copy);
+        return old;
+    }
     template <class State>
     static void destroy(void* copy) noexcept {
         delete static_cast<State*>(copy);
@@ -198,12 +208,13 @@ private:
     template <class State>
     restore_writer writer_for([[maybe_unused]] const snapshot_meta& of) {
         if constexpr (captures_typed_deltas) {
-            state_writer inner(&mutable_machine(), &install<State>, std::type_identity<State>(),
-                               of.bytes);
+            state_writer inner(&mutable_machine(), &exchange_state<State>,
+                               std::type_identity<State>(), of.bytes);
             const void* decoded = std::is_same_v<State, state> ? inner.state() : nullptr;
             return {deltas_, std::move(inner), static_cast<const state*>(decoded)};
         } else if constexpr (streams) {
-            return {&mutable_machine(), &install<State>, std::type_identity<State>(), of.bytes};
+            return {&mutable_machine(), &exchange_state<State>, std::type_identity<State>(),
+                    of.bytes};
         } else {
             return {&mutable_machine(), calls<State>};
         }

@@ -33,6 +33,14 @@ public:
 
     bool has_section() const noexcept { return has_section_; }
     const Image& inner() const noexcept { return inner_; }
+    /// Returns an image that can only be the base of a delta, because it lacks the wrapper's state.
+    image_with_section next_delta_base() const noexcept
+        requires requires(const Image& own) { own.next_delta_base(); }
+    {
+        image_with_section base(std::nullopt, inner_.next_delta_base());
+        base.has_section_ = has_section_;
+        return base;
+    }
 
     section_meta section() const {
         section_meta own;
