@@ -38,11 +38,14 @@ std::string broken_file(posix_files& files, const std::string& place) {
     const auto manifest = bytes ? decode_manifest(*bytes) : result<snapshot_manifest>(bytes.why());
     if (!manifest) return place + "/" + snapshot_disk::manifest_name;
     for (u32 section = 0; section < manifest->sections.size(); ++section) {
-        const std::string path = place + "/" + snapshot_disk::section_file_name(section);
+        const std::string path = snapshot_disk::section_path(place, *manifest, section);
         auto file = files.open(path, {});
         const auto size = file ? files.size(*file) : result<u64>(file.why());
         const section_meta& of = manifest->sections[section];
-        if (!size || *size != snapshot_disk::stored_bytes(of, manifest->chunk_bytes)) return path;
+        const bool is_plain = !path.ends_with(".snap");
+        const u64 bytes =
+            is_plain ? of.bytes : snapshot_disk::stored_bytes(of, manifest->chunk_bytes);
+        if (!size || *size != bytes) return path;
     }
     return place;  // something elsewhere, to which it refers
 }
@@ -112,7 +115,10 @@ void verify_snapshot(posix_files& files, const std::string& place) {
     read_place at;
     const error why = read_all(place, std::move(*one), at);
     if (why && files.list(place))
-        complain(encoded ? place : place + "/" + snapshot_disk::section_file_name(at.section), why);
+        complain(encoded || !stored
+                     ? place
+                     : snapshot_disk::section_path(place, stored->manifest(), at.section),
+                 why);
 }
 
 error verify(const request& asked) {

@@ -76,7 +76,8 @@ protected:
 template <class Machine>
 using typed_snapshots =
     std::conditional_t<need::machine_captures<Machine>, streamed_snapshots<Machine>,
-                       serialized_snapshots<Machine>>;
+                       std::conditional_t<directory_machine<Machine>, directory_adapter<Machine>,
+                                          serialized_snapshots<Machine>>>;
 
 inline bool is_caused_by(const error& why, const char* where) noexcept {
     return why.where != nullptr && std::string_view(why.where) == where;

@@ -5,10 +5,13 @@
 #include <raftkit/snapshot/chunk_pump.hpp>
 #include <raftkit/snapshot/store/memory.hpp>
 #include <raftkit/testing/machine/register_map.hpp>
+#include <raftkit/testing/sim/disk.hpp>
 
 #include <raftkit/base/prng.hpp>
 
 #include <map>
+
+#include <support/table_files.hpp>
 
 using namespace raftkit;
 using testing::register_map;
@@ -70,6 +73,34 @@ struct history {
 };
 
 }  // namespace
+
+TEST_CASE("a directory snapshot in an archive is restored to a later index") {
+    using tables = testing_support::table_files<testing::sim_files>;
+    testing::sim_disk disk(1);
+    memory_snapshots archive;
+    block_pool pool;
+    run_builder log(pool);
+    archive_writer<memory_snapshots> writer(archive);
+    for (const u64 index : {2U, 3U})
+        REQUIRE(writer.append(log.append({{index}, {1}}, entry_kind::command, as_bytes("b"), 0)));
+    REQUIRE(writer.seal());
+    tables live("live", disk.files());
+    REQUIRE(live.add({{1}, {1}}, "a"));
+    snapshot_manifest asked;
+    asked.meta.id = {live.durable_index(), u64{1} << 32};
+    auto image = checkpoints::capture(live).value();
+    auto into = archive.create(asked).value();
+    REQUIRE(detail::write_image<tables>(image, 64, into));
+
+    tables target("restored", disk.files());
+    checkpoints::adapter<tables> restored(target);
+    REQUIRE(restore_to(restored, archive, {.index = {2}}));
+    CHECK(restored.machine().contents() == "ab");
+
+    target.adopt_failure = {errc::busy};
+    checkpoints::adapter<tables> failing(target);
+    CHECK(restore_to(failing, archive, {.index = {2}}).why().code == errc::busy);
+}
 
 TEST_CASE("a hundred states of the past are what they were") {
     history past(1);

@@ -11,6 +11,7 @@
 #include <raftkit/snapshot/log_feed.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 #include <raftkit/testing/machine/register_map.hpp>
+#include <raftkit/timers.hpp>
 
 using namespace raftkit;
 using once::request_key;
@@ -124,7 +125,33 @@ struct machine_with_log {
 };
 using exactly_once_word_list = machine_with_log<exactly_once<word_list>>;
 
+// Records the names of the sections that it restores.
+struct section_names : echo {
+    struct writer : copy_restore<std::string> {
+        std::string* names;
+        void on_manifest(const snapshot_manifest& snapshot) const {
+            for (const section_meta& each : snapshot.sections) *names += each.name + " ";
+        }
+    };
+    result<writer> restore(const snapshot_meta&) { return writer{copy_restore(nothing), &names}; }
+    instant next_due() const { return never; }
+    void on_due(const command&) {}
+
+    std::string names;
+};
+
 }  // namespace
+
+TEST_CASE("a restore writer's manifest omits the sections of exactly_once and of the clock") {
+    snapshot_manifest snapshot;
+    snapshot.meta.members = config_with_request_ids();
+    const std::string clock(core::clock_section_name);
+    for (const char* name : {"once", clock.c_str(), "first", "once"})
+        snapshot.sections.emplace_back().name = name;
+    exactly_once<section_names> machine;
+    REQUIRE(machine.restore(snapshot.meta)->on_manifest(snapshot));
+    CHECK(machine.machine().names == "first once ");
+}
 
 TEST_CASE("commands before the enabling configuration are plain, even if they look framed") {
     exactly_once_word_list one;

@@ -227,3 +227,16 @@ TEST_CASE(
         CHECK(stored_text(of.store, id_of(20)) == std::vector<std::string>{text});
     }
 }
+
+TEST_CASE("a stored section that refers to a file is copied instead of fetched") {
+    snapshot_manifest stored;
+    stored.meta.id.at = {{1}, {1}};
+    stored.sections.push_back({"table", 10, {1, 2}, section_origin::referenced, "/table", {}});
+    snapshot_manifest offered = stored;
+    offered.meta.id.at.index = {2};
+    kept_snapshots kept;
+    kept.adopt({stored}, {});
+    const auto plan = plan_copies(offered, kept);
+    REQUIRE(plan.size() == 1);
+    CHECK(plan[0].way == copy_way::copy);
+}

@@ -28,6 +28,7 @@
 #include <raftkit/io/detail/descriptor_reserve.hpp>
 #include <raftkit/io/detail/direct_io.hpp>
 #include <raftkit/io/detail/file_error.hpp>
+#include <raftkit/io/detail/file_status.hpp>
 #include <raftkit/io/detail/file_system_kind.hpp>
 #include <raftkit/io/detail/piece_cursor.hpp>
 
@@ -134,6 +135,12 @@ public:
     }
     /// Returns true if `file`, which was named `path`, has been deleted while it was open.
     bool is_deleted(handle& file, const std::string& path) noexcept;
+    /// Gives the file `from` the additional name `to`, which must not exist.
+    result<void> hard_link(const std::string& from, const std::string& to) noexcept;
+    /// Describes `path` itself, even if it is a symbolic link.
+    result<detail::file_status> status_of(const std::string& path) noexcept;
+    /// Returns the number of names that the file has.
+    result<u64> link_count(const std::string& path) noexcept;
     // Some descriptors of the process are kept for these calls from now on.
     void keep_descriptors() noexcept { detail::descriptors_for_files.enable(); }
 
@@ -381,6 +388,27 @@ inline result<void> posix_files::rename(const std::string& from, const std::stri
     if (::rename(from.c_str(), to.c_str()) == 0) return {};
     const int failed = errno;
     return detail::path_error(detail::io_errors.rename, failed, from + " to " + to);
+}
+
+inline result<void> posix_files::hard_link(const std::string& from,
+                                           const std::string& to) noexcept {
+    if (::linkat(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), AT_SYMLINK_FOLLOW) == 0) return {};
+    return detail::path_error(detail::io_errors.hard_link, errno, to);
+}
+
+inline result<detail::file_status> posix_files::status_of(const std::string& path) noexcept {
+    struct stat seen {};
+    if (::lstat(path.c_str(), &seen) != 0)
+        return detail::path_error(detail::io_errors.status, errno, path);
+    const detail::file_id id{static_cast<u64>(seen.st_dev), static_cast<u64>(seen.st_ino)};
+    return detail::file_status{S_ISREG(seen.st_mode), S_ISDIR(seen.st_mode), id,
+                               static_cast<u64>(seen.st_size)};
+}
+
+inline result<u64> posix_files::link_count(const std::string& path) noexcept {
+    if (struct stat seen{}; ::lstat(path.c_str(), &seen) == 0)
+        return static_cast<u64>(seen.st_nlink);
+    return detail::path_error(detail::io_errors.status, errno, path);
 }
 
 inline result<void> posix_files::remove(const std::string& path) noexcept {

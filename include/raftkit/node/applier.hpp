@@ -20,6 +20,7 @@
 
 #include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/delta_states.hpp>
@@ -42,7 +43,7 @@ public:
         u64 bytes = 0;
         duration took;  // of the applies
         error failed;   // of apply: the node stops
-        bool captured = false, committed = false;
+        bool captured = false, committed = false, commit_failed = false;
         duration capture_took, commit_took;  // 0 without a clock
         error capture_failed;
         std::optional<image> captured_image;
@@ -147,7 +148,8 @@ public:
     void clear_progress() noexcept {
         progress_.first = {};
         progress_.bytes = 0;
-        progress_.captured = progress_.restoring = progress_.committed = false;
+        progress_.captured = progress_.restoring = progress_.committed = progress_.commit_failed =
+            false;
         progress_.captured_image.reset();
         progress_.state.reset();
         progress_.new_writer.reset();
@@ -298,10 +300,12 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
         }
         case item::what_t::restore: return begin_restore_now(*next.meta);
         case item::what_t::commit: {
-            if (failed_) return;
             const instant began = time();
-            next.writer->commit();
-            progress_.failed = failed_ = detail::reload_records(*machine_, restored_traits_);
+            if (!failed_) next.writer->commit();
+            if (!failed_) failed_ = detail::commit_error_of(*next.writer);
+            if (!failed_) failed_ = detail::reload_records(*machine_, restored_traits_);
+            progress_.failed = failed_;
+            progress_.commit_failed = bool(failed_);
             if (failed_) return;
             progress_.commit_took = time() - began;
             applied_ = next.upto;

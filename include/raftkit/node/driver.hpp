@@ -454,7 +454,8 @@ private:
             background_.divergence_check.replaced();
         }
         background_.divergence_check.met(progress.digests);
-        if (progress.first || progress.captured || progress.restoring || installed)
+        if (progress.first || progress.captured || progress.restoring || installed ||
+            progress.commit_failed)
             snapshots_->applier_stepped(progress);
         if (installed && snapshots_->installer.watches_stable())
             snapshots_->installer.stable_reached(parts_.core->status().stable);

@@ -305,6 +305,13 @@ public:
           portable_replies_((of.members.traits & core::trait_portable_replies) != 0),
           splitter_(of) {}
 
+    result<void> on_manifest(const snapshot_manifest& snapshot)
+        requires detail::reads_manifest<restore_writer_of<inner>>
+    {
+        return detail::announce_inner_manifest(inner_writer_, snapshot, [&](u32 number) {
+            return detail::is_table_section(snapshot, number);
+        });
+    }
     result<void> write(const chunk& part) {
         if (result<void> done = splitter_.write(
                 part, [this](const chunk& own) { return inner_writer_.write(own); });

@@ -38,6 +38,7 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
         detail::load_snapshot(into, *reader, whole.meta_for_restore());
     if (!writer) return writer.why();
     writer->commit();
+    if (const error why = detail::commit_error_of(*writer)) return why;
     return reload_records(into, whole.meta.members.traits);
 }
 

@@ -33,6 +33,11 @@ public:
     section_meta describe(const Image& image) const;
     // At most `bytes_max`, if that is less than a chunk. Requires: !ended(). An error is final.
     result<chunk> pull(Image& image, u32 bytes_max = ~u32{0});
+    /// Counts `bytes` that the image has skipped in the current section.
+    void skip(u64 bytes) noexcept {
+        offset_ += bytes;
+        bytes_ += bytes;
+    }
 
     u64 bytes() const noexcept { return bytes_; }
     u32 sections() const noexcept { return ended_ ? section_ : section_ + 1; }
@@ -65,7 +70,7 @@ section_meta chunk_pump<Image>::describe(const Image& image) const {
 template <class Image>
 result<chunk> chunk_pump<Image>::pull(Image& image, u32 bytes_max) {
     RAFTKIT_ASSERT(!ended_ && bytes_max > 0);
-    if (section_ >= manifest_sections_max)
+    if (section_ >= manifest_sections_max && !detail::may_have_number(describe(image), section_))
         return error{errc::too_large, 0, detail::snapshot_errors.pump_too_many_sections, section_};
 
     buffer filled = room();

@@ -8,8 +8,9 @@
 //   so has what an install of another one had staged      compare    the same
 //   otherwise                                            fetch
 //
-// Copied, not linked: two snapshots that share a file are damaged together, and the older one is
-// kept for that very case.
+// Sections are copied rather than linked, so that the older snapshot survives corruption of the
+// newer one. Only the immutable files of a directory snapshot are linked (jobs/chunk_reuse.hpp).
+// Such a file is never compared by name, because replicas use the same names for unrelated files.
 
 #include <algorithm>
 #include <optional>
@@ -17,6 +18,7 @@
 
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/snapshot/bounds.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -46,7 +48,7 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
             continue;
         for (u32 section = 0; section < base.sections.size(); ++section) {
             const section_meta& one = base.sections[section];
-            if (one.bytes == 0 || one.origin != section_origin::owned) continue;
+            if (one.bytes == 0 || one.origin == section_origin::delta) continue;
             by_digest.push_back({&one, {copy_way::copy, base.meta.id, section}, rank++});
             if (base.chunk_bytes == offered.chunk_bytes && &each == kept.newest())
                 by_name.push_back({&one, {copy_way::compare, base.meta.id, section}, rank++});
@@ -77,7 +79,8 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
         if (wanted.bytes == 0) continue;
         const known* same = found(by_digest, digest, wanted.digest);
         if (same != nullptr && same->of->bytes != wanted.bytes) same = nullptr;
-        if (same == nullptr) same = found(by_name, name, std::string_view(wanted.name));
+        if (same == nullptr && !detail::is_immutable_file(wanted))
+            same = found(by_name, name, std::string_view(wanted.name));
         if (same == nullptr) continue;
         plan[section] = same->place;
         helps = true;
@@ -89,12 +92,26 @@ inline detail::lean_vector<section_plan> plan_copies(const snapshot_manifest& of
 namespace detail {
 
 // Snapshots of one machine have their sections in one order, so only those at the same place from
-// the beginning or from the end are looked at.
+// the beginning or from the end are looked at. Immutable files are found by their digests.
 inline void plan_leftover(detail::lean_vector<section_plan>& plan, const snapshot_manifest& offered,
                           const snapshot_manifest& left) {
     const std::size_t count = offered.sections.size();
     plan.resize(count);
+    lean_vector<u32> files;
+    for (u32 old = 0; old < left.sections.size(); ++old) {
+        if (is_immutable_file(left.sections[old])) files.push_back(old);
+    }
+    const auto digest = [&](u32 old) { return left.sections[old].digest; };
+    heap_sort(files.data(), files.size(), [&](u32 a, u32 b) { return digest(a) < digest(b); });
     for (std::size_t section = 0; section < count; ++section) {
+        if (const section_meta& wanted = offered.sections[section]; is_immutable_file(wanted)) {
+            const u32* same = std::partition_point(
+                files.begin(), files.end(), [&](u32 old) { return digest(old) < wanted.digest; });
+            if (same != files.end() && digest(*same) == wanted.digest &&
+                plan[section].way != copy_way::copy)
+                plan[section] = {copy_way::compare, {}, 0, *same};
+            continue;
+        }
         for (const std::size_t old : {section + left.sections.size() - count, section}) {
             const bool fits = old < left.sections.size() && left.sections[old].bytes != 0 &&
                               left.sections[old].name == offered.sections[section].name;

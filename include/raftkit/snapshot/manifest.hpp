@@ -18,6 +18,7 @@
 #include <raftkit/base/checksum.hpp>
 #include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/core/snapshot_meta.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/port/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,6 +37,21 @@ inline constexpr u32 section_user_meta_bytes_max = 64u << 10;
 inline constexpr u32 stored_chunk_bytes_max = 64u << 20;
 inline constexpr u64 section_bytes_max = u64{1} << 50;  // sums of 4096 of them don't overflow
 static_assert(section_bytes_max <= ~u64{0} / manifest_sections_max);
+
+namespace detail {
+
+// Only the files of a directory snapshot may exceed manifest_sections_max. Any other snapshot must
+// stay readable for older members. The lower size limit keeps the total from overflowing.
+inline bool may_have_number(const section_meta& section, std::size_t number) noexcept {
+    return number < manifest_sections_max ||
+           (number <= directory_entries_max && is_file_section(section) &&
+            section.bytes <= section_bytes_max / 16);
+}
+inline u64 encoded_section_bytes(const section_meta& of) noexcept {
+    return manifest_section_bytes + of.name.size() + of.external_id.size() + of.user_meta.size();
+}
+
+}  // namespace detail
 
 // The digest of a snapshot: that of its sections' lengths and digests, in order.
 inline digest128 digest_of(std::span<const section_meta> sections) noexcept {
@@ -77,8 +93,9 @@ inline error check_manifest(const snapshot_manifest& of) noexcept {
     const auto wrong = [](const char* why) { return error{errc::corrupt, 0, why}; };
     if (of.chunk_bytes == 0 || of.chunk_bytes > stored_chunk_bytes_max)
         return wrong(detail::snapshot_errors.manifest_chunk_bytes);
-    if (of.sections.size() > manifest_sections_max) {
-        return {errc::too_large, 0, detail::snapshot_errors.manifest_too_many_sections};
+    for (std::size_t number = manifest_sections_max; number < of.sections.size(); ++number) {
+        if (!detail::may_have_number(of.sections[number], number))
+            return {errc::too_large, 0, detail::snapshot_errors.manifest_too_many_sections};
     }
     for (const section_meta& each : of.sections) {
         if (const error why = check_section(each)) return why;
@@ -105,10 +122,7 @@ inline snapshot_manifest without_references(snapshot_manifest of) noexcept {
 inline u64 encoded_bytes(const snapshot_manifest& of) noexcept {
     u64 bytes = manifest_frame_bytes + manifest_fixed_bytes + snapshot_meta_header_bytes;
     bytes += encoded_bytes(of.meta.members);
-    for (const section_meta& each : of.sections) {
-        bytes += manifest_section_bytes + each.name.size() + each.external_id.size() +
-                 each.user_meta.size();
-    }
+    for (const section_meta& each : of.sections) bytes += detail::encoded_section_bytes(each);
     return bytes;
 }
 
@@ -226,7 +240,7 @@ inline result<snapshot_manifest> decode_manifest(byte_span bytes) noexcept {
     made.made_from.nonce = in.take_u64();
     const u32 meta_bytes = in.take_u32(), sections = in.take_u32();
     const byte_span meta = in.take_bytes(meta_bytes);
-    if (!in.ok() || sections > manifest_sections_max) return damaged;
+    if (!in.ok() || sections > detail::directory_entries_max + 1) return damaged;
     if (in.left() / manifest_section_bytes < sections) return damaged;
     result<snapshot_meta> head = decode_snapshot_meta(meta);
     if (!head) return head.why();

@@ -320,6 +320,11 @@ public:
         return first;
     }
 
+    /// The size of the sections before `section` in the snapshot that is being sent to `peer`.
+    u64 bytes_before(node_id peer, u32 section) noexcept {
+        const transfer* one = find(peer);
+        return one != nullptr ? one->chunks.bytes_before(section) : 0;
+    }
     bool idle() const noexcept { return transfers_.empty(); }
     /// Whether any transfer is waiting for a snapshot to be saved, or for other transfers to finish
     /// (`snapshot_sends_max`). Such a transfer has no lease yet, so no lease protects the log

@@ -35,8 +35,10 @@ public:
         : chunk_bytes_(chunk_bytes) {
         RAFTKIT_ASSERT(chunk_bytes > 0);
         sections_.reserve(sections.size());
+        u64 before = 0;
         for (const section_meta& each : sections) {
-            sections_.push_back({count_, each.bytes});
+            sections_.push_back({count_, each.bytes, before});
+            before += each.bytes;
             count_ += each.bytes / chunk_bytes + (each.bytes % chunk_bytes != 0 ? 1 : 0);
         }
     }
@@ -46,6 +48,9 @@ public:
         if (section >= sections_.size()) return 0;
         return (section + 1 < sections_.size() ? sections_[section + 1].first : count_) -
                sections_[section].first;
+    }
+    u64 bytes_before(u32 section) const noexcept {
+        return section < sections_.size() ? sections_[section].bytes_before : 0;
     }
     u32 chunk_bytes() const noexcept { return chunk_bytes_; }
 
@@ -73,7 +78,7 @@ public:
 private:
     struct cut {
         u64 first;  // number of its first chunk
-        u64 bytes;
+        u64 bytes, bytes_before;
     };
     u32 length(std::size_t section, u64 offset) const noexcept {
         const u64 left = sections_[section].bytes - offset;

@@ -241,7 +241,7 @@ inline void basic_consensus<Unused>::introduce_self() noexcept {
         // Keep requesting the snapshot while it is being fetched. Otherwise the leader would stop
         // sending it once this node's log had caught up.
         if (snapshots_.needs_install() && snapshots_.install().step <= install_step::fetching)
-            asked.lacks = std::max(log_.base().index, index_t{1});
+            asked.lacks = std::max({log_.base().index, snapshots_.discarded_at(), index_t{1}});
         send_when_durable(leader(), asked);
     }
     if (recovers || !may_vote()) touch();

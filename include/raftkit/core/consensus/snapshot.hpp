@@ -33,7 +33,8 @@ inline void basic_consensus<Unused>::answer_offer(install_status status, snapsho
 // that has lost its state accepts any snapshot from which the log continues.
 template <class Unused>
 inline index_t basic_consensus<Unused>::install_floor() const noexcept {
-    return snapshots_.needs_install() ? log_.base().index.previous() : commit_;
+    if (!snapshots_.needs_install()) return commit_;
+    return std::max(log_.base().index, snapshots_.discarded_at()).previous();
 }
 
 // Handles InstallSnapshot (Raft §7). The host fetches the chunks if the offer is accepted.
@@ -263,6 +264,15 @@ template <class Unused>
 inline bool basic_consensus<Unused>::wait_for_install() noexcept {
     if (!running() || !snapshots_.restores_at_start() || stable_.reset_open()) return false;
     snapshots_.start_without_state();
+    touch();
+    return true;
+}
+
+template <class Unused>
+inline bool basic_consensus<Unused>::discard_state() noexcept {
+    if (!running() || snapshots_.blocks_apply()) return false;
+    if (leads() || !leader()) become_follower(gate_.term(), {});
+    snapshots_.discard_state(apply_.released());
     touch();
     return true;
 }

@@ -40,6 +40,14 @@ public:
     /// Returns whether the state machine has no state from which the log continues.
     bool needs_install() const noexcept { return flow_.machine_lost; }
 
+    /// Gives up a corrupt state that includes the entries up to `released`.
+    void discard_state(index_t released) noexcept {
+        flow_.machine_lost = true;
+        discarded_at_ = released;
+    }
+    /// Returns the last entry of the discarded state, or 0. The next state must not be older.
+    index_t discarded_at() const noexcept { return discarded_at_; }
+
     // ---- the state that replaces compacted entries
 
     const std::optional<snapshot_meta>& newest() const noexcept { return newest_; }
@@ -163,7 +171,7 @@ private:
     core::snapshot_flow flow_;
     std::optional<accept_snapshot> deferred_offer_;
     std::optional<snapshot_meta> newest_;
-    index_t machine_base_;
+    index_t machine_base_, discarded_at_;
     bool restores_at_start_;  // Implies that `newest_` has a value.
 };
 

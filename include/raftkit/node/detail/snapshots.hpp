@@ -20,10 +20,12 @@
 #include <vector>
 
 #include <raftkit/base/detail/dispatch.hpp>
+#include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/none.hpp>
 #include <raftkit/node/detail/snapshots/save.hpp>
 #include <raftkit/node/detail/snapshots/scheduler.hpp>
+#include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/jobs/store_queue.hpp>
 #include <raftkit/snapshot/scrubber.hpp>
@@ -51,6 +53,7 @@ public:
     void take_listing(const std::vector<snapshot_manifest>& listing) {
         shared_.saves.listed(listing, parts_.now);
         installer.listed(listing);
+        shared_.needs_repair_save |= parts_.has_unverified_files;
         if (!listing.empty()) shared_.newest_bytes = listing.front().meta.bytes;
     }
     /// Starts to restore the state machine from `snapshot`, before any entry is applied. The
@@ -170,6 +173,7 @@ public:
         if (step_result.captured) saver_.captured(step_result);
         if (step_result.restoring) installer.writer_created(step_result);
         if (step_result.committed) installer.restore_committed(step_result.commit_took);
+        if (step_result.commit_failed) installer.commit_failed();
     }
     /// Reports that more of the log has been archived, and may therefore be compacted.
     void log_archived() noexcept { shared_.check_compaction = true; }
@@ -325,6 +329,18 @@ private:
     void report_failed_save(error why, const char* cause) {
         if (why.code == errc::no_space) installer.disk_is_full();
         saver_.report_failure(why, cause);
+        if (is_corrupt_state_file(why)) replace_corrupt_state(why);
+    }
+
+    // A file of the live state is corrupt, so only another member's snapshot can repair it. Without
+    // such a member, the node keeps serving what it can, and its snapshots keep failing.
+    [[gnu::cold]] void replace_corrupt_state(error why) {
+        if (!others_vote(parts_.core->members(), parts_.self.self) || !parts_.core->discard_state())
+            return;
+        parts_.queue.mark_machine_lost();
+        const index_t at = parts_.core->applied();
+        parts_.notify(damage_found{{damaged_part::snapshot, at, at, 0, why.where, subject_of(why)},
+                                   damage_verdict::repair});
     }
 
     // ---- The store ----

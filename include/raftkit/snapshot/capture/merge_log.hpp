@@ -69,6 +69,7 @@ result<void> merge_log<Machine>::restore(Reader&& from) {
         detail::load_snapshot(machine_, from, whole.meta_for_restore());
     if (!writer) return writer.why();
     writer->commit();
+    if (const error why = detail::commit_error_of(*writer)) return why;
     if (const error why = detail::reload_records(machine_, whole.meta.members.traits)) return why;
     log_.incoming().drop();
     changed_ = {};

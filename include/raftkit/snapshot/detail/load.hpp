@@ -1,6 +1,7 @@
 #pragma once
 // Loads a snapshot into a state machine in one blocking call, outside of a running node.
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 
@@ -16,7 +17,9 @@ result<restore_writer_of<Machine>> load_snapshot(Machine& machine, Reader& snaps
     if (const error why = detail::capabilities_of(machine).check_snapshot(snapshot.manifest()))
         return why;
     result<restore_writer_of<Machine>> writer = machine.restore(meta);
-    for (read_place at; writer && !at.ended;) {
+    if (!writer) return writer;
+    if (const error why = detail::announce_manifest(*writer, snapshot.manifest()).why()) return why;
+    for (read_place at; !at.ended;) {
         const result<chunk> next = next_chunk(snapshot, at, snapshot.manifest().chunk_bytes);
         if (!next) return next.why();
         if (const error why = writer->write(*next).why()) return why;

@@ -2,7 +2,7 @@
 // Copies chunks of a section from a local snapshot into a snapshot that is being installed. It
 // copies either all chunks or those whose digests match the leader's, in bounded steps on the work
 // executor. A second source is the leftover: the partial snapshot that an aborted install left in
-// the store.
+// the store. An identical immutable file is verified and then linked instead of copied.
 //
 // A read error never fails the install: the chunk is fetched instead. Copied chunks are verified
 // together with the fetched ones, against the digest of the section.
@@ -13,7 +13,9 @@
 #include <vector>
 
 #include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -36,6 +38,7 @@ public:
         range_ = std::move(of);
         first_ = range_.chunk;
         base_digests_.clear();
+        verified_bytes_ = 0;
     }
     bool ended() const noexcept { return range_.chunk >= range_.end; }
     /// Closes the source readers, and deletes the partial snapshot of the aborted install if one
@@ -69,6 +72,9 @@ public:
         u64 copied = 0;
         if constexpr (possible) {
             if (!prepare_base(from)) range_.base = {};
+            if constexpr (detail::shares_files<Writer>) {
+                if (may_link(into)) return verify_and_link(into);
+            }
             while (!ended() && copied < step_bytes) {
                 const u64 chunk = range_.chunk++;
                 const u64 offset = chunk * whole.chunk_bytes;
@@ -108,6 +114,31 @@ private:
         return bool(reader_->digests(range_.base_section, first_,
                                      std::span(base_digests_.data(), base_digests_.size())));
     }
+    template <class Writer>
+    bool may_link(const Writer& into) const noexcept {
+        if (!range_.base.at.index || !range_.digests.empty()) return false;
+        const section_meta& stored = reader_->manifest().sections[range_.base_section];
+        return detail::is_shared_file(stored) && verified_bytes_ < stored.bytes &&
+               !into.holds(range_.section, 0, stored.bytes);
+    }
+    // Returns the number of bytes read. If the link fails, the next step starts to copy the file.
+    template <class Writer>
+    result<u64> verify_and_link(Writer& into) noexcept {
+        const u64 size = reader_->manifest().sections[range_.base_section].bytes;
+        const u64 bytes = std::min(step_bytes, size - verified_bytes_);
+        if (!read(*reader_, range_.base_section, verified_bytes_, static_cast<u32>(bytes))
+                 .valid()) {
+            range_.chunk = range_.end;
+            return bytes;
+        }
+        verified_bytes_ += bytes;
+        if (verified_bytes_ < size) return bytes;
+        const result<bool> linked =
+            into.link_section(range_.section, range_.base, range_.base_section);
+        if (!linked) return linked.why();
+        if (*linked) range_.chunk = range_.end;
+        return bytes;
+    }
     static buffer read(reader& from, u32 section, u64 offset, u32 bytes) noexcept {
         result<chunk> got = from.read(section, offset, bytes);
         return got && got->bytes.size() == bytes ? std::move(got->bytes) : buffer();
@@ -132,7 +163,8 @@ private:
     }
 
     reuse_range range_;
-    u64 first_ = 0;  // The first chunk of the range.
+    u64 first_ = 0;           // The first chunk of the range.
+    u64 verified_bytes_ = 0;  // The part of a file that was read in order to link it.
     // The chunk digests of the local snapshot `range_.base`, starting at chunk `first_`.
     detail::lean_vector<digest128> base_digests_;
     detail::lean_optional<reader> reader_, leftover_;

@@ -17,8 +17,10 @@
 #include <utility>
 
 #include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/detail/heap_growth.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
@@ -41,6 +43,10 @@ public:
           writer_(std::move(writer)),
           chunk_bytes_(options.snapshot_chunk_bytes) {}
 
+    /// Links shared files without reading them, because an install has just verified them. Call it
+    /// before the first step.
+    void trust_shared_files() noexcept { trusts_shared_files_ = true; }
+
     snapshot_id id() const noexcept { return id_; }
     stage_t stage() const noexcept { return stage_; }
     // Everything is written. The job stays, `done` is false: next comes commit() or cancel(), then
@@ -62,6 +68,7 @@ private:
 
     error open() noexcept;
     error fill() noexcept;
+    void offer_shared_file() noexcept;
 
     Store* store_;
     snapshot_id id_;
@@ -69,6 +76,7 @@ private:
     detail::lean_optional<typename Store::reader> reader_;
     stage_t stage_ = stage_t::open;
     u32 chunk_bytes_;
+    bool trusts_shared_files_ = false;
     read_place place_;
     std::string failed_in_;
 };
@@ -106,13 +114,30 @@ error restore_job<Writer, Store>::open() noexcept {
     if (is_delta(reader_->manifest()))
         return {errc::incompatible, 0, detail::snapshot_errors.needs_base};
     stage_ = stage_t::fill;
-    return {};
+    return detail::call_machine(
+        [this] { return detail::announce_manifest(*writer_, reader_->manifest()).why(); },
+        [this] {
+            return detail::call_at(id_.at.index, "restore_writer.on_manifest",
+                                   detail::advice::restore);
+        });
+}
+
+template <class Writer, class Store>
+void restore_job<Writer, Store>::offer_shared_file() noexcept {
+    if constexpr (detail::shares_files<typename Store::reader>) {
+        const section_meta& section = reader_->manifest().sections[place_.section];
+        if (place_.offset != 0 || !detail::is_shared_file(section)) return;
+        const bool linked =
+            detail::link_stored_file(*writer_, reader_->shared_file(place_.section));
+        if (linked && trusts_shared_files_) place_.offset = section.bytes;
+    }
 }
 
 template <class Writer, class Store>
 error restore_job<Writer, Store>::fill() noexcept {
     for (u32 count = 0; count < chunks_a_step; ++count) {
         if (cancelled()) return {errc::cancelled, 0, "restore_job"};
+        offer_shared_file();
         result<chunk> moved = next_chunk(*reader_, place_, chunk_bytes_);
         if (!moved) return moved.why();
         bytes += moved->bytes.size();

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
@@ -73,6 +74,7 @@ private:
     error find_room() noexcept;
     error create() noexcept;
     error pump() noexcept;
+    error link_file() noexcept;
     error publish() noexcept;
     error verify_saved() noexcept;
     error list() noexcept;
@@ -170,6 +172,8 @@ error save_job<Image, Store>::pump() noexcept {
             refers_ |= section.origin == section_origin::referenced;
             result<void> begun = writer_->begin_section(section);
             if (!begun) return begun.why();
+            if (const error why = detail::is_immutable_file(section) ? link_file() : error{})
+                return why;
         }
         result<chunk> pulled =
             detail::call_machine([&] { return pump_.pull(*image_, most); }, saving());
@@ -183,6 +187,19 @@ error save_job<Image, Store>::pump() noexcept {
     // with it, and nobody else names them yet.
     if (!refers_) image_.reset();
     stage_ = stage_t::publish;
+    return {};
+}
+
+// Offers an immutable file to the store, and skips its bytes if the store knows its checksums.
+template <class Image, class Store>
+error save_job<Image, Store>::link_file() noexcept {
+    if constexpr (detail::image_of_files<Image> && detail::shares_files<typename Store::writer>) {
+        const std::string path = image_->immutable_file();
+        if (path.empty()) return {};  // A proxy's image may lack the member.
+        const result<bool> is_known = writer_->link_file(path);
+        if (!is_known) return is_known.why();
+        if (*is_known) pump_.skip(image_->skip_immutable_file());
+    }
     return {};
 }
 

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/snapshot/detail/backup.hpp>
 #include <raftkit/snapshot/manifest.hpp>
@@ -130,6 +131,19 @@ public:
     {
         inner_.took(time);
     }
+    using file_sharing_type =
+        std::conditional_t<detail::shares_files<inner_writer>, writer_decorator, void>;
+    result<bool> link_file(const std::string& path)
+        requires detail::shares_files<inner_writer>
+    {
+        return through(store_call::write, 0, [&] { return inner_.link_file(path); });
+    }
+    result<bool> link_section(u32 number, snapshot_id base, u32 base_section)
+        requires detail::shares_files<inner_writer>
+    {
+        return through(store_call::write, 0,
+                       [&] { return inner_.link_section(number, base, base_section); });
+    }
 
 protected:
     template <class Call>
@@ -164,6 +178,13 @@ public:
     {
         return through(store_call::digests, 0,
                        [&] { return inner_.digests(section, first, into); });
+    }
+    using file_sharing_type =
+        std::conditional_t<detail::shares_files<inner_reader>, reader_decorator, void>;
+    std::string shared_file(u32 section) const
+        requires detail::shares_files<inner_reader>
+    {
+        return inner_.shared_file(section);
     }
 
 protected:

@@ -1,6 +1,9 @@
 #pragma once
 // File and directory operations with which the disk-based stores survive a power failure.
 
+#include <errno.h>
+
+#include <algorithm>
 #include <array>
 #include <string>
 #include <vector>
@@ -15,6 +18,11 @@ namespace snapshot_disk {
 // Files are shrunk in steps of this size, because freeing much space at once stalls the log's
 // syncs.
 inline constexpr u64 shrink_step_bytes = 1u << 20;
+
+inline std::string directory_above(const std::string& path) {
+    const std::size_t slash = path.find_last_of('/');
+    return slash == std::string::npos ? "." : path.substr(0, std::max<std::size_t>(slash, 1));
+}
 
 // Writes and syncs a small file. Its name is durable only after the caller syncs the directory.
 template <class Files>
@@ -61,18 +69,30 @@ result<void> make_durable_directory(Files& files, const std::string& path) noexc
                                                            : path.substr(0, slash + 1));
 }
 
-// Removes a directory and the files directly in it. A missing file or directory is not an error.
+template <class Files>
+result<void> remove_if_present(Files& files, const std::string& path) noexcept {
+    const error why = files.remove(path).why();
+    return why.code == errc::not_found ? error{} : why;
+}
+
+// Removes a directory and everything in it, without following the symbolic links in it. A missing
+// file or directory is not an error.
 template <class Files>
 result<void> remove_tree(Files& files, const std::string& directory) noexcept {
-    const result<std::vector<std::string>> names = files.list(directory);
-    if (names) {
+    std::vector<std::string> directories{directory};
+    for (std::size_t next = 0; next < directories.size(); ++next) {
+        const result<std::vector<std::string>> names = files.list(directories[next]);
+        if (!names) continue;  // It may be a plain file.
         for (const std::string& each : *names) {
-            const result<void> removed = files.remove(directory + "/" + each);
-            if (!removed && removed.why().code != errc::not_found) return removed;
+            const std::string path = directories[next] + "/" + each;
+            const error why = remove_if_present(files, path).why();
+            if (why && why.os != ENOTEMPTY && why.os != EEXIST) return why;
+            if (why) directories.push_back(path);
         }
     }
-    const result<void> removed = files.remove(directory);  // also works for a plain file
-    if (!removed && removed.why().code != errc::not_found) return removed;
+    for (; !directories.empty(); directories.pop_back()) {
+        if (const error why = remove_if_present(files, directories.back()).why()) return why;
+    }
     return {};
 }
 

@@ -78,7 +78,10 @@ private:
     result<snapshot_manifest> load(const std::string& directory, snapshot_id id) noexcept;
     [[gnu::cold]] std::optional<snapshot_manifest> find_resumable(
         const std::vector<std::string>& names) noexcept;
+    [[gnu::cold]] detail::lean_vector<snapshot_id> corrupt_together_with(snapshot_id id) noexcept;
     [[gnu::cold]] result<std::string> name_aside(const std::string& of) noexcept;
+    [[gnu::cold]] void report_unverified_files(const std::string& name,
+                                               store_report& report) noexcept;
     [[gnu::cold]] result<store_report> clean(const std::vector<std::string>& names,
                                              detail::lean_vector<inspected> seen) noexcept;
 

@@ -50,6 +50,23 @@ public:
     result<void> write(const chunk& piece, Sink&& sink) noexcept;
     // Requires: described. A whole frame that an earlier life stored, read back and checked.
     void adopt(u32 section, u64 frame, byte_span bytes) noexcept;
+    // Records that the store has all of a section, and knows its digest. Requires: !has_bytes_of().
+    void adopt_section(u32 section, u64 bytes, const digest128& digest) noexcept {
+        RAFTKIT_ASSERT(!has_bytes_of(section));
+        if (bytes != 0) states_[section].held.add(0, bytes);
+        states_[section].digested = bytes;
+        states_[section].adopted = true;
+        manifest_.sections[section].digest = digest;
+    }
+    bool has_bytes_of(u32 section) const noexcept { return states_[section].held.total() != 0; }
+    bool is_adopted(u32 section) const noexcept { return states_[section].adopted; }
+    // Marks the immutable files from section `first` on as shared files (file/shared_files.hpp).
+    void share_immutable_files(std::size_t first) noexcept {
+        for (section_meta& each : std::span(manifest_.sections).subspan(first)) {
+            if (is_immutable_file(each) && each.external_id.empty())
+                each.origin = section_origin::referenced;
+        }
+    }
     // Whether these bytes need not come any more.
     bool holds(u32 section, u64 offset, u64 bytes) const noexcept {
         return section < states_.size() && states_[section].held.covers(offset, offset + bytes);
@@ -74,7 +91,7 @@ private:
         byte_ranges held;
         digest128_builder digest;
         u64 digested = 0;
-        bool ended = false;
+        bool ended = false, adopted = false;
     };
     struct frame_key {
         u32 section;
@@ -109,6 +126,7 @@ private:
     lean_vector<section_state> states_;
     flat_map<frame_key, buffer> gathered_;
     u64 gathered_bytes_ = 0;
+    u64 manifest_bytes_ = encoded_bytes(manifest_);
 };
 
 inline result<frame_builder> frame_builder::of(snapshot_manifest wanted) noexcept {
@@ -135,7 +153,7 @@ inline result<void> frame_builder::begin_section(const section_meta& of, bool re
     if (ended_ || (!states_.empty() && !states_.back().ended)) {
         return error{errc::invalid_option, 0, snapshot_errors.nested_section};
     }
-    if (states_.size() == manifest_sections_max)
+    if (!may_have_number(of, states_.size()))
         return error{errc::too_large, 0, snapshot_errors.too_many_sections};
 
     manifest_.sections.push_back(of);
@@ -146,7 +164,8 @@ inline result<void> frame_builder::begin_section(const section_meta& of, bool re
         begun.origin = section_origin::owned;
         begun.external_id.clear();
     }
-    if (encoded_bytes(manifest_) > manifest_bytes_max)
+    manifest_bytes_ += encoded_section_bytes(begun);
+    if (manifest_bytes_ > manifest_bytes_max)
         return error{errc::too_large, 0, snapshot_errors.manifest_too_large};
     states_.emplace_back();
     return {};
@@ -269,7 +288,7 @@ result<void> frame_builder::end_section(u32 section, Sink& sink) noexcept {
     }
     RAFTKIT_ASSERT(state.digested == bytes);
     manifest_.sections[section].bytes = bytes;
-    manifest_.sections[section].digest = state.digest.finish();
+    if (!state.adopted) manifest_.sections[section].digest = state.digest.finish();
     state.ended = true;
     return {};
 }
@@ -344,7 +363,7 @@ result<void> frame_builder::digest_rest(u32 section, Source& read) noexcept {
     }
     const result<u64> rest = digest_on(section, wanted.bytes, read);
     if (!rest) return rest.why();
-    if (state.digest.finish() != wanted.digest) {
+    if (!state.adopted && state.digest.finish() != wanted.digest) {
         return error{errc::corrupt, 0, store_errors.section_digest, section};
     }
     return {};

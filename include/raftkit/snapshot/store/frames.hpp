@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include <raftkit/base/checksum.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/port/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -111,7 +112,9 @@ inline u64 stored_bytes(const section_meta& of, u32 chunk_bytes) noexcept {
 }
 inline u64 stored_bytes(const snapshot_manifest& of) noexcept {
     u64 bytes = 0;
-    for (const section_meta& each : of.sections) bytes += stored_bytes(each, of.chunk_bytes);
+    for (const section_meta& each : of.sections)
+        bytes +=
+            stored_bytes(each, of.chunk_bytes) + (detail::is_shared_file(each) ? each.bytes : 0);
     return bytes;
 }
 

@@ -64,7 +64,7 @@ private:
 
     // The image at `at`, as bytes; and what the machine is there.
     struct still {
-        image_bytes bytes;
+        detail::described_image bytes;
         digest128 print{};
     };
     still still_at(u64 at, u32 chunk_bytes = 4096) {
@@ -73,12 +73,12 @@ private:
         still made;
         auto image = of.capture();
         if (!image) return made;
-        if (auto bytes = read_image(*image, chunk_bytes)) made.bytes = std::move(*bytes);
+        made.bytes.template append<machine>(*image, chunk_bytes);
         made.print = of.fingerprint();
         return made;
     }
     // Restores `from` into `to`, `piece` bytes a chunk.
-    bool install(user& to, const image_bytes& from, u64 piece, u64 at) {
+    bool install(user& to, const detail::described_image& from, u64 piece, u64 at) {
         auto writer = to.restore();
         if (!writer || !fill_writer(*writer, from, piece)) return false;
         writer->commit();
@@ -248,10 +248,10 @@ private:
         auto again = dirty.capture();
         bool same = false;
         if (again) {
-            const auto bytes = read_image(*again, 4096);
+            detail::described_image bytes;
             user second(places_);
-            same =
-                bytes && install(second, *bytes, 100, some) && second.fingerprint() == then.print;
+            same = bytes.append<machine>(*again, 4096) && install(second, bytes, 100, some) &&
+                   second.fingerprint() == then.print;
         }
         say("a snapshot of a restored state machine restores the same state", same,
             "the restore failed or produced a different state");
@@ -274,7 +274,7 @@ private:
 
     void deltas_follow_their_image() {
         user of(places_), restored(places_);
-        image_bytes sections = still_at(some).bytes;
+        detail::described_image sections = still_at(some).bytes;
         of.apply_upto(some, range_cut::whole);
         bool told = true;
         for (const u64 at : {more, all}) {
@@ -282,11 +282,8 @@ private:
             of.apply_upto(at, range_cut::anywhere);
             if (!since) continue;
             auto delta = of.machine().capture_delta(*since);
-            if (delta && delta->section().origin != section_origin::delta) sections.clear();
-            auto bytes = delta ? read_image(*delta, 100) : result<image_bytes>(delta.why());
-            told = told && bytes;
-            for (u32 each = 0; bytes && each < bytes->size(); ++each)
-                sections.push_back(std::move((*bytes)[each]));
+            if (delta && delta->section().origin != section_origin::delta) sections = {};
+            told = told && delta && sections.append<machine>(*delta, 100);
         }
         say("an image and the deltas after it restore the last state",
             told && install(restored, sections, 64, all) &&
@@ -357,7 +354,7 @@ private:
         if (!begun) return;
         struct filler {
             restore_writer_of<machine>* writer;
-            const image_bytes* bytes;
+            const detail::described_image* bytes;
             bool filled = false;
         } filling{&*begun, &then.bytes};
         thread beside;

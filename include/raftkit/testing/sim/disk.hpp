@@ -126,6 +126,10 @@ public:
     result<void> sync_directory(const std::string& path) noexcept;
     result<handle> lock(const std::string& path) noexcept;
     result<u64> free_bytes(const std::string& directory) noexcept;
+    // For faults and traces, hard_link() counts as `rename`, and the next two count as `size`.
+    result<void> hard_link(const std::string& from, const std::string& to) noexcept;
+    result<raftkit::detail::file_status> status_of(const std::string& path) noexcept;
+    result<u64> link_count(const std::string& path) noexcept;
     bool copies_on_write(const std::string&) noexcept;
     /// Counts, and fails, as a call of truncate().
     bool allocate_blocks(handle& file, u64 bytes) noexcept;
@@ -277,5 +281,6 @@ private:
 }  // namespace testing
 RAFTKIT_NAMESPACE_END
 
+#include <raftkit/testing/sim/detail/disk_links.hpp>
 #include <raftkit/testing/sim/disk_calls.hpp>
 #include <raftkit/testing/sim/disk_damage.hpp>

@@ -87,6 +87,9 @@ public:
         change({nullptr, "", parent, name, made});
         return made;
     }
+    void add_name(const node& parent, const std::string& name, const node& file) {
+        change({nullptr, "", parent, name, file});
+    }
     void remove(const node& parent, const std::string& name) {
         change({parent, name, nullptr, "", parent->entries.at(name)});
     }

@@ -16,6 +16,7 @@
 #include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/testing/conform/state_machine/user.hpp>
 #include <raftkit/testing/simulation/detail/checked_commits.hpp>
+#include <raftkit/testing/simulation/detail/simulated_image.hpp>
 #include <raftkit/testing/simulation/typed_text.hpp>
 #include <raftkit/testing/simulation/watched_parts.hpp>
 
@@ -75,19 +76,29 @@ class watched_machine : public raftkit::detail::machine_wrapper<Machine> {
     static_assert(raftkit::detail::diagnose_state_machine<inner>::checked);
 
 public:
-    using image = std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
-                                     simple_machine_image, image_of<inner>>;
+    using image =
+        std::conditional_t<std::same_as<image_of<inner>, raftkit::detail::simple_image>,
+                           simple_machine_image,
+                           std::conditional_t<may_refer_to_files<image_of<inner>>,
+                                              simulated_image<image_of<inner>>, image_of<inner>>>;
     struct writer {
         restore_writer_of<inner> into;
         watched_machine* of;
         index_t at;
 
+        result<void> on_manifest(const snapshot_manifest& manifest) {
+            return raftkit::detail::announce_manifest(into, manifest);
+        }
+        bool link_stored_file(const std::string& path) {
+            return raftkit::detail::link_stored_file(into, path);
+        }
         result<void> write(const chunk& part) { return into.write(part); }
         void commit() noexcept {
             of->member_->synced_state = {};  // An interrupted restore may leave an empty state.
             into.commit();
-            of->on_restored(at);
+            if (!commit_error()) of->on_restored(at);
         }
+        error commit_error() const noexcept { return raftkit::detail::commit_error_of(into); }
     };
 
     watched_machine(raftkit::detail::movable_form<Machine> machine, machine_checks<Machine> checks,
@@ -107,11 +118,7 @@ public:
     }
 
     result<void> apply(command_range batch, reply_sink& replies);
-    result<image> capture() {
-        result<image_of<inner>> made = inner_.capture();
-        if (!made) return made.why();
-        return image(std::move(*made));
-    }
+    result<image> capture() { return wrap_image(inner_.capture()); }
     result<writer> restore(const snapshot_meta& of) {
         if (in_place_machine<inner>) member_->synced_state = {};
         result<restore_writer_of<inner>> made = inner_.restore(of);
@@ -122,7 +129,7 @@ public:
     result<image> capture_delta(const image& since)
         requires incremental_machine<inner>
     {
-        return inner_.capture_delta(since);
+        return wrap_image(inner_.capture_delta(since.inner));
     }
     error on_clock(const entry_view& entry)
         requires raftkit::detail::clocked_machine<inner>
@@ -154,6 +161,14 @@ public:
     bool was_skipped(index_t at) const noexcept { return skipped_.contains(at); }
 
 private:
+    result<image> wrap_image(result<image_of<inner>> made) const {
+        if (!made) return made.why();
+        if constexpr (may_refer_to_files<image_of<inner>>) {
+            return image{std::move(*made), &member_->disk};
+        } else {
+            return image(std::move(*made));
+        }
+    }
     // Returns true if results should still be checked. After a power cut during a disk call, the
     // node runs to the end of its poll(), and its results are ignored.
     bool should_check() const noexcept { return shared_->log.ok() && !member_->disk.crashed(); }

@@ -22,6 +22,7 @@ inline constexpr struct io_error_group : error_group {
         "Find out what deleted the file, such as a cleaner of temporary files. Then replace this "
         "member, or restore a backup if the cluster has no other member"};
     message free_bytes{"io/files.free_bytes", "can't determine the free space[ in @]"};
+    message hard_link{"io/files.hard_link", "can't create [the hard link @|a hard link]"};
     message list{"io/files.list", "can't list [the directory @|a directory]"};
     message lock{"io/files.lock", "can't lock [@|a file]"};
     message make_directory{"io/files.make_directory", "can't create [the directory @|a directory]"};
@@ -30,6 +31,7 @@ inline constexpr struct io_error_group : error_group {
     message remove{"io/files.remove", "can't remove [@|a file]"};
     message rename{"io/files.rename", "can't rename [@|a file]"};
     message size{"io/files.size", "can't get the size of [@|a file]"};
+    message status{"io/files.status_of", "can't get the attributes of [@|a file]"};
     message sync{"io/files.sync_data", "can't flush [@|a file] to disk"};
     message earlier_write_lost{"io/files.sync_data: bytes were lost before",
         "an earlier write to [@|a file] was lost, so another fsync cannot make the file durable"};

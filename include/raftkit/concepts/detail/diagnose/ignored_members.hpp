@@ -154,6 +154,15 @@ constexpr bool check_members_with_capture() noexcept {
     return true;
 }
 
+/// Checks the optional members of a state machine with directory snapshots. Returns true.
+template <class M>
+constexpr bool check_members_with_checkpoint() noexcept {
+    check_common_members<M>();
+    warn_if<misdeclared::cuts_log_at_durable_index, M,
+            (RAFTKIT_MAY_SET(M, cuts_log_at_durable_index) && !log_cutting_machine<M>)>();
+    return true;
+}
+
 /// Checks the optional members of a simple or typed state machine with snapshot(). Returns true.
 template <class M, bool IsTyped, bool IgnoresWrite>
 constexpr bool check_members_with_snapshot() noexcept {

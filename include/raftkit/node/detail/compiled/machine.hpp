@@ -9,6 +9,7 @@
 
 #include <utility>
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/node/simple_machine.hpp>
@@ -24,6 +25,9 @@ public:
         result<image_step> (*next)(void*, std::span<std::byte>);
         std::optional<section_meta> (*section)(const void*);
         std::optional<log_id> (*at)(const void*) noexcept;
+        // The next two pointers are null unless the image satisfies image_of_files.
+        std::string (*immutable_file)(void*) = nullptr;
+        u64 (*skip_immutable_file)(void*) = nullptr;
     };
 
     image_proxy(erased_ptr image, const calls& table) noexcept
@@ -32,6 +36,10 @@ public:
     result<image_step> next(std::span<std::byte> chunk);
     std::optional<section_meta> section() const;
     std::optional<log_id> at() const noexcept;
+    std::string immutable_file() {
+        return calls_->immutable_file != nullptr ? calls_->immutable_file(image_.get()) : "";
+    }
+    u64 skip_immutable_file() { return calls_->skip_immutable_file(image_.get()); }
 
 private:
     erased_ptr image_;
@@ -44,6 +52,9 @@ public:
     struct calls {
         result<void> (*write)(void*, const chunk&);
         void (*commit)(void*) noexcept;
+        result<void> (*on_manifest)(void*, const snapshot_manifest&);
+        bool (*link_stored_file)(void*, const std::string&);
+        error (*commit_error)(const void*) noexcept;
     };
 
     writer_proxy(erased_ptr writer, const calls& table) noexcept
@@ -51,6 +62,13 @@ public:
 
     result<void> write(const chunk& part) { return calls_->write(writer_.get(), part); }
     void commit() noexcept { calls_->commit(writer_.get()); }
+    result<void> on_manifest(const snapshot_manifest& manifest) {
+        return calls_->on_manifest(writer_.get(), manifest);
+    }
+    bool link_stored_file(const std::string& path) {
+        return calls_->link_stored_file(writer_.get(), path);
+    }
+    error commit_error() const noexcept { return calls_->commit_error(writer_.get()); }
 
 private:
     erased_ptr writer_;
@@ -134,15 +152,39 @@ inline error apply_commands(machine_proxy& machine, const run_view& commands, re
 // ---- The function tables, which the user's translation unit instantiates ----
 
 template <class Image>
-inline constexpr image_proxy::calls image_calls_of{
-    [](void* self, std::span<std::byte> chunk) { return static_cast<Image*>(self)->next(chunk); },
-    [](const void* self) { return section_of(*static_cast<const Image*>(self)); },
-    [](const void* self) noexcept { return position_of(*static_cast<const Image*>(self)); }};
+constexpr image_proxy::calls make_image_calls() noexcept {
+    image_proxy::calls calls{
+        [](void* self, std::span<std::byte> chunk) {
+            return static_cast<Image*>(self)->next(chunk);
+        },
+        [](const void* self) { return section_of(*static_cast<const Image*>(self)); },
+        [](const void* self) noexcept { return position_of(*static_cast<const Image*>(self)); }};
+    if constexpr (image_of_files<Image>) {
+        calls.immutable_file = [](void* self) {
+            return static_cast<Image*>(self)->immutable_file();
+        };
+        calls.skip_immutable_file = [](void* self) {
+            return static_cast<Image*>(self)->skip_immutable_file();
+        };
+    }
+    return calls;
+}
+template <class Image>
+inline constexpr image_proxy::calls image_calls_of = make_image_calls<Image>();
 
 template <class Writer>
 inline constexpr writer_proxy::calls writer_calls_of{
     [](void* self, const chunk& part) { return static_cast<Writer*>(self)->write(part); },
-    [](void* self) noexcept { static_cast<Writer*>(self)->commit(); }};
+    [](void* self) noexcept { static_cast<Writer*>(self)->commit(); },
+    [](void* self, const snapshot_manifest& manifest) {
+        return detail::announce_manifest(*static_cast<Writer*>(self), manifest);
+    },
+    [](void* self, const std::string& path) {
+        return detail::link_stored_file(*static_cast<Writer*>(self), path);
+    },
+    [](const void* self) noexcept {
+        return detail::commit_error_of(*static_cast<const Writer*>(self));
+    }};
 
 template <class Image>
 image_proxy make_image_proxy(Image image) {

@@ -100,6 +100,8 @@ struct node_state {
     mailbox inbox;
     std::optional<core::consensus> core;  // Empty until the recovered log is durable.
     identity self;                        // The identity that is stored in the data directory.
+    // At startup, a corrupt snapshot shared files with the state machine. A save verifies them.
+    bool has_unverified_files = false;
 
     // Constant properties of the state machine.
     bool is_witness = false, machine_needs_time = false, machine_has_timers = false;

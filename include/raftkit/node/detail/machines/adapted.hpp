@@ -1,10 +1,11 @@
 #pragma once
 // Chooses the adapters between a node and the application's state machine, from the outside in:
 //
-//   node ─▶ [exactly_once] ─▶ [timer_adapter] ─▶ [typed_adapter or simple_adapter] ─▶ application
+//   node ─▶ [exactly_once] ─▶ [timer_adapter] ─▶ [typed, directory or simple]  ─▶ application
 
 #include <type_traits>
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/node/simple_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -33,11 +34,18 @@ public:
     const Machine& machine() const noexcept;
 };
 
+// checkpoints.hpp defines the specialization that is used. A state machine with directory snapshots
+// has included that header, because its adopt() names a type from there.
+template <class Machine>
+class directory_adapter;
+
 // A full state machine that has the commands and the snapshots of `Machine`, but no timers.
 template <class Machine>
 using untimed_machine = std::conditional_t<
     state_machine<Machine>, Machine,
-    std::conditional_t<typed_machine<Machine>, typed_adapter<Machine>, simple_adapter<Machine>>>;
+    std::conditional_t<typed_machine<Machine>, typed_adapter<Machine>,
+                       std::conditional_t<directory_machine<Machine>, directory_adapter<Machine>,
+                                          simple_adapter<Machine>>>>;
 
 // The state machine that the node runs. It is `Machine` itself if that needs no adapter.
 template <class Form, class Machine = typename unpinned<Form>::type>

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/node.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -80,6 +81,20 @@ private:
     Image inner_;
     u32 sections_ = 0;  // the number of the state machine's sections that are complete
 };
+
+// Passes `snapshot` to the state machine's writer without the sections for which `is_own(number)`
+// holds, so that the remaining sections match the numbers in the writer's chunks.
+template <class Writer, class IsOwn>
+result<void> announce_inner_manifest(Writer& writer, const snapshot_manifest& snapshot,
+                                     IsOwn is_own) {
+    snapshot_manifest inner = snapshot;
+    inner.sections.clear();
+    for (u32 number = 0; number < snapshot.sections.size(); ++number) {
+        if (!is_own(number)) inner.sections.push_back(snapshot.sections[number]);
+    }
+    inner.meta.sections = static_cast<u32>(inner.sections.size());
+    return detail::announce_manifest(writer, inner);
+}
 
 // Extracts the wrapper's sections from a snapshot's chunks, and renumbers the remaining sections.
 // Chunks carry no section names, so the wrapper's section is recognized by its magic bytes. The

@@ -75,6 +75,13 @@ public:
                        restore_writer_of<inner> own)
             : into_(&into), own_(std::move(own)), splitter_(snapshot) {}
 
+        result<void> on_manifest(const snapshot_manifest& snapshot)
+            requires reads_manifest<restore_writer_of<inner>>
+        {
+            return detail::announce_inner_manifest(own_, snapshot, [&](u32 number) {
+                return snapshot.sections[number].name == clock_section::name;
+            });
+        }
         result<void> write(const chunk& part) {
             return splitter_.write(part, [this](const chunk& own) { return own_.write(own); });
         }

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
 #include <raftkit/node/group_resources.hpp>
@@ -178,6 +179,7 @@ private:
         // that installed that snapshot would reject this node from then on.
         if (const kept_snapshots::entry* newest = kept().newest()) {
             const snapshot_meta& meta = newest->manifest.meta;
+            report_oversized_offer(newest->manifest, what.to);
             const member* self_in_snapshot = meta.members.find(parts_.self.self);
             if (self_in_snapshot != nullptr && self_in_snapshot->incarnation != 0 &&
                 !same_directory(self_in_snapshot->incarnation, parts_.self.incarnation)) {
@@ -187,6 +189,16 @@ private:
         const term_t term = parts_.core->status().term;
         if (sender_.ship(needed, term, kept(), parts_.now, shared_.actions)) return;
         shared_.saves.wanted_by_peers(needed.at_least, parts_.now, shared_.actions);
+    }
+
+    // The largest directory snapshot fits into a message only with the default limits.
+    void report_oversized_offer(const snapshot_manifest& manifest, node_id to) {
+        const u64 bytes = encoded_bytes(manifest);
+        if (bytes <= std::max(parts_.options.message_bytes_max, parts_.options.command_bytes_max) ||
+            manifest.sections.empty() || !is_file_section(manifest.sections.back()))
+            return;
+        const error why{errc::too_large, 0, checkpoint_errors.offer_too_large, bytes};
+        parts_.notify(snapshot_failed{bulk_use::send, manifest.meta.id.at, why, {}, to});
     }
 
     // Stops retaining log entries for followers that have caught up or stalled after an install,
@@ -219,8 +231,8 @@ private:
             const kept_snapshots::entry* known = kept().find(chunk->id);
             if (known == nullptr || chunk->digests || chunk->status != errc::ok) continue;
             // Progress is the highest offset, not a sum, because a slow link causes many resends.
-            u64 reached = chunk->offset + chunk->bytes.size;
-            for (u32 k = 0; k < chunk->section; ++k) reached += known->manifest.sections[k].bytes;
+            const u64 reached = sender_.bytes_before(each.mail.peer, chunk->section) +
+                                chunk->offset + chunk->bytes.size;
             shared_.progress.update(bulk_use::send, std::max(tracked->bytes, reached),
                                     each.mail.peer);
         }
@@ -380,6 +392,7 @@ public:
             enter(restore_phase::writing);
             job_.emplace(parts_.snapshots, restoring_.id, std::move(*step_result.new_writer),
                          parts_.options.for_snapshots(), parts_.port());
+            if (!at_startup_ && receiver_.published() != nullptr) job_->trust_shared_files();
             return shared_.run_now(*job_);
         }
         end_restore();
@@ -413,6 +426,12 @@ public:
             receiver_.committed(id);
         }
         shared_.run_now(*job_);  // The last step destroys the writer, and the old state with it.
+    }
+
+    /// The state machine has failed before or during the writer's commit(), so the node stops.
+    [[gnu::cold]] void commit_failed() {
+        enter(restore_phase::destroying_writer);
+        shared_.run_now(*job_);
     }
 
     /// The log is durable up to `stable`, which may complete an install.

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/node/detail/startup/corruption_handler.hpp>
 #include <raftkit/node/detail/startup/plan.hpp>
 #include <raftkit/node/parts.hpp>
@@ -109,6 +110,10 @@ result<disk_contents> startup<Parts>::read_disk() {
     result<store_report> report = parts_.snapshots.recover(parts_.self);
     if (!report) return report.why();
     report_damage(parts_, report->found);
+    for (const damage& each : report->found)
+        parts_.has_unverified_files |=
+            each.where != nullptr &&
+            std::string_view(each.where) == checkpoint_errors.unverified_files.where;
     found.report = std::move(*report);
     result<std::vector<snapshot_manifest>> listing = parts_.snapshots.list();
     if (!listing) return listing.why();

@@ -48,6 +48,8 @@ public:
     }
 
     std::atomic<u32> readers{0};
+    // The shared file that a reader has found corrupt, or 0. Section 0 is never a shared file.
+    std::atomic<u32> corrupt_section{0};
 
 private:
     std::mutex rename_mutex_;

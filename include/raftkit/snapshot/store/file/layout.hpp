@@ -8,6 +8,7 @@
 //        snap-<index:020>-<term:010>-<nonce:016x>/
 //            section-000.snap ...           a section's frames (../frames.hpp); only their tails
 //                                           if it references an external file (reference.hpp)
+//            shared/1.data, 1.tails ...     an immutable file and its tails (shared_files.hpp)
 //            manifest.snap                  the snapshot is listed only if this file is valid
 //            installing.snap                an empty marker that settle() removes
 //        trash-<id>[-n]/                    a removed snapshot whose space is freed gradually
@@ -42,6 +43,29 @@ inline std::string section_file_name(u32 section) {
 /// Returns the id in the directory name of a published snapshot, or nullopt for any other name.
 inline std::optional<snapshot_id> published_id(std::string_view name) {
     return id_in(name, published_prefix);
+}
+
+/// Returns the id in the directory name of a quarantined snapshot, or nullopt for any other name.
+inline std::optional<snapshot_id> quarantined_id(std::string_view name) {
+    const std::size_t suffix = name.find(".corrupt");
+    return suffix != std::string_view::npos ? published_id(name.substr(0, suffix)) : std::nullopt;
+}
+
+// Shared files have their own subdirectory, because every release truncates the files that lie
+// directly in a removed snapshot's directory.
+inline std::string shared_directory(const std::string& snapshot) { return snapshot + "/shared"; }
+inline std::string shared_data_path(const std::string& snapshot, u32 section) {
+    return shared_directory(snapshot) + "/" + std::to_string(section) + ".data";
+}
+inline std::string shared_tails_path(const std::string& snapshot, u32 section) {
+    return shared_directory(snapshot) + "/" + std::to_string(section) + ".tails";
+}
+/// Returns the file of a section within the directory of its snapshot.
+inline std::string section_path(const std::string& directory, const snapshot_manifest& snapshot,
+                                u32 section) {
+    if (section < snapshot.sections.size() && detail::is_shared_file(snapshot.sections[section]))
+        return shared_data_path(directory, section);
+    return directory + "/" + section_file_name(section);
 }
 
 /// Returns the offset of frame number `frame` within its section file. A frame is one chunk

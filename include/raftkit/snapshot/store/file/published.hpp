@@ -143,7 +143,8 @@ result<std::vector<std::string>> referenced_files(Files files, const std::string
                 bytes ? decode_manifest(*bytes) : result<snapshot_manifest>(bytes.why());
             if (!of) return of.why();
             for (const section_meta& one : of->sections) {
-                if (one.origin == section_origin::referenced) found.push_back(one.external_id);
+                if (one.origin == section_origin::referenced && !detail::is_shared_file(one))
+                    found.push_back(one.external_id);
             }
         }
         if (!moved) return found;

@@ -2,6 +2,7 @@
 // The reader of a file store.
 
 #include <span>
+#include <string>
 
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/port/apply.hpp>
@@ -38,6 +39,10 @@ public:
     /// Fills `into` with the stored digests of consecutive chunks, starting at chunk number
     /// `first`.
     result<void> digests(u32 section, u64 first, std::span<digest128> into) noexcept;
+
+    using file_sharing_type = file_snapshot_reader;
+    /// Returns the path of a section that is stored as a shared file (shared_files.hpp).
+    std::string shared_file(u32 section) const;
 
 private:
     detail::owned<published_snapshot<Files>> snapshot_;

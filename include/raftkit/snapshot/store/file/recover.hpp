@@ -15,6 +15,7 @@
 // compacted because of it. So the directory is synced before anything is listed, and before the
 // files of trash are touched.
 
+#include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/store/impl/file.hpp>
@@ -127,6 +128,19 @@ std::optional<snapshot_manifest> basic_file_snapshots<Files>::find_resumable(
     return found;
 }
 
+// The state machine may still use the file for which a snapshot was quarantined. Every start
+// reports this until a newer snapshot has verified or replaced the state.
+template <class Files>
+void basic_file_snapshots<Files>::report_unverified_files(const std::string& name,
+                                                          store_report& report) noexcept {
+    const std::optional<snapshot_id> id = snapshot_disk::quarantined_id(name);
+    if (!id || catalog().supersedes({id->at, 0})) return;
+    const std::string shared_files = snapshot_disk::shared_directory(catalog().root + "/" + name);
+    if (!files().list(shared_files)) return;
+    const error why{errc::corrupt, 0, detail::checkpoint_errors.unverified_files};
+    report.found.push_back(damage_in(*id, why, shared_files));
+}
+
 template <class Files>
 result<store_report> basic_file_snapshots<Files>::clean(
     const std::vector<std::string>& names, detail::lean_vector<inspected> seen) noexcept {
@@ -147,6 +161,7 @@ result<store_report> basic_file_snapshots<Files>::clean(
         if (!moved) return moved.why();
         ++report.quarantined;
         report.found.push_back(damage_in(each.id, why, *aside));
+        report_unverified_files(aside->substr(catalog().root.size() + 1), report);
     }
     const result<void> synced = files().sync_directory(catalog().root);
     if (!synced) return synced.why();
@@ -159,6 +174,7 @@ result<store_report> basic_file_snapshots<Files>::clean(
         ++report.resumable;
     }
     for (const std::string& name : names) {
+        report_unverified_files(name, report);
         if (name == resumable) continue;
         const bool staging = name.starts_with(snapshot_disk::staging_prefix),
                    trash = name.starts_with(snapshot_disk::trash_prefix);

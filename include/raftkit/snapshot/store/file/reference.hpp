@@ -25,16 +25,12 @@
 
 #include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/snapshot/store/durable_files.hpp>
 #include <raftkit/snapshot/store/file/layout.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
-
-inline std::string directory_above(const std::string& path) {
-    const std::size_t slash = path.find_last_of('/');
-    return slash == std::string::npos ? "." : path.substr(0, std::max<std::size_t>(slash, 1));
-}
 
 // `root`: the store's directory.
 inline std::string place_of_reference(const std::string& root, const std::string& external_id) {
@@ -46,6 +42,7 @@ template <class Files>
 struct section_file {
     typename Files::handle own;
     std::optional<typename Files::handle> referenced;  // has the bytes; `own` their tails
+    bool is_shared = false;  // The checksums cover neither the snapshot's id nor the section.
 
     u64 place_of_frame(u64 frame, u32 chunk_bytes) const noexcept {  // where its bytes are
         return frame * (u64{chunk_bytes} + (referenced ? 0 : frame_tail_bytes));
@@ -70,12 +67,17 @@ result<section_file<Files>> open_section(Files& files, const std::string& direct
     const auto failed = [number](error why, const char* missing) {
         return names_no_file(why) ? error{errc::corrupt, why.os, missing, number} : why;
     };
-    auto own = files.open(directory + "/" + section_file_name(number), {});
+    const bool is_shared = detail::is_shared_file(of);
+    auto own = files.open(is_shared ? shared_tails_path(directory, number)
+                                    : directory + "/" + section_file_name(number),
+                          {});
     if (!own) return failed(own.why(), detail::store_errors.file_section_missing);
-    section_file<Files> made{std::move(*own), {}};
+    section_file<Files> made{std::move(*own), {}, is_shared};
     if (of.origin != section_origin::referenced) return made;
     auto other =
-        files.open(place_of_reference(directory_above(directory), of.external_id), file_mode{});
+        files.open(is_shared ? shared_data_path(directory, number)
+                             : place_of_reference(directory_above(directory), of.external_id),
+                   file_mode{});
     if (!other) return failed(other.why(), detail::store_errors.file_reference_missing);
     made.referenced.emplace(std::move(*other));
     return made;
@@ -94,7 +96,8 @@ result<void> read_frame(Files& files, section_file<Files>& from, snapshot_id id,
     const result<u64> rest =
         files.read_at(from.own, from.place_of_tail(frame, chunk_bytes, bytes.size()), tail);
     if (!rest) return rest.why();
-    if (*got != bytes.size() || *rest != tail.size() || !is_frame(id, section, frame, into))
+    if (*got != bytes.size() || *rest != tail.size() ||
+        !(from.is_shared ? is_frame({}, 0, frame, into) : is_frame(id, section, frame, into)))
         return error{errc::corrupt, 0, detail::store_errors.file_chunk_corrupt, at};
     return {};
 }

@@ -1,6 +1,8 @@
 #pragma once
 // The writer of a file store.
 
+#include <string>
+
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/manifest.hpp>
@@ -54,6 +56,15 @@ public:
     /// the writer is saving a local snapshot instead, this deletes the data and fails with
     /// `invalid_option`.
     result<void> suspend() noexcept;
+
+    using file_sharing_type = file_snapshot_writer;
+    /// Links the file at `path`, if possible, as the immutable file whose section a save has just
+    /// begun. Returns true if the store knows the file's checksums. The caller then writes only an
+    /// empty chunk at the section's end, instead of all of its bytes.
+    result<bool> link_file(const std::string& path) noexcept;
+    /// Completes section `number` of an install by linking an identical file of the snapshot
+    /// `base`, which the caller must have verified. Returns false if the bytes must be written.
+    result<bool> link_section(u32 number, snapshot_id base, u32 base_section) noexcept;
 
 private:
     detail::owned<staged_snapshot<Files>> snapshot_;  // null in a moved-from writer

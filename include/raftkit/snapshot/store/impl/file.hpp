@@ -141,18 +141,42 @@ result<void> basic_file_snapshots<Files>::settle(snapshot_id id) noexcept {
     return {};
 }
 
+// Returns the snapshots that share the corrupt file of the published snapshot `id`, and then `id`.
+template <class Files>
+detail::lean_vector<snapshot_id> basic_file_snapshots<Files>::corrupt_together_with(
+    snapshot_id id) noexcept {
+    detail::lean_vector<snapshot_id> all;
+    if constexpr (detail::links_files<Files>) {
+        const snapshot_disk::stored_place& place = *catalog().find(id)->place;
+        if (const u32 section = place.corrupt_section.load(std::memory_order_relaxed)) {
+            const auto file =
+                files().status_of(snapshot_disk::shared_data_path(place.directory(), section));
+            for (const auto& each : catalog().published()) {
+                if (file && each.manifest.meta.id != id &&
+                    snapshot_disk::links_file(files(), each.place->directory(), each.manifest,
+                                              file->id))
+                    all.push_back(each.manifest.meta.id);
+            }
+        }
+    }
+    all.push_back(id);
+    return all;
+}
+
 template <class Files>
 result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     if (!catalog().ready()) return detail::store_not_recovered();
-    auto* const found = catalog().find(id);
-    if (found == nullptr) return snapshot_disk::not_found_after_sync(catalog(), id);
-    snapshot_disk::stored_place& place = *found->place;
-    result<std::string> aside = name_aside(place.directory());
-    if (!aside) return aside.why();
-    const result<void> moved = place.move(files(), std::move(*aside));
-    if (!moved) return moved;
-    catalog().erase(found);
-    catalog().renames_synced = false;
+    if (catalog().find(id) == nullptr) return snapshot_disk::not_found_after_sync(catalog(), id);
+    for (const snapshot_id each : corrupt_together_with(id)) {
+        auto* const found = catalog().find(each);
+        snapshot_disk::stored_place& place = *found->place;
+        result<std::string> aside = name_aside(place.directory());
+        if (!aside) return aside.why();
+        const result<void> moved = place.move(files(), std::move(*aside));
+        if (!moved) return moved;
+        catalog().erase(found);
+        catalog().renames_synced = false;
+    }
     return catalog().sync_trash();
 }
 
@@ -172,7 +196,9 @@ result<typename basic_file_snapshots<Files>::reader> basic_file_snapshots<Files>
     snapshot_manifest old = *std::exchange(staged, std::nullopt);
     // An install stores the bytes of every section itself, even of a section that the original
     // snapshot kept in an external file.
-    for (section_meta& each : old.sections) each.origin = section_origin::owned;
+    for (section_meta& each : old.sections) {
+        if (!detail::is_shared_file(each)) each.origin = section_origin::owned;
+    }
     const auto place = std::make_shared<snapshot_disk::stored_place>(
         catalog().path(snapshot_disk::staging_prefix, old.meta.id));
     const std::string staged_as = place->directory();
@@ -210,8 +236,10 @@ u64 basic_file_snapshots<Files>::stored_bytes(const snapshot_manifest& of) const
 
 template <class Files>
 std::string basic_file_snapshots<Files>::file_of(snapshot_id id, u32 section) const {
-    return catalog().path(snapshot_disk::published_prefix, id) + "/" +
-           snapshot_disk::section_file_name(section);
+    const std::string directory = catalog().path(snapshot_disk::published_prefix, id);
+    if (const auto* const found = catalog().find(id))
+        return snapshot_disk::section_path(directory, found->manifest, section);
+    return directory + "/" + snapshot_disk::section_file_name(section);
 }
 
 RAFTKIT_NAMESPACE_END

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <raftkit/base/prng.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
@@ -69,7 +70,7 @@ public:
     bool ended() const noexcept { return pump_.ended(); }
     // Requires: !ended().
     result<void> step() {
-        if (pump_.at_section()) (void)pump_.describe(*from_);
+        if (pump_.at_section()) sections_.push_back(pump_.describe(*from_));
         result<chunk> got = pump_.pull(*from_);
         if (!got) return got.why();
         const byte_span bytes = got->bytes.bytes();
@@ -78,11 +79,13 @@ public:
         return {};
     }
     const image_bytes& bytes() const noexcept { return all_; }
+    const std::vector<section_meta>& sections() const noexcept { return sections_; }
 
 private:
     Image* from_;
     chunk_pump<Image> pump_;
     image_bytes all_;
+    std::vector<section_meta> sections_;
 };
 template <class Image>
 result<image_bytes> read_image(Image& from, u32 chunk_bytes) {
@@ -116,6 +119,36 @@ result<void> fill_writer(Writer& to, const image_bytes& from, u64 piece) {
     }
     return {};
 }
+
+namespace detail {
+
+// The sections of a snapshot, with the manifest that a restore writer's on_manifest() receives.
+struct described_image : image_bytes {
+    snapshot_manifest manifest;
+
+    // Reads `image`, and adds its sections. Returns false if reading fails.
+    template <class Machine>
+    bool append(image_of<Machine>& image, u32 chunk_bytes) {
+        image_reading reading(image, chunk_bytes);
+        while (!reading.ended()) {
+            if (!reading.step()) return false;
+        }
+        manifest.schema = raftkit::detail::schema_written_by<Machine>;
+        for (std::size_t each = 0; each < reading.bytes().size(); ++each) {
+            push_back(reading.bytes()[each]);
+            manifest.sections.push_back(reading.sections()[each]);
+            manifest.sections.back().bytes = back().size();
+        }
+        return true;
+    }
+};
+template <class Writer>
+result<void> fill_writer(Writer& to, const described_image& from, u64 chunk_bytes) {
+    const result<void> announced = raftkit::detail::announce_manifest(to, from.manifest);
+    return announced ? conform::fill_writer(to, from, chunk_bytes) : announced;
+}
+
+}  // namespace detail
 
 // A machine in use. Its log is the suite's one stream: commands of the caller's, with barriers and
 // memberships between them, in terms of fifty entries.

@@ -43,6 +43,13 @@ public:
             if (full_) return full_->suspend();
             return error{errc::not_found, 0, snapshot_errors.witness_staging};
         }
+        using file_sharing_type = writer;
+        result<bool> link_file(const std::string& path) {
+            return full_ ? full_->link_file(path) : result<bool>(false);
+        }
+        result<bool> link_section(u32 number, snapshot_id base, u32 base_section) {
+            return full_ ? full_->link_section(number, base, base_section) : result<bool>(false);
+        }
 
     private:
         std::optional<file_snapshots::writer> full_;

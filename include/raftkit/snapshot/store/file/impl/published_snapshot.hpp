@@ -62,6 +62,11 @@ public:
     result<void> read_from_disk() noexcept;
     // digesting_reader
     result<void> digests(u32 section, u64 first, std::span<digest128> into) noexcept;
+    std::string shared_file(u32 section) const {
+        return place_->stays_for([section](const std::string& directory) {
+            return shared_data_path(directory, section);
+        });
+    }
 
 private:
     result<void> use(u32 section) noexcept;
@@ -95,6 +100,9 @@ result<chunk> published_snapshot<Files>::read(u32 section, u64 offset, u32 bytes
         result<void> filled = use(section);
         if (filled)
             filled = fill(section, offset, {out.bytes.data(), size + frame_tail_bytes}, size);
+        if (filled.why().code == errc::corrupt &&
+            detail::is_shared_file(manifest_.sections[section]))
+            place_->corrupt_section.store(section, std::memory_order_relaxed);
         if (!filled) return filled.why();
     }
     out.bytes.shrink(size);

@@ -43,6 +43,10 @@ result<void> file_snapshot_reader<Files>::digests(u32 section, u64 first,
                                                   std::span<digest128> into) noexcept {
     return snapshot_->digests(section, first, into);
 }
+template <class Files>
+std::string file_snapshot_reader<Files>::shared_file(u32 section) const {
+    return snapshot_->shared_file(section);
+}
 
 template <class Files>
 file_snapshot_reader<Files> reader_of(Files files, std::shared_ptr<stored_place> place,

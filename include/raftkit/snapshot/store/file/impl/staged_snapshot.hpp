@@ -14,6 +14,7 @@
 #include <raftkit/snapshot/store/file/catalog.hpp>
 #include <raftkit/snapshot/store/file/open_sections.hpp>
 #include <raftkit/snapshot/store/file/reference.hpp>
+#include <raftkit/snapshot/store/file/shared_files.hpp>
 #include <raftkit/snapshot/store/frame_builder.hpp>
 #include <raftkit/snapshot/store/steady_writes.hpp>
 
@@ -52,9 +53,12 @@ public:
         return builder_.holds(section, offset, bytes);
     }
     result<void> suspend() noexcept;
+    // The next two functions are defined in staged_links.hpp.
+    result<bool> link_file(const std::string& path) noexcept;
+    result<bool> link_section(u32 number, snapshot_id base, u32 base_section) noexcept;
 
 private:
-    using handle = typename Files::handle;
+    using handle = typename open_sections<Files>::open_file;
 
     staged_snapshot(std::shared_ptr<file_catalog<Files>> catalog, detail::frame_builder builder,
                     std::string directory) noexcept
@@ -68,6 +72,12 @@ private:
 
     result<void> create_staging_directory() noexcept;
     result<void> adopt_staging_directory() noexcept;
+    result<void> create_shared_directory() noexcept;
+    result<bool> link_checkpoint_file(const std::string& path) noexcept;
+    result<void> check_expected_digest(u32 number) noexcept;
+    bool is_shared(u32 number) const noexcept {
+        return detail::is_shared_file(builder_.manifest().sections[number]);
+    }
     result<u64> recheck_frame() noexcept;
     result<void> store_frame(u32 number, u64 frame, byte_span bytes,
                              const digest128& digest) noexcept;
@@ -82,14 +92,14 @@ private:
             const result<handle*> file = section(number, section_use::reads);
             if (!file) return file.why();
             whole.resize(into.size() + frame_tail_bytes);
-            const result<void> read =
-                read_frame(files(), **file, id(), number, frame, builder_.chunk_bytes(), whole);
+            const result<void> read = read_frame<Files>(files(), **file, id(), number, frame,
+                                                        builder_.chunk_bytes(), whole);
             if (read) std::memcpy(into.data(), whole.data(), into.size());
             return read;
         };
     }
     result<handle*> section(u32 number, section_use use) noexcept {
-        return sections_.get(files(), directory_, number, use);
+        return sections_.get(files(), directory_, number, use, is_shared(number));
     }
     result<snapshot_manifest> publish_steps() noexcept;
     result<void> make_visible(const snapshot_manifest& whole) noexcept;
@@ -102,6 +112,12 @@ private:
     // If the section being saved refers to an external file instead of storing its bytes, that
     // file.
     detail::lean_optional<referenced_file<Files>> referenced_;
+    bool has_shared_directory_ = false;
+    detail::lean_optional<known_files> known_;
+    struct {
+        const known_files::file* file = nullptr;
+        std::string path;
+    } expected_;  // set if an earlier snapshot has the digest of the file that is being read
     steady_writes writes_;
     // During a save, the number of bytes of the current, incomplete chunk that are already in the
     // file.
@@ -118,6 +134,7 @@ private:
 template <class Files>
 result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     std::shared_ptr<file_catalog<Files>> catalog, detail::frame_builder builder) noexcept {
+    builder.share_immutable_files(0);
     const snapshot_manifest& wanted = builder.manifest();
     const bool resumes = builder.described() && catalog->suspended && *catalog->suspended == wanted;
     // The store keeps at most one unfinished install for resumption. Its data is discarded when any
@@ -132,8 +149,10 @@ result<detail::owned<staged_snapshot<Files>>> staged_snapshot<Files>::begin(
     catalog->reserve(wanted.meta.id);
     detail::owned made(
         new staged_snapshot(std::move(catalog), std::move(builder), std::move(directory)));
-    const result<void> ready =
+    result<void> ready =
         resumes ? made->adopt_staging_directory() : made->create_staging_directory();
+    if (ready && has_shared_files(made->builder_.manifest()))
+        ready = made->create_shared_directory();
     if (!ready) return ready.why();
     return made;
 }
@@ -156,6 +175,10 @@ template <class Files>
 result<void> staged_snapshot<Files>::adopt_staging_directory() noexcept {
     const result<void> removed = files().remove(directory_ + "/" + installing_name);
     if (!removed && removed.why().code != errc::not_found) return removed;
+    if constexpr (detail::links_files<Files>) {
+        const result<void> unlinked = remove_linked_files(files(), directory_, builder_.manifest());
+        if (!unlinked) return unlinked;
+    }
     recheck_.due = true;
     recheck_.needs_rewrite = catalog_->suspended_unproven;
     std::vector<std::byte> encoded;
@@ -192,10 +215,10 @@ result<u64> staged_snapshot<Files>::recheck_frame() noexcept {
     }
     const result<handle*> file = section(recheck_.section, section_use::reads);
     if (!file) return file.why();
-    const result<u64> stored = files().size(**file);
+    const result<u64> stored = files().size((*file)->bytes());
     if (!stored) return stored;
     const u64 from = recheck_.frame * builder_.chunk_bytes();
-    const u64 at = place_of_frame(recheck_.frame, builder_.chunk_bytes());
+    const u64 at = (*file)->place_of_frame(recheck_.frame, builder_.chunk_bytes());
     const u64 section_bytes = whole.sections[recheck_.section].bytes;
     if (from >= section_bytes || at >= *stored) {
         ++recheck_.section;
@@ -241,7 +264,11 @@ template <class Files>
 result<void> staged_snapshot<Files>::begin_section(const section_meta& of) noexcept {
     if (catalog_ == nullptr) return ended_writer();
     result<void> begun = builder_.begin_section(of, true);
-    if (begun && !builder_.described() && of.origin == section_origin::referenced) {
+    const bool saves = begun && !builder_.described();
+    if (saves && detail::is_immutable_file(of) && of.external_id.empty()) {
+        builder_.share_immutable_files(builder_.manifest().sections.size() - 1);
+        begun = create_shared_directory();
+    } else if (saves && of.origin == section_origin::referenced) {
         auto file = referenced_file<Files>::open(files(), catalog_->root, of.external_id);
         begun = file.why();
         if (file) referenced_.emplace(std::move(*file));
@@ -276,17 +303,21 @@ result<void> staged_snapshot<Files>::store_frame(u32 number, u64 frame, byte_spa
     const result<handle*> file = section(number, section_use::writes);
     if (!file) return file.why();
     const std::array<std::byte, frame_tail_bytes> tail =
-        frame_tail(id(), number, frame, bytes, digest);
-    if (referenced_) {
-        const std::array<byte_span, 1> piece{byte_span(tail)};
-        const result<void> same =
-            referenced_->compare(files(), frame * builder_.chunk_bytes(), bytes);
-        return same ? files().write_at(**file, frame * frame_tail_bytes, piece) : same;
-    }
+        is_shared(number) ? frame_tail({}, 0, frame, bytes, digest)
+                          : frame_tail(id(), number, frame, bytes, digest);
     const std::size_t already_written = std::exchange(partial_frame_bytes_, 0);
     const std::array<byte_span, 2> pieces{bytes.subspan(already_written), byte_span(tail)};
-    return writes_.write(files(), **file,
-                         place_of_frame(frame, builder_.chunk_bytes()) + already_written, pieces);
+    const u64 at = (*file)->place_of_frame(frame, builder_.chunk_bytes()) + already_written;
+    result<void> done;
+    if (referenced_) {
+        done = referenced_->compare(files(), frame * builder_.chunk_bytes(), bytes);
+    } else if (!is_shared(number)) {
+        return writes_.write(files(), (*file)->own, at, pieces);
+    } else if (!(*file)->is_link) {
+        done = writes_.write(files(), (*file)->bytes(), at, std::span(pieces).first(1));
+    }
+    if (!done) return done;
+    return files().write_at((*file)->own, frame * frame_tail_bytes, std::span(pieces).last(1));
 }
 
 // Writes the trailing bytes of `piece` that do not yet fill a frame, which is the checksummed unit
@@ -299,15 +330,19 @@ result<void> staged_snapshot<Files>::store_partial_frame(const chunk& piece) noe
     if (part == partial_frame_bytes_) return {};
     const result<handle*> file = section(piece.section, section_use::writes);
     if (!file) return file.why();
+    if ((*file)->is_link) return {};
     const std::size_t fresh = part - std::exchange(partial_frame_bytes_, part);
     const std::array<byte_span, 1> pieces{piece.bytes.bytes().last(fresh)};
-    return writes_.write(files(), **file,
-                         place_of_frame(frame, builder_.chunk_bytes()) + part - fresh, pieces);
+    return writes_.write(files(), (*file)->bytes(),
+                         (*file)->place_of_frame(frame, builder_.chunk_bytes()) + part - fresh,
+                         pieces);
 }
 
 // Syncs and closes the section's file, and creates it first if the section is empty.
 template <class Files>
 result<void> staged_snapshot<Files>::end_section(u32 number) noexcept {
+    if (builder_.is_adopted(number)) return {};
+    if (const error why = check_expected_digest(number).why()) return why;
     const result<handle*> file = section(number, section_use::writes);
     return file ? sections_.close(files()) : file.why();
 }
@@ -330,7 +365,9 @@ result<snapshot_manifest> staged_snapshot<Files>::publish_steps() noexcept {
         const result<handle*> made = section(number, section_use::writes);
         if (!made) return made.why();
     }
-    const result<void> synced = sections_.close(files());
+    result<void> synced = sections_.close(files());
+    if (synced && has_shared_directory_)
+        synced = files().sync_directory(shared_directory(directory_));
     if (!synced) return synced.why();
     const result<void> visible = make_visible(*whole);
     if (!visible) return visible.why();
@@ -392,3 +429,5 @@ void staged_snapshot<Files>::discard() noexcept {
 }  // namespace snapshot_disk
 
 RAFTKIT_NAMESPACE_END
+
+#include <raftkit/snapshot/store/file/impl/staged_links.hpp>

@@ -57,6 +57,16 @@ template <class Files>
 result<void> file_snapshot_writer<Files>::suspend() noexcept {
     return snapshot_ ? snapshot_->suspend() : result<void>(ended_writer());
 }
+template <class Files>
+result<bool> file_snapshot_writer<Files>::link_file(const std::string& path) noexcept {
+    return snapshot_ ? snapshot_->link_file(path) : result<bool>(ended_writer());
+}
+template <class Files>
+result<bool> file_snapshot_writer<Files>::link_section(u32 number, snapshot_id base,
+                                                       u32 base_section) noexcept {
+    if (!snapshot_) return ended_writer();
+    return snapshot_->link_section(number, base, base_section);
+}
 
 #if defined(RAFTKIT_IMPL)
 template class file_snapshot_writer<posix_files>;

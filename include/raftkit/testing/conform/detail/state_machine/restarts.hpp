@@ -78,7 +78,7 @@ private:
     }
 
     struct snapshot {
-        image_bytes bytes;
+        described_image bytes;
         log_id at = user::place_of(barrier);
     };
     snapshot snapshot_at_barrier() {
@@ -88,7 +88,7 @@ private:
         auto image = subject.capture();
         if (!image) return made;
         made.at = raftkit::detail::position_of(*image).value_or(made.at);
-        if (auto bytes = read_image(*image, 4096)) made.bytes = std::move(*bytes);
+        made.bytes.template append<Machine>(*image, 4096);
         return made;
     }
 

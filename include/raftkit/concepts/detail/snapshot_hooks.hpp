@@ -1,0 +1,74 @@
+#pragma once
+// Calls the optional members of images, restore writers and stores. Most of them let a directory
+// snapshot (checkpoints.hpp) pass a file by its path. If either side lacks a member, the file's
+// bytes are passed as chunks instead.
+
+#include <concepts>
+#include <string>
+
+#include <raftkit/base/result.hpp>
+#include <raftkit/port/manifest.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+template <class Machine>
+concept begins_checkpoints = requires(Machine& machine) { machine.begin_checkpoint(); };
+template <class Machine>
+concept directory_machine =
+    requires(Machine& machine) { machine.state_directory(); } &&
+    (begins_checkpoints<Machine> ||
+     requires(Machine& machine, const std::string& path) { machine.checkpoint(path); }) &&
+    !requires(Machine& machine) { machine.capture(); } &&
+    !requires(Machine& machine) { machine.snapshot(); };
+
+// ---- Images ----
+
+/// At the start of an immutable file's section, immutable_file() returns the file's path.
+/// skip_immutable_file() moves to the end of that section, and returns its size.
+template <class Image>
+concept image_of_files = requires(Image& image) {
+    { image.immutable_file() } -> std::same_as<std::string>;
+    { image.skip_immutable_file() } -> std::same_as<u64>;
+};
+
+// ---- Restore writers ----
+
+template <class Writer>
+concept reads_manifest =
+    requires(Writer& writer, const snapshot_manifest& manifest) { writer.on_manifest(manifest); };
+/// Passes the snapshot's manifest to the writer. Call it before the first chunk.
+template <class Writer>
+result<void> announce_manifest(Writer& writer, const snapshot_manifest& manifest) {
+    if constexpr (requires { result<void>(writer.on_manifest(manifest)); }) {
+        return writer.on_manifest(manifest);
+    } else {
+        if constexpr (reads_manifest<Writer>) writer.on_manifest(manifest);
+        return {};
+    }
+}
+/// Offers the file at `path` as the next section. If the result is true, the writer ignores the
+/// bytes of that section, and needs only its last chunk.
+template <class Writer>
+bool link_stored_file(Writer& writer, const std::string& path) {
+    if constexpr (requires { writer.link_stored_file(path); }) return writer.link_stored_file(path);
+    return false;
+}
+/// Returns the reason why commit() has failed. The state machine is then unusable.
+template <class Writer>
+error commit_error_of(const Writer& writer) noexcept {
+    if constexpr (requires { error(writer.commit_error()); }) return writer.commit_error();
+    return {};
+}
+
+// ---- Stores ----
+
+/// A store's writer or reader that has the file store's members for hard links. The class names
+/// itself, because a class that derives from it may change the bytes, and must not inherit this.
+template <class T>
+concept shares_files = std::same_as<typename T::file_sharing_type, T>;
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,107 @@
+#pragma once
+// The image of a directory snapshot. It yields the index (index.hpp) and then the files of a
+// checkpoint, and deletes the checkpoint when it is destroyed.
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include <raftkit/base/detail/owned.hpp>
+#include <raftkit/concepts/state_machine.hpp>
+#include <raftkit/snapshot/detail/directory/index.hpp>
+#include <raftkit/snapshot/detail/directory/work_directory.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+// The job of a state machine whose checkpoint() has already filled the directory.
+struct written_checkpoint {
+    static result<void> write(const std::string&) noexcept { return {}; }
+};
+
+template <class Files, class Job>
+class directory_image {
+public:
+    /// The first call to next() runs `job`.
+    directory_image(owned<work_directory<Files>> work, Job job, immutable_test is_immutable)
+        : work_(std::move(work)), job_(new Job(std::move(job))), is_immutable_(is_immutable) {}
+
+    section_meta section() const {
+        section_meta meta;
+        meta.name = section_ == 0 ? std::string(directory_index_name)
+                                  : file_section_name(file().path, file().is_immutable);
+        return meta;
+    }
+    result<image_step> next(std::span<std::byte> into) {
+        if (job_) {
+            if (const error why = write_checkpoint()) return why;
+        }
+        const u64 size = section_ == 0 ? encoded_index_.size() : file().bytes;
+        into = into.first(static_cast<std::size_t>(std::min<u64>(into.size(), size - offset_)));
+        if (section_ == 0) {
+            std::copy_n(as_bytes(encoded_index_).data() + offset_, into.size(), into.data());
+        } else if (!into.empty()) {
+            if (const error why = read_file(into)) return why;
+        }
+        offset_ += into.size();
+        const image_step step{static_cast<u32>(into.size()), offset_ == size,
+                              offset_ == size && section_ == index_.files.size()};
+        if (step.end_of_section) handle_.reset();
+        if (step.end_of_section && !step.end) {
+            ++section_;
+            offset_ = 0;
+        }
+        return step;
+    }
+
+    // The next two functions implement the image_of_files concept.
+    std::string immutable_file() const { return file_path(); }
+    u64 skip_immutable_file() noexcept { return offset_ = file().bytes; }
+
+private:
+    const directory_index::file& file() const noexcept { return index_.files[section_ - 1]; }
+    std::string file_path() const { return work_->path() + "/" + file().path; }
+
+    error write_checkpoint() {
+        if (work_->path().empty()) {
+            if (const error why = work_->create().why()) return why;
+        }
+        if (const error why = job_->write(work_->path()).why()) return why;
+        job_.reset();
+        auto index = detail::index_directory(work_->files(), work_->path(), is_immutable_);
+        if (!index) return index.why();
+        index_ = std::move(*index);
+        encoded_index_ = encode_directory_index(index_);
+        return {};
+    }
+    error read_file(std::span<std::byte> into) {
+        if (!handle_) {
+            auto opened = work_->files().open(file_path(), {});
+            if (!opened) return opened.why();
+            handle_.emplace(std::move(*opened));
+        }
+        const result<u64> read = work_->files().read_at(*handle_, offset_, into);
+        if (!read) return read.why();
+        const bool is_last = offset_ + into.size() == file().bytes;
+        const result<u64> size = is_last ? work_->files().size(*handle_) : file().bytes;
+        if (!size) return size.why();
+        if (*read == into.size() && *size == file().bytes) return {};
+        return about({errc::io, 0, checkpoint_errors.file_changed}, file().path);
+    }
+
+    owned<work_directory<Files>> work_;
+    owned<Job> job_;  // Null once the checkpoint is written.
+    immutable_test is_immutable_;
+    directory_index index_;
+    std::string encoded_index_;
+    std::size_t section_ = 0;
+    u64 offset_ = 0;
+    std::optional<typename Files::handle> handle_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END
