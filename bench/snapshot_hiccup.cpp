@@ -4,7 +4,7 @@
 // What counts are the gaps between two applies, and how long a proposal takes until it is durable
 // and applied. `--busy-mib`: what the throttle lets a save write in a second.
 //
-//   snapshot_hiccup --mib 1024 --rounds 5 --seconds 5 --in-flight 16 --busy-mib 200 --directory .
+//   snapshot_hiccup --mib 1024 --rounds 5 --seconds 5 --in-flight 16 --busy-mib 512 --directory .
 //                   --settle 4
 
 #include <memory>
@@ -315,7 +315,7 @@ int main(int count, char** words) {
     const auto rounds = static_cast<unsigned>(given.number("--rounds", 8));
     const double seconds = given.number("--seconds", 5);
     const auto in_flight = static_cast<unsigned>(given.number("--in-flight", 16));
-    const auto busy_mib = static_cast<std::uint64_t>(given.number("--busy-mib", 200));
+    const auto busy_mib = static_cast<std::uint64_t>(given.number("--busy-mib", 512));
     const double settle_seconds = given.number("--settle", 4);
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || mib == 0 || rounds == 0 || in_flight == 0 || busy_mib == 0) return 2;

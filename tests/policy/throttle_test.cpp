@@ -52,7 +52,7 @@ TEST_CASE("adaptive gives an idle log's disk at least 500 MB/s") {
 TEST_CASE("adaptive reaches, and does not pass, its rate beside a busy log") {
     throttle::adaptive pace;
     const u64 moved = bytes_in_a_second(pace, true, {});
-    const u64 rate = 200u << 20;
+    const u64 rate = 512u << 20;
     const u64 caught_up = rate / 100;  // 10 ms of it
     CHECK(moved <= rate + caught_up + chunk);
     CHECK(moved >= rate / 100 * 98);
@@ -60,7 +60,7 @@ TEST_CASE("adaptive reaches, and does not pass, its rate beside a busy log") {
 
 TEST_CASE("coarse timers do not cost the rate") {
     throttle::adaptive pace;
-    CHECK(bytes_in_a_second(pace, true, milliseconds(4)) >= (200u << 20) / 100 * 98);
+    CHECK(bytes_in_a_second(pace, true, milliseconds(4)) >= (512u << 20) / 100 * 98);
 }
 
 TEST_CASE("a pause earns no more than 10 ms of bytes") {
@@ -118,7 +118,7 @@ TEST_CASE("the largest request at the smallest rate overflows nothing") {
 }
 
 TEST_CASE("adaptive refuses a rate below a chunk a second") {
-    CHECK(throttle::adaptive{}.busy_bytes_per_second == 200u << 20);
+    CHECK(throttle::adaptive{}.busy_bytes_per_second == 512u << 20);
     CHECK(throttle::adaptive{}.validate());
     CHECK(throttle::adaptive{.busy_bytes_per_second = 4096}.validate());
     CHECK(throttle::adaptive{.busy_bytes_per_second = 4095}.validate().why().code ==
@@ -199,10 +199,10 @@ TEST_CASE("a log that suffers whatever is written does not keep a save from endi
 TEST_CASE("a light client does not slow a save that delays its commits only slightly") {
     for (const duration pause : {milliseconds(1), milliseconds(20)}) {
         throttle::adaptive pace;
-        shared_disk disk{800, pause};
+        shared_disk disk{2000, pause};
         instant now = at(seconds(5));
         (void)disk.run(pace, false, milliseconds(300), now);
-        CHECK(disk.run(pace, true, milliseconds(250), now).moved >= 48U << 20);
+        CHECK(disk.run(pace, true, milliseconds(250), now).moved >= 120U << 20);
         CHECK(pace.allows_large_steps());
     }
 }
@@ -226,10 +226,10 @@ TEST_CASE("a save slows down while it harms a light client, and speeds up afterw
     sync_lightly(pace, 20, milliseconds(10), false, now);
     sync_lightly(pace, 20, milliseconds(15), true, now);
     CHECK(pace.rate() == pace.busy_bytes_per_second);
-    sync_lightly(pace, 10, milliseconds(25), true, now);
+    sync_lightly(pace, 13, milliseconds(25), true, now);
     CHECK(pace.rate() == pace.least_bytes_per_second);
     CHECK_FALSE(pace.allows_large_steps());
-    SUBCASE("the harm ends") { sync_lightly(pace, 200, milliseconds(10), true, now); }
+    SUBCASE("the harm ends") { sync_lightly(pace, 250, milliseconds(10), true, now); }
     SUBCASE("another save starts") {
         now = now + seconds(30);
         CHECK(pace.admit({bulk_use::save, chunk, true}, now) == now);
@@ -242,7 +242,7 @@ TEST_CASE("without a light-load delay, a slight harm to a light client slows a s
     instant now = at(seconds(5));
     sync_lightly(pace, 20, milliseconds(1), false, now);
     CHECK_FALSE(pace.allows_large_steps());
-    sync_lightly(pace, 30, milliseconds(2), true, now);
+    sync_lightly(pace, 35, milliseconds(2), true, now);
     CHECK(pace.rate() == pace.least_bytes_per_second);
     CHECK_FALSE(throttle::adaptive{.light_load_delay = {-1}}.validate());
 }

@@ -108,7 +108,9 @@ struct log_pulse {
         if (!beside_bulk(now - took, now)) return update_baseline(took);
         if (calm_ns == 0) return;
         const i64 excess_ns = took.ns - calm_ns - calm_ns / 100 * percent;
-        if (has_light_load() && light_load_delay > duration{}) {
+        if (excess_ns - milliseconds(50).ns > light_load_delay.ns) {
+            rate /= 2;  // The disk is far slower than the rate, and each further sync would stall.
+        } else if (has_light_load() && light_load_delay > duration{}) {
             const bool late = excess_ns > light_load_delay.ns;
             rate = late ? rate - rate / 4 : rate + std::min(rate / 64, ~rate);
         } else {
@@ -134,7 +136,7 @@ private:
 // never catches up. They only read the disk, so they may use `send_factor` times the current rate,
 // and they do not wait behind a save. `busy_bytes_per_second` limits the sum of all work.
 struct adaptive {
-    u64 busy_bytes_per_second = 200u << 20;  // at most
+    u64 busy_bytes_per_second = 512U << 20;  // at most
     u64 least_bytes_per_second = 16u << 20;  // whatever the log takes: a save must end, too
     u32 log_slowdown_percent = 10;
     log_pulse log{};  // This member and the next two are state.
