@@ -81,7 +81,7 @@ NOT_LISTED = {"open_options", "simulation_options", "begin_options", "take_limit
               "router_options"}
 # Public members that are nested structs with their own rows, or the working state of a policy.
 NOT_OPTIONS = {"identity", "member_care::options", "Part", "instant", "index_t", "pace", "log_pulse",
-               "hosting::group_resources*"}
+               "raftkit::detail::save_turn", "hosting::group_resources*"}
 # Numbers whose range cannot be written as limits.
 NOT_PROBED = {"file_mode", "buffer_bytes_max"}
 

@@ -247,6 +247,35 @@ TEST_CASE("an install that waits for its turn says why on both sides, once a pro
     CHECK(waits->run_until([&] { return waits->at(second).heard.restored == 1; }));
 }
 
+TEST_CASE("a freed install slot is used at once, or passed on if the offer is outdated") {
+    const snapshot_quota apart, disk({.installs_max = 1});
+    mailbox box;
+    snapshot_quota::slot rival(disk, bulk_use::receive, {&box});
+    REQUIRE(rival.take({}));
+    u64 away = 0;
+    work_gate work;
+    const auto waits = group::without(away, apart);
+    waits->start_with(disk, work, away);
+    const recorder& heard = waits->at(away).heard;
+    REQUIRE(waits->run_until([&] { return heard.busy == 5; }));
+    SUBCASE("the sender still leads") {
+        waits->after_tick = [&] { rival.give(); };
+        CHECK(waits->run_until([&] { return heard.restored == 1; }, milliseconds(500)));
+        CHECK(heard.busy == 5);
+    }
+    SUBCASE("the follower has given up on its leader") {
+        const u64 leader = waits->leader();
+        waits->at(leader).heard.carry_message = [](const envelope&) {};
+        waits->at(away).heard.ended = {{{leader}, waits->at(leader).heard.program.process}};
+        waits->crash(6 - leader - away);
+        waits->run(milliseconds(5));
+        rival.give();
+        waits->run(milliseconds(5));
+        CHECK(heard.restored == 0);
+        CHECK(rival.take(waits->now));
+    }
+}
+
 TEST_CASE("a leader says which snapshot waits for snapshot_sends_max") {
     const snapshot_quota disk;
     work_gate work;

@@ -71,6 +71,7 @@ TEST_CASE("an install beyond the limit is refused, and is the next as long as it
     CHECK_FALSE(groups[2].take(seconds(1), seconds(2)));
     CHECK_FALSE(groups[3].take(seconds(1), seconds(2)));
     groups[0].slot.give();
+    CHECK(groups[2].box.take_wake());
     CHECK_FALSE(groups[3].take(seconds(2), seconds(2)));  // it is kept for who came before
     CHECK_FALSE(groups[4].take(seconds(2), seconds(2)));
     CHECK(groups[2].take(seconds(2), seconds(2)));

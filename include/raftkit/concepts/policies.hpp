@@ -33,6 +33,9 @@ struct growth {  // since the newest durable snapshot
     duration apply_cost{}, restore_cost{};  // of what a restart would replay, and restore before
     bool leading = false, closing = false;
     bool follower_healthy = false, learner_healthy = false;  // one at least; only a leader knows
+    u32 member_count = 0;         ///< The number of members, including this node.
+    u32 member_rank = 0;          ///< The number of members whose id is lower than this node's.
+    bool peer_capturing = false;  ///< A slow capture is blocking another member.
 };
 template <class T>
 concept snapshot_trigger = requires(T& t, const growth& g, instant now) {

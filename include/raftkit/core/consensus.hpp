@@ -61,6 +61,9 @@ public:
     void advance(instant now) noexcept;
     /// Sets the time without running timers, so that queued messages can be received first.
     void date(instant now) noexcept { now_ = std::max(now_, now); }
+    /// Reports that `paused`, which is a peer or this node, could not communicate before `until`.
+    /// The election timer and CheckQuorum count from then. Leases and reads are not affected.
+    void excuse_silence(node_id paused, instant until) noexcept;
     /// Reports that the host was suspended, perhaps with its clock stopped. Ends the lease.
     void slept() noexcept;
     /// Handles a message from a peer. An invalid message is counted and dropped.
@@ -115,6 +118,8 @@ public:
     /// Reports that the state machine's restore writer has received the entire snapshot.
     void snapshot_filled(snapshot_id id) noexcept;
     void accept_failed(snapshot_id id, install_status status) noexcept;
+    /// Handles an earlier offer as if it had been repeated, unless its sender no longer leads.
+    void reconsider_offer(accept_snapshot offer) noexcept;
     /// Reports progress of the running install.
     void install_stepped() noexcept { snapshots_.count_step(); }
     /// Returns the snapshot that may replace the state machine's state now, if there is one.

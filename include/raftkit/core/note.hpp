@@ -41,6 +41,8 @@ struct about {
     bool stalled = false;
     /// The node can receive forwarded commands and replies that exceed `passed_bytes_max`.
     bool accepts_large_notes = false;
+    /// The capture of a snapshot is blocking the node's event loop.
+    bool capturing = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -133,7 +135,7 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              m.commands_min, m.process, encoded{m.priority, as_record{1, core::about{}.priority}},
              encoded{m.wants_vote, as_record{2}}, encoded{m.takes_no_lease, as_record{4}},
              encoded{m.wants_traits, as_record{5}}, encoded{m.stalled, as_record{7}},
-             encoded{m.accepts_large_notes, as_record{8}});
+             encoded{m.accepts_large_notes, as_record{8}}, encoded{m.capturing, as_record{9}});
     }
 };
 

@@ -105,14 +105,15 @@ public:
     bool leaving = false;  // no longer a member; kept until it can know that
     bool reachable = true;
     bool present = false;  // connected since, or heard in this term: else no snapshot is shipped
-    instant leave_by = never;     // when a removed peer is given up
-    bool loading = false;         // a load request is out for it
-    bool load_paused = false;     // it failed; the next heartbeat tries again
-    request_id load;              // which
-    instant heard_at = long_ago;  // any message of it in this term
-    u64 read_round = 0;           // highest confirmed
-    index_t told_commit;          // highest commit index sent to it
-    bool awaits_commit = false;   // for a read
+    instant leave_by = never;          // when a removed peer is given up
+    bool loading = false;              // a load request is out for it
+    bool load_paused = false;          // it failed; the next heartbeat tries again
+    request_id load;                   // which
+    instant excused_until = long_ago;  ///< CheckQuorum ignores any silence before this time.
+    instant heard_at = long_ago;       // any message of it in this term
+    u64 read_round = 0;                // highest confirmed
+    index_t told_commit;               // highest commit index sent to it
+    bool awaits_commit = false;        // for a read
     log_cursor cursor;
     u32 failed_loads = 0;  // Consecutive failures to read this peer's entries from the log.
     detail::link_activity activity;

@@ -59,6 +59,7 @@ public:
             if (parts_.transport_open) parts_.transport.drain(sink);
         }
         if (parts_.inbox.take_nudge()) apply_cancellations_and_options();
+        peers_.excuse_pauses();
         if (parts_.core) parts_.core->advance(parts_.now);
         (void)take_input();
         take_storage_requests();
@@ -228,7 +229,7 @@ private:
         // A follower acknowledges entries before it applies any, because its leader is waiting.
         if (more_work_ && !parts_.leads()) (void)run_effects();
         if (std::exchange(parts_.must_publish_status, false)) publish();
-        if (apply_.template step<attempt_finish()>(parts_.policies.apply_on)) {
+        if (step_applier()) {
             on_apply_progress();
             more_work_ = true;
         }
@@ -248,6 +249,22 @@ private:
         on_persisted(log_.run_deferred_flush());
         more_work_ = parts_.core && parts_.core->has_effects();
         more_work_ |= take_input();
+    }
+
+    // Returns true if a step ran on this thread. Every capture on this thread is announced, because
+    // the duration of a first capture, or of one of a grown state, cannot be predicted.
+    bool step_applier() noexcept {
+        const bool may_block = parts_.capture == detail::capture_stage::queued &&
+                               apply_.stays_on_loop() && !parts_.closing;
+        if (may_block) peers_.announce_capture(true);
+        const bool ran = apply_.template step<attempt_finish()>(parts_.policies.apply_on);
+        if (!may_block) return ran;
+        peers_.announce_capture(false);
+        if (const auto& progress = parts_.queue.progress(); progress.captured) {
+            parts_.pauses().add_own(parts_.self.self, parts_.now, progress.capture_took,
+                                    parts_.options.for_core());
+        }
+        return ran;
     }
 
     // Handles queued events until the event budget of this poll() is used up, and then starts newly

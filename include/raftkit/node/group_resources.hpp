@@ -3,6 +3,7 @@
 
 #include <raftkit/core/shared_blocks.hpp>
 #include <raftkit/io/detail/apply_steps.hpp>
+#include <raftkit/node/detail/peers/capture_pauses.hpp>
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/snapshot/send_quota.hpp>
 
@@ -23,6 +24,7 @@ struct group_resources {
     /// The threads of the groups that set `apply_off_loop`. If null, each of them starts its own.
     raftkit::detail::work_pool* apply_pool = nullptr;
     raftkit::detail::apply_steps steps;
+    raftkit::detail::capture_pauses pauses;
 };
 
 }  // namespace hosting

@@ -8,6 +8,7 @@
 #include <raftkit/policy/compaction/keep.hpp>
 #include <raftkit/policy/conflict.hpp>
 #include <raftkit/policy/corruption.hpp>
+#include <raftkit/policy/detail/save_turn.hpp>
 #include <raftkit/policy/execute.hpp>
 #include <raftkit/policy/retention.hpp>
 #include <raftkit/policy/thread_executor.hpp>
@@ -27,9 +28,10 @@ struct standard {
     trigger::relative_bytes relative_bytes{};
     trigger::entries entries{};
     trigger::interval interval{};
-    u64 gap_entries = 1;           // min_gap.entries
-    duration apart = seconds(30);  // min_spacing.apart
-    bool held = false;             // state: something was due, but too early
+    u64 gap_entries = 1;                // min_gap.entries
+    duration apart = seconds(30);       // min_spacing.apart
+    bool held = false;                  // state: something was due, but too early
+    raftkit::detail::save_turn turn{};  ///< State: the wait for this member's turn.
 
     result<void> validate() const noexcept {
         if (apart.ns < 0) return detail::option_errors.min_spacing_apart.with(apart);
@@ -40,10 +42,17 @@ struct standard {
         if (since.entries < gap_entries) wanted = {};
         held = wanted && !since.closing && now < earliest_save(since, apart) &&
                !overrides_spacing(since);
-        return held ? trigger_verdict{} : wanted;
+        if (held) wanted = {};
+        if (!wanted || !staggers(since)) {
+            turn = {};
+            return wanted;
+        }
+        const duration window = std::min(apart, standard{}.apart) / 2;
+        return turn.has_come(since, now, window) ? wanted : trigger_verdict{};
     }
     instant wake_at(const growth& since) const noexcept {
-        return earliest(held ? earliest_save(since, apart) : never, interval.wake_at(since));
+        return earliest(held ? earliest_save(since, apart) : turn.wake_at(),
+                        interval.wake_at(since));
     }
 
 private:
@@ -54,6 +63,15 @@ private:
         constexpr trigger::relative_bytes large_log{.ratio = 32, .bytes_min = 128U << 20};
         return apart == standard{}.apart &&
                since.bytes >= large_log.threshold(since.snapshot_bytes);
+    }
+    // An application that has set a threshold gets its saves at exactly that threshold.
+    bool staggers(const growth& since) const noexcept {
+        const standard defaults;
+        return since.member_count > 1 && !since.closing &&
+               entries.count == defaults.entries.count &&
+               relative_bytes.ratio == defaults.relative_bytes.ratio &&
+               relative_bytes.bytes_min == defaults.relative_bytes.bytes_min &&
+               interval.period == defaults.interval.period;
     }
     trigger_verdict first_due(const growth& since, instant now) noexcept {
         constexpr trigger::relative_bytes worth_it{.ratio = 1, .bytes_min = 0};

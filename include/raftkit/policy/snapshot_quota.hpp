@@ -80,7 +80,7 @@ public:
     ~slot() { give(); }
 
     // True: it is ours, maybe since before. False: our place in line is kept until then; who has
-    // `never` is told, the others ask again.
+    // `never` is told, the others are woken and ask again.
     bool take(instant now, instant until = never) noexcept;
     // Once, when it is ours after take() said no.
     bool came() noexcept {
@@ -123,6 +123,7 @@ inline void snapshot_quota::slot::serve(line& waiting, u32 most, instant now,
         const bool late = one.until_ < now;
         if (!late) --free;
         if (!late && one.until_ != never && &one != asking) {
+            one.owner_.wake();  // Its owner claims the free slot by calling take() again.
             at = &one.next_;
             continue;
         }

@@ -136,7 +136,7 @@ private:
 // never catches up. They only read the disk, so they may use `send_factor` times the current rate,
 // and they do not wait behind a save. `busy_bytes_per_second` limits the sum of all work.
 struct adaptive {
-    u64 busy_bytes_per_second = 512U << 20;  // at most
+    u64 busy_bytes_per_second = 512u << 20;  // at most
     u64 least_bytes_per_second = 16u << 20;  // whatever the log takes: a save must end, too
     u32 log_slowdown_percent = 10;
     log_pulse log{};  // This member and the next two are state.

@@ -234,3 +234,22 @@ TEST_CASE("lines name their group, and a suppressed line keeps the group that ca
     CHECK(lines.starts_with("words[1] group=18 cannot create"));
     CHECK(lines.ends_with("\nwords[1] group=19 stopped\n"));
 }
+
+TEST_CASE(
+    "only the first slow capture and the first slow restore are logged, with their remedies") {
+    const stderr_capture errors;
+    log_lines log = make_logger(1, log_lines::level::problems);
+    tell(log, snapshot_begun{.pause = milliseconds(249)});
+    tell(log, snapshot_restored{.pause = milliseconds(249)});
+    CHECK(new_log_lines(errors).empty());
+    tell(log, snapshot_begun{.pause = milliseconds(1200)});
+    CHECK(new_log_lines(errors) ==
+          "words[1] slow snapshot capture: no command was applied for 1.20 s while the state was "
+          "copied. Keep a large state in typed::cow_map or typed::cow_set, or select "
+          "typed::forked\n");
+    tell(log, snapshot_restored{.pause = seconds(1)});
+    CHECK(new_log_lines(errors).find("only swap in the new state") != std::string::npos);
+    tell(log, snapshot_begun{.pause = seconds(2)});
+    tell(log, snapshot_restored{.pause = seconds(2)});
+    CHECK(new_log_lines(errors).empty());
+}

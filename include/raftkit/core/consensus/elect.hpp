@@ -255,14 +255,29 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     touch();
 }
 
+template <class Unused>
+inline void basic_consensus<Unused>::excuse_silence(node_id paused, instant until) noexcept {
+    const bool is_self = paused == who_.self;
+    if (leader_state* office = leading()) {
+        for (progress& each : office->peers) {
+            if (is_self || each.id == paused)
+                each.excused_until = std::max(each.excused_until, until);
+        }
+    } else if (leader() && (is_self || paused == leader())) {
+        timer_.put_off_if_later(until);
+    }
+}
+
 // CheckQuorum (thesis §6.2): a leader steps down after an election timeout without a quorum.
 template <class Unused>
 inline void basic_consensus<Unused>::check_quorum() noexcept {
     leader_state* office = leading();
     office->quorum_at = now_ + options_.election_timeout_min;
     const instant since = now_ - options_.election_timeout_min;
-    const u64 alive = office->voters.agreed(
-        1, [&](u8 at) -> u64 { return office->peers[at].alive_at() > since ? 1 : 0; });
+    const u64 alive = office->voters.agreed(1, [&](u8 at) -> u64 {
+        const progress& each = office->peers[at];
+        return std::max(each.alive_at(), each.excused_until) > since ? 1 : 0;
+    });
     // A candidate waits longer for votes than a leader waits for replies. A node with a slow
     // inbound link could therefore win every election, and never commit anything.
     if (alive == 0 && commit_ < office->barrier) timer_.hesitate(now_);

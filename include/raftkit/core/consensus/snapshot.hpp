@@ -79,7 +79,12 @@ inline void basic_consensus<Unused>::consider_offer(accept_snapshot offer) noexc
 // Reconsiders an offer that was waiting for the disk, unless its sender no longer leads.
 template <class Unused>
 inline void basic_consensus<Unused>::resume_deferred_offer() noexcept {
-    accept_snapshot offer = snapshots_.take_deferred_offer();
+    reconsider_offer(snapshots_.take_deferred_offer());
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::reconsider_offer(accept_snapshot offer) noexcept {
+    if (!running()) return;
     if (offer.term == gate_.term() && offer.from == leader()) consider_offer(std::move(offer));
 }
 

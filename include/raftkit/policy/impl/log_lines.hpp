@@ -57,6 +57,11 @@ RAFTKIT_INLINE void log_lines::on(const prepare_failed& now) noexcept {
 RAFTKIT_INLINE void log_lines::on(const snapshot_begun& now) noexcept {
     log_line(level::all, 0, "snapshot started index=%llu cause=%s", log_text::n(now.at.index.value),
              now.cause);
+    if (now.pause < slow_pause_threshold || std::exchange(warned_of_capture_, true)) return;
+    log_line(level::problems, 0,
+             "slow snapshot capture: no command was applied for %.2f s while the state was copied. "
+             "Keep a large state in typed::cow_map or typed::cow_set, or select typed::forked",
+             log_text::in_seconds(now.pause));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_published& now) noexcept {
     log_line(level::all, 0, "snapshot published index=%llu bytes=%llu %s",
@@ -118,6 +123,12 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_shipped& now) noexcept {
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_restored& now) noexcept {
     log_line(level::all, 0, "snapshot restored index=%llu", log_text::n(now.id.at.index.value));
+    if (now.pause < slow_pause_threshold || std::exchange(warned_of_restore_, true)) return;
+    log_line(
+        level::problems, 0,
+        "slow snapshot restore: no command was applied for %.2f s while the state was replaced. "
+        "Let restore() or commit() only swap in the new state, and keep indexes in that state",
+        log_text::in_seconds(now.pause));
 }
 RAFTKIT_INLINE void log_lines::on(const compacted& now) noexcept {
     log_line(level::all, 0, "log compacted first=%llu", log_text::n(now.first.value));

@@ -78,6 +78,7 @@ private:
     // A log write or an `apply` that takes this long is logged as a problem. Such a delay affects
     // other nodes, because election timeouts are about as long.
     static constexpr duration slow_threshold = seconds(1);
+    static constexpr duration slow_pause_threshold = milliseconds(250);
     static constexpr duration progress_logged_after = seconds(10);
     static constexpr std::size_t text_max = 900, recent_lines_max = 8;
 
@@ -105,6 +106,7 @@ private:
     raftkit::detail::lean_vector<repeat_state> recent_lines_;
     u64 suppressed_ = 0;  // suppressed lines that have not been reported yet
     u64 dropped_ = 0;     // lines dropped because stderr was not ready
+    bool warned_of_capture_ = false, warned_of_restore_ = false;
 };
 
 }  // namespace presets

@@ -95,9 +95,13 @@ RAFTKIT_INLINE void group_transport::send_note(const core::note_envelope& mail) 
     group_->router.send(*group_, mail.peer, route::control, mail.body);
 }
 RAFTKIT_INLINE void group_transport::announce_program(const core::about& self) noexcept {
+    const bool is_urgent = self.capturing != group_->program.capturing;
     group_->program = self;
     ++group_->sequence;
-    if (group_->is_adopted) group_->router.announce_to_all(*group_);
+    if (!group_->is_adopted) return;
+    group_->router.announce_to_all(*group_);
+    // A capture blocks the host before its next regular flush.
+    if (is_urgent) group_->router.call_link(&raftkit::detail::link_table::flush);
 }
 
 RAFTKIT_INLINE void group_transport::members(const configuration& now) noexcept {

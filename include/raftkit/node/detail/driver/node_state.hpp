@@ -13,6 +13,8 @@
 #include <raftkit/core/consensus.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
+#include <raftkit/node/detail/peers/capture_pauses.hpp>
+#include <raftkit/node/group_resources.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/port/mailbox.hpp>
 
@@ -31,6 +33,10 @@ struct blocking_writes {
     duration total;
     instant last_at;
 };
+
+/// The progress of a save up to its capture. Only a leader whose last capture was slow passes
+/// through `awaits_transfer` and `released` (leader/capture_transfer.hpp).
+enum class capture_stage : u8 { none, awaits_transfer, released, queued };
 
 /// Returns whether status() must show the effect of such a request as soon as it completes.
 /// Commands and reads are too frequent for that.
@@ -90,6 +96,9 @@ struct node_state {
     duration slow_write_min() const noexcept {
         return std::max(options.election_timeout_min / 5, milliseconds(200));
     }
+    capture_pauses& pauses() noexcept {
+        return options.resources != nullptr ? options.resources->pauses : unhosted_pauses;
+    }
     completion_port port() noexcept { return {&inbox}; }
 
     // Queues the callback of a completed operation in the applier. Successful proposals and reads
@@ -124,6 +133,9 @@ struct node_state {
     appended_clock last_clock;
     listener_list listeners;
     blocking_writes blocked;
+    capture_pauses unhosted_pauses;
+    duration last_capture_took;
+    capture_stage capture = capture_stage::none;
     u64 expired_writes = 0;  // The number of proposals that timed out after entering the log.
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.

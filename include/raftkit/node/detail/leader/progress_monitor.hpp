@@ -29,6 +29,8 @@ public:
         replay_since_ = replays ? earliest(replay_since_, state_.now) : never;
         time_log_read(step);
         compare_log_with_followers(now, step);
+        // The links are not to blame for the late replies of a peer that is capturing its state.
+        if (state_.pauses().is_any_peer_paused(state_.now)) return;
         time_round_trip(step);
         time_reply_backlog(step);
     }

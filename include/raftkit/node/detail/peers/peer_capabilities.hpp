@@ -61,11 +61,34 @@ public:
         if (std::exchange(own_, next) != next) transport_.announce_program(own_);
     }
 
+    /// Announces at once that a capture is about to block the event loop, or has ended.
+    void announce_capture([[maybe_unused]] bool capturing) noexcept {
+        if constexpr (has_extensions) {
+            if (!state_.transport_open) return;
+            own_.capturing = capturing;
+            transport_.announce_program(own_);
+            flush();
+        }
+    }
+    /// Keeps the core from treating a pause for a capture as a failure.
+    void excuse_pauses() noexcept {
+        if (state_.pauses().empty() || !state_.core) return;
+        state_.pauses().for_each_recent(
+            state_.now, state_.options.for_core(),
+            [this](node_id paused, instant until) { state_.core->excuse_silence(paused, until); });
+    }
+
     void on_announcement(node_id peer, const core::about& announced) noexcept {
         others_.heard(peer, announced, state_.now, state_.core ? &state_.core->members() : nullptr);
         share_with_core();
+        if (!announced.capturing) return state_.pauses().end(peer, state_.self.group, state_.now);
+        if (state_.core && state_.core->members().find(peer) != nullptr)
+            state_.pauses().begin(peer, state_.self.group, state_.now, state_.options.for_core());
     }
-    void on_disconnected(node_id peer) noexcept { others_.disconnected(peer); }
+    void on_disconnected(node_id peer) noexcept {
+        others_.disconnected(peer);
+        state_.pauses().end(peer, state_.self.group, state_.now);
+    }
     /// Handles the transport's report that a peer's process seems to have exited. The report is
     /// ignored unless the peer's last announcement came from that process.
     void on_process_exit(node_id peer, u64 process) noexcept {

@@ -304,6 +304,11 @@ public:
         watches_stable_ = true;
         receiver_.handle_offer(offered, parts_.core->install_floor(), shared_.saves.kept(),
                                parts_.now, shared_.actions);
+        if (shared_.install.phase() != install_phase::asking || offered.meta.id != receiver_.id())
+            return;
+        queued_offer_ = make_owned<accept_snapshot>(
+            accept_snapshot{offered.from, offered.term, offered.meta, offered.manifest.share(),
+                            offered.leader_first});
     }
 
     /// Starts to receive the offered snapshot, if the quota of concurrent installs and the conflict
@@ -315,10 +320,12 @@ public:
             shared_.progress.waiting(transfer, {errc::busy, 0, why});
             receiver_.reject_offer(shared_.actions);
         };
-        // If the quota is exhausted, the node keeps its place in the queue until the leader repeats
-        // the offer. The place expires after twice the longest interval between offers.
-        if (!quota_slot_.take(parts_.now, parts_.now + parts_.options.heartbeat_interval * 20))
+        // If the quota is exhausted, the node keeps the offer and its place in the queue. Both
+        // expire after twice the longest interval between offers.
+        queued_until_ = parts_.now + parts_.options.heartbeat_interval * 20;
+        if (!quota_slot_.take(parts_.now, queued_until_))
             return reject(snapshot_errors.too_many_installs);
+        queued_offer_.reset();
         const install_clash conflict{shared_.saves.saving(), meta.id.at};
         // A local snapshot that is still waiting for the quota is cancelled without asking the
         // conflict policy, because no work is lost.
@@ -537,9 +544,16 @@ public:
 
     // ---- Timers, events and queries ----
 
-    void advance() { receiver_.advance(parts_.now, shared_.actions); }
-    instant deadline() const noexcept { return receiver_.deadline(); }
+    void advance() {
+        receiver_.advance(parts_.now, shared_.actions);
+        if (std::exchange(has_resumed_offer_, false) && !shared_.install.runs()) quota_slot_.give();
+        if (queued_offer_ && !shared_.install.runs()) resume_queued_offer();
+    }
+    instant deadline() const noexcept {
+        return has_resumed_offer_ ? parts_.now : receiver_.deadline();
+    }
     void peer_changed(node_id peer, bool reachable) {
+        if (!reachable && queued_offer_ && queued_offer_->from == peer) queued_until_ = parts_.now;
         receiver_.peer_changed(peer, reachable, parts_.now, shared_.actions);
     }
     void reconfigure() noexcept { receiver_.reconfigure(parts_.options.for_snapshots()); }
@@ -565,6 +579,19 @@ public:
     bool watches_stable() const noexcept { return watches_stable_; }
 
 private:
+    // Uses a free slot at once, instead of leaving it unused until the leader repeats its offer.
+    // The next advance() returns the slot if the core no longer wants the snapshot.
+    void resume_queued_offer() {
+        if (parts_.now >= queued_until_ || shared_.closing()) {
+            queued_offer_.reset();
+            return quota_slot_.give();
+        }
+        if (!quota_slot_.take(parts_.now, queued_until_)) return;
+        has_resumed_offer_ = true;
+        parts_.core->reconsider_offer(std::move(*queued_offer_));
+        queued_offer_.reset();
+    }
+
     bool in_place() const noexcept {
         return detail::capabilities_of(parts_.machine).restores_in_place;
     }
@@ -695,6 +722,9 @@ private:
     snapshot_context<Parts>& shared_;
     receiver<typename context::store> receiver_;
     typename context::quota_slot quota_slot_;
+    owned<accept_snapshot> queued_offer_;  // The offer that waits for a slot of the quota.
+    instant queued_until_;
+    bool has_resumed_offer_ = false;
     bool watches_stable_ = false;
     // After an install has failed because the disk was full, snapshot offers are rejected until
     // this time. Otherwise the node would fetch the snapshot again and again.

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -40,15 +41,18 @@ public:
     /// Asks the applier to capture an image of the state machine. If the quota of concurrent
     /// snapshot work is exhausted, advance() asks later.
     void capture() {
-        if (quota_slot_.take(parts_.now)) queue_capture();
+        if (quota_slot_.take(parts_.now)) prepare_capture();
     }
     void advance() {
-        if (quota_slot_.came()) queue_capture();
+        if (quota_slot_.came()) prepare_capture();
+        if (parts_.capture == capture_stage::released) queue_capture();
     }
 
     /// Takes the result of a capture from the applier, and saves the image if the coordinator
     /// agrees.
     void captured(apply_progress& step_result) {
+        parts_.capture = capture_stage::none;
+        parts_.last_capture_took = step_result.capture_took;
         shared_.cost.captured();
         if (step_result.captured_image) image_.emplace(std::move(*step_result.captured_image));
         result<snapshot_basis> basis = image_ ? parts_.core->basis_at(step_result.captured_at)
@@ -73,7 +77,9 @@ public:
     }
 
     void cancel_save() {
-        if (quota_slot_.waits()) {
+        if (quota_slot_.waits() || parts_.capture == capture_stage::awaits_transfer ||
+            parts_.capture == capture_stage::released) {
+            parts_.capture = capture_stage::none;
             quota_slot_.give();
             const error why{errc::cancelled, 0, "snapshot_quota"};
             return void(shared_.saves.captured(why, 0, parts_.now, shared_.actions));
@@ -125,7 +131,19 @@ private:
         return parts_.clocks.unix_ns != nullptr ? parts_.clocks.unix_ns() / 1'000'000 : 0;
     }
 
+    // A leader first tries to transfer leadership if its last capture was slow. The absolute limit
+    // keeps the scheduling delays of a busy host from counting when the election timeout is short.
+    // Only the leader's snapshot helps a lagging peer, and a full log has little space for votes.
+    void prepare_capture() {
+        const duration slow = std::max(parts_.options.election_timeout_min, milliseconds(500));
+        const std::string_view cause = shared_.saves.cause();
+        const bool must_stay = cause == "peer" || cause == "log full";
+        if (!parts_.leads() || parts_.last_capture_took < slow || must_stay) return queue_capture();
+        parts_.capture = capture_stage::awaits_transfer;
+    }
+
     void queue_capture() {
+        parts_.capture = capture_stage::queued;
         began_ = parts_.now;
         const image* base = choose_delta_base();
         parts_.queue.capture(base, delta_of_.at.index);

@@ -254,6 +254,13 @@ private:
             input.follower_healthy |= each.role == member_role::voter && each.active;
         }
         input.closing = shared_.closing();
+        if (uses_marks()) return input;  // A mark causes no pause, so the members need no turns.
+        input.member_count = 1;
+        for (const member& each : parts_.core->members().members) {
+            input.member_count += each.id != parts_.self.self;
+            input.member_rank += each.id < parts_.self.self;
+        }
+        input.peer_capturing = parts_.pauses().is_any_peer_paused(parts_.now);
         return input;
     }
 
