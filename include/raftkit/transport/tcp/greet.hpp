@@ -98,7 +98,7 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     peer->bulk.retry_at = earliest(peer->bulk.retry_at, monotonic_now());
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
-    // A founder must reach the peer at its address, so the first connection is answered with a dial.
+    // A founder must reach the peer at its address, so the first connection triggers a dial.
     if (!from.dialled() && from.lane == wire_lane::control && peer->opened_last == instant{})
         link.retry_at = {};
     from.phase = connection_phase::open;
