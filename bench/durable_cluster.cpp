@@ -33,7 +33,7 @@ constexpr cluster::body cowsql_member = cowsql::member;
 constexpr cluster::body cowsql_member = nullptr;
 #endif
 #if defined(BENCH_HAS_TLS)
-constexpr cluster::body tls_member = kit::member<kit::counter, tls_factory>;
+constexpr cluster::body tls_member = kit::tls_member;
 #else
 constexpr cluster::body tls_member = nullptr;
 #endif
@@ -42,16 +42,17 @@ constexpr cluster::body baseline_member = baseline::member;
 #else
 constexpr cluster::body baseline_member = nullptr;
 #endif
-constexpr std::array<system_kind, 11> known_systems{{
+const unsigned default_spares = raftkit::wal_options().spare_segments;
+const std::array<system_kind, 11> known_systems{{
     {"probe", probe::member<probe::no_duties>, write_mode::buffered, 0},
     {"probe-direct", probe::member<probe::no_duties>, write_mode::direct, 0},
     {"minimal-node", probe::member<probe::node_duties>, write_mode::direct, 0},
-    {"raftkit", kit::member<kit::counter>, write_mode::automatic, spare_segments},
-    {"raftkit-direct", kit::member<kit::counter>, write_mode::direct, spare_segments},
-    {"raftkit-buffered", kit::member<kit::counter>, write_mode::buffered, spare_segments},
+    {"raftkit", kit::member<kit::counter>, write_mode::automatic, default_spares},
+    {"raftkit-direct", kit::member<kit::counter>, write_mode::direct, default_spares},
+    {"raftkit-buffered", kit::member<kit::counter>, write_mode::buffered, default_spares},
     {"keyed", kit::member<raftkit::exactly_once<kit::counter>>, write_mode::automatic,
-     spare_segments},
-    {"tls", tls_member, write_mode::automatic, spare_segments},
+     default_spares},
+    {"tls", tls_member, write_mode::automatic, default_spares},
     {"cowsql", cowsql_member, write_mode::automatic, 0},
     {"hashicorp", hashicorp::member, write_mode::automatic, 0},
     {"baseline", baseline_member, write_mode::automatic, spare_segments},
@@ -131,8 +132,9 @@ private:
         for (std::size_t k = 0; k < clusters_.size(); ++k) {
             const std::size_t next = (k + number) % clusters_.size();
             wait_until_quiet(logs_, 15);
-            results[next] = clusters_[next]->run(
-                {which.in_flight, given_.seconds / 4, given_.seconds, which.payload_bytes});
+            results[next] =
+                clusters_[next]->run({which.in_flight, std::min(given_.seconds / 4, 2.0),
+                                      given_.seconds, which.payload_bytes});
         }
         const bool good = std::ranges::all_of(results, &outcome::good);
         const bool counts = good && !disturbed(which, results);
@@ -233,7 +235,7 @@ int main(int count, char** words) {
     if (tls) systems.insert(systems.end(), {"raftkit", "tls"});
     const std::string where = given.text("--directory", ".");
     if (!given.all_known() || !within("--in-flight", chosen.in_flight, 1, in_flight_max) ||
-        !within("--payload", chosen.payloads, 8, 65'536) || !within("--nodes", nodes, 1, 9) ||
+        !within("--payload", chosen.payloads, 8, 1U << 20) || !within("--nodes", nodes, 1, 9) ||
         !within("--segment-mib", {segment_mib}, 1, 1024) ||
         !choose_systems(systems, where, chosen.systems))
         return 2;

@@ -7,6 +7,14 @@
 
 namespace bench::baseline {
 
-void member(seat& self) { kit::member<kit::counter>(self); }
+// These options give 0.3 its highest throughput, because they let it reuse every segment.
+void member(seat& self) {
+    kit::member_options options(self);
+    options.log.spare_segments = spare_segments;
+    const raftkit::trigger::bytes trigger{segments_a_snapshot * self.layout.segment_bytes};
+    kit::serve(raftkit::open<kit::counter>(options.open.with(
+                   trigger, raftkit::compaction::to_snapshot{}, raftkit::retention::newest{1})),
+               self);
+}
 
 }  // namespace bench::baseline

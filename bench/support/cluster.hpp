@@ -21,7 +21,8 @@
 
 namespace bench {
 
-// A snapshot is due after two segments of log, so a third is being written while it is saved.
+// The logs of the baseline and the probe. A snapshot is due after two segments of log, so a third
+// is being written while it is saved.
 inline constexpr unsigned segments_a_snapshot = 2;
 inline constexpr unsigned live_segments = segments_a_snapshot + 1;
 inline constexpr unsigned spare_segments = 4;

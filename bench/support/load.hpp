@@ -1,7 +1,7 @@
 #pragma once
 // The client of the cluster benches. It lives inside the leader's loop and keeps `in_flight`
-// proposals open: what ends is proposed again. One stamp a turn: everything that ends
-// in a turn ends at its first end, and what is proposed again begins there, for every system alike.
+// proposals open: what ends is proposed again. The time at which a proposal completes
+// is also the start time of the next one.
 
 #include <vector>
 

@@ -28,6 +28,9 @@ struct tcp_factory {
 struct tls_factory {
     using transport = raftkit::tls::transport;
     static transport make(raftkit::tcp_options options, const std::string& home, unsigned id) {
+        return transport(std::move(options), peers(home, id));
+    }
+    static raftkit::tls::peers peers(const std::string& home, unsigned id) {
         const std::string directory = std::filesystem::path(home).replace_filename("certificates/");
         const std::string stem = directory + "node-" + std::to_string(id);
         raftkit::tls::credentials keys({.cert_file = stem + ".pem",
@@ -37,7 +40,7 @@ struct tls_factory {
             std::fprintf(stderr, "tls %u: %s\n", id, why.c_str());
             std::_Exit(1);
         }
-        return transport(std::move(options), {keys, "node-{id}.bench"});
+        return {keys, "node-{id}.bench"};
     }
 };
 
