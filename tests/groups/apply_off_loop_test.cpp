@@ -1,20 +1,46 @@
 // The option `apply_off_loop` with real threads, on single nodes and on the pool of a host.
 
+#include <algorithm>
 #include <atomic>
 #include <future>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
 
 #include <raftkit/exactly_once.hpp>
 
-#include <groups/support/off_loop.hpp>
+#include <groups/support/hosts.hpp>
 #include <node/support/leases.hpp>
 #include <support/admin_checks.hpp>
+#include <support/off_loop_checks.hpp>
 
 namespace apply_off_loop_tests {
 
 using namespace group_tests;
+using testing_support::barrier;
+
+// A set of words that waits at `gate` before it adds the word "slow".
+struct slow_words : words {
+    std::string apply(std::string_view word) {
+        if (word == "slow") gate->wait();
+        return words::apply(word);
+    }
+
+    barrier* gate = nullptr;
+};
+
+void ignore_reply(const result<std::string>& /*reply*/) {}
+
+// Returns the options of a single node with the directory and the address of the host `id`.
+open_options single_node_options(const hosts& site, u64 id) {
+    open_options options;
+    options.node = site.common.node;
+    options.addresses = site.common.addresses;
+    options.storage = &site.disk;
+    options.log = false;
+    return options.self(id).data_in(site.directory(id));
+}
 
 // Runs each test case twice: with single nodes, and with the replicas of group 1.
 struct deployment : hosts {
@@ -43,7 +69,7 @@ struct deployment : hosts {
 TEST_CASE("the event loop runs while the state machine is blocked, and callbacks do not") {
     deployment site(1);
     replicated<words> node = site.open_member(1, words{});
-    check_applies_off_loop(node);
+    testing_support::check_applies_off_loop(node);
     testing_support::check_administration(node, site.directory(9));
 }
 
@@ -54,7 +80,7 @@ TEST_CASE("a policy struct can supply the apply thread") {
     deployment site(1);
     site.common.node.apply_off_loop = false;
     replicated<words> node = site.open_member(1, words{}, own_thread{});
-    check_applies_off_loop(node);
+    testing_support::check_applies_off_loop(node);
 }
 
 TEST_CASE("a callback on the apply thread can stop the node and destroy its handle") {

@@ -1,7 +1,8 @@
 // Runs hosts in header-only mode. The other tests in this folder use precompiled mode.
 
-#include <groups/support/off_loop.hpp>
+#include <groups/support/hosts.hpp>
 #include <support/admin_checks.hpp>
+#include <support/off_loop_checks.hpp>
 
 using namespace group_tests;
 
@@ -22,7 +23,7 @@ TEST_CASE("a group applies on the host's pool in header-only mode") {
     site.use_long_election_timeouts();
     site.common.node.apply_off_loop = true;
     site.start(1);
-    check_applies_off_loop(site.create(1, {1})[1]);
+    testing_support::check_applies_off_loop(site.create(1, {1})[1]);
 }
 
 TEST_CASE("a group can be administered in header-only mode") {

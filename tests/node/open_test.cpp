@@ -16,6 +16,7 @@
 
 #include <node/support/loop_cluster.hpp>
 #include <support/admin_checks.hpp>
+#include <support/off_loop_checks.hpp>
 #include <support/stderr_capture.hpp>
 
 using namespace node_tests;
@@ -482,6 +483,9 @@ TEST_CASE("a node with the default components and policies can be administered")
     const directory files;
     open_options options = alone(files.path + "/data");
     use_long_election_timeouts(options.node);
+    SUBCASE("on the event loop") {}
+    SUBCASE("on an apply thread") { options.node.apply_off_loop = true; }
     replicated<words> node = open<words>(options).value();
+    if (options.node.apply_off_loop) testing_support::check_applies_off_loop(node);
     testing_support::check_administration(node, files.path + "/export");
 }

@@ -1,17 +1,16 @@
 #pragma once
-// A state machine whose `apply` a test can block, for the tests of `apply_off_loop`.
+// Checks of the option `apply_off_loop`, which tests run on each kind of handle.
+
+#include <doctest/doctest.h>
 
 #include <atomic>
-#include <future>
-#include <memory>
-#include <string>
 
 #include <raftkit/admin.hpp>
 #include <raftkit/watch.hpp>
 
-#include <groups/support/hosts.hpp>
+#include <support/waiting.hpp>
 
-namespace group_tests {
+namespace testing_support {
 
 /// Blocks the threads that call wait() until the test opens it, or for `hang_timeout`.
 struct barrier {
@@ -27,33 +26,12 @@ struct barrier {
     std::atomic<bool> is_open{false}, has_expired{false};
 };
 
-/// A set of words that waits at `gate` before it adds the word "slow".
-struct slow_words : words {
-    std::string apply(std::string_view word) {
-        if (word == "slow") gate->wait();
-        return words::apply(word);
-    }
-
-    barrier* gate = nullptr;
-};
-
-inline void ignore_reply(const result<std::string>& /*reply*/) {}
-
-/// Returns the options of a single node with the directory and the address of the host `id`.
-inline open_options single_node_options(const hosts& site, u64 id) {
-    open_options options;
-    options.node = site.common.node;
-    options.addresses = site.common.addresses;
-    options.storage = &site.disk;
-    options.log = false;
-    return options.self(id).data_in(site.directory(id));
-}
-
 /// Checks that a sole voter commits while its state machine is blocked, that no callback overlaps
 /// with the state machine, and that a callback cannot wait for the node.
 template <class Machine>
-void check_applies_off_loop(replicated<Machine>& node) {
-    must(node.execute("first", hang_timeout));
+void check_applies_off_loop(raftkit::replicated<Machine>& node) {
+    using namespace raftkit;
+    REQUIRE(node.execute("first", hang_timeout));
     barrier gate;
     error nested;
     const auto block = [&](const Machine&) {
@@ -69,7 +47,7 @@ void check_applies_off_loop(replicated<Machine>& node) {
     const auto leading = node.on_leadership(count);
     node.members(hang_timeout, count);
     node.template update_policy<trigger::standard>(count, hang_timeout, count);
-    // The published status may not show the first command yet.
+    // The published status may lack the leader's first entry and the first command.
     const index_t third{node.status().last.value + 3};
     for (int i = 0; i < 3; ++i) node.execute("next", hang_timeout, count);
     CHECK(eventually([&] { return node.status().commit >= third; }));
@@ -80,4 +58,4 @@ void check_applies_off_loop(replicated<Machine>& node) {
     CHECK(nested.code == errc::invalid_option);
 }
 
-}  // namespace group_tests
+}  // namespace testing_support
