@@ -31,10 +31,11 @@ template <class Machine>
 struct table_cluster {
     static constexpr bool is_hosted = std::is_same_v<Machine, typed_tables>;
 
-    explicit table_cluster(u64 size, std::string first_state = {})
+    explicit table_cluster(u64 size, std::string first_state = {}, bool off_loop = false)
         : places(size), backup(std::move(first_state)) {
         places.common.node.snapshot_fallback = false;
         places.common.node.snapshot_scrub_interval = milliseconds(200);
+        places.common.node.apply_off_loop = off_loop;
         if (is_hosted) places.start_all();
         for (u64 id = 1; id <= size; ++id) ids.push_back(id);
         for (const u64 id : ids) start(id);
@@ -96,7 +97,10 @@ struct table_cluster {
 
 TEST_CASE_TEMPLATE("a member adopts a directory, and retries a failed adoption at its next start",
                    Machine, disk_tables, typed_tables) {
-    table_cluster<Machine> cluster(3);
+    bool off_loop = false;
+    SUBCASE("on the event loop") {}
+    SUBCASE("on an apply thread") { off_loop = true; }
+    table_cluster<Machine> cluster(3, {}, off_loop);
     cluster.add("first");
     cluster.leave_third_behind("second");
 

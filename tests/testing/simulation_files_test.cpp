@@ -71,12 +71,14 @@ struct counter_with_file {
 }  // namespace
 
 TEST_CASE("a simulation installs directory snapshots across power cuts") {
+    testing::simulation_options options{.faults = 6, .print = false, .wait_for_clock = false};
+    SUBCASE("on the event loop") {}
+    SUBCASE("on an apply thread") { options.node.apply_off_loop = true; }
     const testing::simulation_report report = testing::simulation<cached_tables>(
         1, next_letter, testing::use::machine([](testing::simulated_host& host) {
             return cached_tables(host.files());
         }),
-        testing::use::view([](const cached_tables& state) { return state.cached; }),
-        testing::simulation_options{.faults = 6, .print = false, .wait_for_clock = false});
+        testing::use::view([](const cached_tables& state) { return state.cached; }), options);
     CHECK_MESSAGE(report.ok, report.text);
     CHECK(report.installs > 0);
     CHECK(report.power_cuts > 0);
