@@ -411,3 +411,20 @@ TEST_CASE("a leader that replays its log holds idempotent requests, and keeps th
         CHECK(load_le<u64>(as_bytes(request.reply).data()) == ++index);
     }
 }
+
+TEST_CASE("a follower learns that its request is committed before the leader applies it") {
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    const index_t entry = c.status(c.lead).last.next();
+    std::vector<u64> counts;  // The leader's register at each message that reports the commit.
+    c.at(c.lead).heard.carry_message = [&](const envelope& mail) {
+        const auto* append = std::get_if<append_request>(&mail.body);
+        if (append != nullptr && append->commit >= entry && mail.peer.value == c.other)
+            counts.push_back(c.count(c.lead));
+        static_cast<inproc_transport&>(c.node(c.lead).transport()).send(mail);
+    };
+    node_keyed_increment request;
+    CHECK(c.execute_once(c.other, request).code == errc::ok);
+    c.at(c.lead).heard.carry_message = nullptr;
+    CHECK(counts == std::vector<u64>{1});
+}

@@ -105,6 +105,11 @@ public:
     void peer_exited(node_id peer, const about& announced) noexcept;
     /// Sends the commit index to `peer` without delay, because a read is waiting for it there.
     void tell_commit(node_id peer) noexcept;
+    /// Sends each new commit index to the peer `id` without delay, until that index reaches `upto`.
+    /// The peer can then apply the commands that it has forwarded while the leader applies them.
+    void expedite_commits(node_id id, index_t upto) noexcept {
+        if (progress* each = peer(id)) each->awaited_index = upto;
+    }
     /// Reports that all batches up to `upto` are durable.
     void persisted(ticket upto) noexcept;
     /// Completes a `load_request`.

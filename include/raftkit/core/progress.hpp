@@ -117,7 +117,9 @@ public:
     log_cursor cursor;
     u32 failed_loads = 0;  // Consecutive failures to read this peer's entries from the log.
     detail::link_activity activity;
+    index_t awaited_index;  // The index of the last command that this peer has forwarded.
 
+    bool awaits_own_command() const noexcept { return told_commit < awaited_index; }
     /// Returns when the peer last showed that it is alive, possibly with an unfinished message.
     instant alive_at() const noexcept { return activity.alive_at(heard_at); }
     index_t match() const noexcept { return match_; }

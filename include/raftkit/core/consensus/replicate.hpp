@@ -191,7 +191,7 @@ template <class Unused>
                each.is_replicating();
     };
     for (progress& each : office->peers) {
-        const bool awaited = std::exchange(each.awaits_commit, false);
+        const bool awaited = std::exchange(each.awaits_commit, false) || each.awaits_own_command();
         flush_peer(*office, each, round_begins || ((notice_due || awaited) && untold(each)));
         behind |= untold(each);
     }
@@ -418,6 +418,9 @@ template <class Unused>
     commit_ = to;
     stir();
     if (office->notice_at == never) office->notice_at = now_ + options_.heartbeat_interval / 20;
+    for (const progress& each : office->peers) {
+        if (each.awaits_own_command()) touch();
+    }
     if (unnamed_learners_) touch();
     if (before < office->barrier) confirm_reads();
     // A joint configuration that a former leader committed waits for this one to leave it.

@@ -142,6 +142,7 @@ private:
         next.number = number;
         ++state_.operations;
         next.at = proposer_.propose_attempt(frame, command, next, from == state_.self.self);
+        if (next.at && from != state_.self.self) state_.core->expedite_commits(from, next.at);
     }
 
     // Runs on the thread that applies entries. If that is not the event loop, the result is sent
@@ -191,7 +192,6 @@ private:
         const bytes_view sent = bytes_view::of(fits ? reply : byte_span());
         peers_.send(from, core::pass_tell{number, at, state_.leader(), code, {sent}});
         has_queued_replies_ = true;
-        if (at) state_.core->tell_commit(from);
     }
 
     node_state& state_;
