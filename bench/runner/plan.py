@@ -55,6 +55,9 @@ BENCHES = (
           ("--seconds 0.3" + EACH,), ("--nodes 1 --seconds 0.02" + ONCE,)),
     Bench("cow_map_cost", "The CPU time of the copy-on-write map, compared with that of std::map.",
           ("--rounds {rounds}",), ("--entries 2000 --operations 1000 --rounds 1",)),
+    Bench("typed_snapshots", "Saves and restarts of a large typed state with default options, compared with a plain "
+          "program that holds the same map.",
+          (EACH.strip(),), ("--entries 2000" + ONCE,)),
     Bench("groups_bench", "Hosts that run many Raft groups, compared with single nodes: throughput, the cost of idle "
           "groups, and the time of a restart.",
           (EACH.strip(),),
