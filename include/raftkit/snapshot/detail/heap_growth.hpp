@@ -12,7 +12,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 /// A block of the creating thread's heap, which serves that thread's small allocations once it has
-/// been freed. Any thread may use and free the reserve. It is empty unless the allocator is glibc's.
+/// been freed. Any thread may use and free the reserve. Without glibc, it is empty.
 ///
 /// On every thread but the first, glibc grows the heap by only as much as the current allocation
 /// needs, which costs one mprotect() per page. A large allocation grows it in one step, and those

@@ -31,7 +31,7 @@ concept has_copy_on_write_state =
     std::is_same_v<serializer_of<Machine>, typed::binary> && !selects_fork<Machine> &&
     (binary_format::holds_copy_on_write<simple_copy_of<Machine>>());
 
-/// Decodes a state while its chunks arrive. After commit(), the writer holds the result of `install`
+/// Decodes a state while its chunks arrive. After commit(), the writer holds `install`'s result
 /// and whatever `restore` has left in its argument. The node destroys both on the work executor.
 class streamed_restore_writer {
 public:
