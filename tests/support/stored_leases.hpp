@@ -35,6 +35,7 @@ public:
 
     struct database {
         u64 index = 0, term = 0, granted = 0, expired = 0;
+        u64 file_id = 0;  // Makes the files of two equal databases differ.
         std::map<u64, instant> deadlines;
         std::map<std::string, std::string> records;
     };

@@ -119,10 +119,12 @@ void check_wrappers(const names& own) {
     CHECK(describe(declared_capabilities<Machine>) == own);
     CHECK(describe(declared_capabilities<watched_machine<Machine>>) == own);
     CHECK(through_proxy<Machine>() == own);
-    if constexpr (!durable_machine<Machine>)
+    constexpr bool can_be_wrapped =
+        !durable_machine<Machine> || raftkit::detail::stores_records<Machine>;
+    if constexpr (can_be_wrapped)
         CHECK(describe(declared_capabilities<timer_adapter<with_timers<Machine>>>) ==
               plus({"clock"}));
-    if constexpr (!durable_machine<Machine> && !stateless_machine<Machine>) {
+    if constexpr (can_be_wrapped && !stateless_machine<Machine>) {
         using nested = watched_machine<any_member::exactly_once<with_timers<Machine>>>;
         CHECK(describe(declared_capabilities<any_member::exactly_once<Machine>>) ==
               plus({"request ids"}));
@@ -140,6 +142,7 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<overwritten>({"in place"});
     check_wrappers<durable>({"durable"});
     check_wrappers<log_cutting>({"durable", "cuts log"});
+    check_wrappers<committing>({"durable", "cuts log", "commits"});
     check_wrappers<newer_commands>({"commands 3"});
     check_wrappers<newer_schema>({"schema 5", "reads schema 4", "accepts schema 4"});
     check_wrappers<with_typed_deltas>({"typed deltas"});

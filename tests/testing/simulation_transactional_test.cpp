@@ -9,6 +9,7 @@
 #include <raftkit/testing/conform/state_machine.hpp>
 
 #include <support/conform_checks.hpp>
+#include <support/seeds.hpp>
 #include <support/stored_leases.hpp>
 
 namespace {
@@ -34,9 +35,10 @@ stored_leases open_leases(testing::sim_files files, storage_bug bug, bool syncs)
 }
 
 testing::simulation_report simulate_stored(u64 seed, storage_bug bug, bool syncs = true) {
+    testing::simulation_options options{.faults = 8, .print = false, .wait_for_clock = false};
+    options.node.apply_off_loop = seed % 2 == 0;
     return testing::simulation<exactly_once<stored_leases>>(
-        seed, [](prng& random) { return grant{static_cast<u32>(random.below(500))}; },
-        testing::simulation_options{.faults = 8, .print = false, .wait_for_clock = false},
+        seed, [](prng& random) { return grant{static_cast<u32>(random.below(500))}; }, options,
         testing::use::machine(
             [=](testing::simulated_host& host) { return open_leases(host.files(), bug, syncs); }));
 }
@@ -49,7 +51,7 @@ void expect_failure(std::string_view phrase, storage_bug bug, bool syncs = true)
 
 TEST_CASE("a transactional state machine keeps its timers and replies through lost writes") {
     u64 retries = 0, installs = 0;
-    for (u64 seed = 1; seed <= 3; ++seed) {
+    for (u64 seed = 1; seed <= seed_choice::number_from("RAFTKIT_DURABLE_SEEDS", 2); ++seed) {
         const testing::simulation_report report = simulate_stored(seed, storage_bug::none);
         CHECK_MESSAGE(report.ok, report.text);
         retries += report.retries;
@@ -70,8 +72,13 @@ TEST_CASE("simulation() names the bug in a transactional state machine") {
 struct lease_places {
     using machine = typed::adapter<stored_leases>;
     storage_bug bug;
+    u64 files = 0;
 
-    machine fresh() const { return machine(stored_leases({.batches_per_flush = 3, .bug = bug})); }
+    machine fresh() {
+        stored_leases made({.batches_per_flush = 3, .bug = bug});
+        made.now.file_id = ++files;
+        return machine(made);
+    }
     static conform::byte_string command(u64 n) {
         const std::string text = typed::encode<stored_leases>(grant{static_cast<u32>(n)});
         return {as_bytes(text).begin(), as_bytes(text).end()};

@@ -83,7 +83,23 @@ private:
         if (!writer || !fill_writer(*writer, from, piece)) return false;
         writer->commit();
         to.now_at(at);
-        return true;
+        return !raftkit::detail::commit_error_of(*writer);
+    }
+    // Returns true if `bytes` are an image of the state `expected`. Two databases with equal
+    // contents rarely have equal files, so a durable state machine's image is restored if needed.
+    bool is_image_of(const detail::described_image& bytes, const still& expected) {
+        if (bytes.empty()) return false;
+        if (bytes == expected.bytes) return true;
+        if constexpr (durable_machine<machine>) {
+            user restored(places_);
+            return install(restored, bytes, 4096, some) && restored.fingerprint() == expected.print;
+        }
+        return false;
+    }
+    bool is_image_of(const image_reading<image_of<machine>>& reading, const still& expected) {
+        detail::described_image bytes;
+        bytes.add<machine>(reading);
+        return is_image_of(bytes, expected);
     }
 
     struct outcome {
@@ -170,8 +186,8 @@ private:
         later.apply_upto(all, range_cut::whole);
         bool same = false;
         if (image) {
-            const auto bytes = read_image(*image, 4096);
-            same = bytes && *bytes == then.bytes;
+            detail::described_image bytes;
+            same = bytes.append<machine>(*image, 4096) && is_image_of(bytes, then);
         }
         say("an image holds the state at the time of capture()", same,
             "the image changed when later commands were applied");
@@ -184,7 +200,7 @@ private:
                 if (meanwhile.applied() < all)
                     meanwhile.apply_upto(meanwhile.applied() + 1, range_cut::whole);
             }
-            still_same = reading.ended() && reading.bytes() == then.bytes;
+            still_same = reading.ended() && is_image_of(reading, then);
         }
         say("an image does not change while it is read", still_same, "apply() changed the image");
     }
@@ -204,8 +220,7 @@ private:
                 if (!later.ended()) going = bool(later.step());
                 if (going && !earlier.ended()) going = bool(earlier.step());
             }
-            same = going && later.bytes() == second_still.bytes &&
-                   earlier.bytes() == first_still.bytes;
+            same = going && is_image_of(later, second_still) && is_image_of(earlier, first_still);
         }
         say("two images are independent of each other", same,
             "reading two images alternately failed or returned different bytes");
@@ -215,7 +230,7 @@ private:
         const still then = still_at(some);
         bool read = true, written = true;
         for (const u32 size : {1u, 7u, 64u, 1u << 20}) {
-            read = read && still_at(some, size).bytes == then.bytes;
+            read = read && is_image_of(still_at(some, size).bytes, then);
             user of(places_);
             written =
                 written && install(of, then.bytes, size, some) && of.fingerprint() == then.print;
@@ -327,21 +342,20 @@ private:
         if (!captured) return;
         struct reader {
             std::optional<image_of<machine>> image;
-            image_bytes bytes;
+            detail::described_image bytes;
         } reading{std::move(*captured), {}};
         thread beside;
         const auto started = beside.start(
             [](void* with) noexcept {
                 auto& mine = *static_cast<reader*>(with);
-                if (auto all_bytes = read_image(*mine.image, 32))
-                    mine.bytes = std::move(*all_bytes);
+                mine.bytes.template append<machine>(*mine.image, 32);
                 mine.image.reset();  // images die where they are read
             },
             &reading);
         of.apply_upto(all, range_cut::anywhere);
         beside.join();
         say("an image may be read and destroyed in another thread",
-            started && reading.bytes == then.bytes,
+            started && is_image_of(reading.bytes, then),
             "the image had different bytes, or the thread could not be started");
     }
 

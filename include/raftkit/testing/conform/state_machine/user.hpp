@@ -133,13 +133,18 @@ struct described_image : image_bytes {
         while (!reading.ended()) {
             if (!reading.step()) return false;
         }
+        add<Machine>(reading);
+        return true;
+    }
+    // Adds the sections of an image that has been read to its end.
+    template <class Machine>
+    void add(const image_reading<image_of<Machine>>& reading) {
         manifest.schema = raftkit::detail::schema_written_by<Machine>;
         for (std::size_t each = 0; each < reading.bytes().size(); ++each) {
             push_back(reading.bytes()[each]);
             manifest.sections.push_back(reading.sections()[each]);
             manifest.sections.back().bytes = back().size();
         }
-        return true;
     }
 };
 template <class Writer>
