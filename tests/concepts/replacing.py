@@ -24,13 +24,14 @@ NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
 # Optional members that have no public concept.
 INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
             "needs_time": "detail::timed_machine", "commit_batch": "detail::transactional_machine",
-            "load_records": "detail::stores_records"}
+            "load_records": "detail::stores_records", "on_manifest": "detail::reads_manifest"}
 # Members that only a hosted group's components have. The page lists them separately.
 HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage", "open_after", "exceeds_capacity"},
                "Transport": {"reaches", "allows_idle", "report"}}
 LISTS = {"Storage": "storage", "Transport": "transport", "SnapshotStore": "store", "writer": "writer",
          "reader": "reader"}
 PRELUDE = """#include <raftkit/concepts/diagnose.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 using namespace raftkit;
 struct Scrubber { result<log_scrubbed> step(); };

@@ -154,6 +154,25 @@ TEST_CASE("a node without a state installs what the log goes on from, though it 
     CHECK(node.loads.back().first == index_t{8});  // and applied from there
 }
 
+TEST_CASE("only a follower discards a corrupt state, and it requests one that is not older") {
+    lone leader(joined(3));
+    win_with_one_vote(leader);
+    CHECK_FALSE(leader.node.discard_state());
+
+    lone node(joined(3));
+    node.node.advance({});
+    CHECK_FALSE(node.node.discard_state());
+    const run entries = entries_of(node.pool, 1, 5, 2);
+    node.hear(2, append_of(2, {}, entries.view(), 4));
+    REQUIRE(node.node.discard_state());
+    node.hear(2, append_of(2, {{5}, {2}}, {}, 5));
+    CHECK(node.handed == index_t{4});
+    CHECK(node.node.install_floor() == index_t{3});
+    node.node.advance(node.node.deadline());
+    node.turn();
+    CHECK(node.last_sent<introduce>().value().lacks == index_t{4});
+}
+
 TEST_CASE("a peer that lacks a snapshot gets one also when its log fell behind meanwhile") {
     lone leader(joined(3), {}, 1u << 16);
     win_with_one_vote(leader, 2u << 16);

@@ -6,7 +6,6 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
-#include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/object.hpp>
 #include <raftkit/testing/crash_points.hpp>
@@ -182,6 +181,15 @@ TEST_CASE("a corrupt file invalidates the snapshots that share it, and gets no n
     const error why = node->save().why();
     CHECK(detail::is_corrupt_state_file(why));
     CHECK(to_string(why).find("tables/1.sst") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(two_replicas, "an immutable file that grows fails the save, but is not corrupt") {
+    save_with(leader, "a", 1);
+    testing::sim_files leader_files = leader_disk.files();
+    REQUIRE(snapshot_disk::write_file(leader_files, "db/tables/0.sst", as_bytes("aa"),
+                                      {.write = true}));
+    REQUIRE_FALSE(leader.add("b", 1));
+    CHECK(leader.save().why().code == errc::io);
 }
 
 TEST_CASE("corrupt checksums of an intact file are computed again") {

@@ -136,8 +136,8 @@ public:
     /// Reports that no snapshot can be restored at startup. The node then votes, stores entries and
     /// requests a snapshot. Returns false if no restore is pending, or a log reset depends on it.
     bool wait_for_install() noexcept;
-    /// Reports that the state machine's state is corrupt. The node steps down, stops applying and
-    /// requests a snapshot. Returns false if the state is already missing or being replaced.
+    /// Reports that the state machine's state is corrupt. The node stops applying and requests a
+    /// snapshot. Returns false unless it has a state, and follows a leader that can send one.
     bool discard_state() noexcept;
     void ship_ended(node_id to, snapshot_id id, errc why) noexcept;
     void compact_to(index_t keep_from) noexcept;

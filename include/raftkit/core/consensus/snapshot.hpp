@@ -275,8 +275,9 @@ inline bool basic_consensus<Unused>::wait_for_install() noexcept {
 
 template <class Unused>
 inline bool basic_consensus<Unused>::discard_state() noexcept {
-    if (!running() || snapshots_.blocks_apply()) return false;
-    if (leads() || !leader()) become_follower(gate_.term(), {});
+    if (!running() || snapshots_.blocks_apply() || leads() || !leader()) return false;
+    const about* source = programs_ != nullptr ? programs_->running_at(leader()) : nullptr;
+    if (source != nullptr && source->traits == detail::witness_traits) return false;
     snapshots_.discard_state(apply_.released());
     touch();
     return true;

@@ -21,11 +21,11 @@
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/errors/checkpoint.hpp>
+#include <raftkit/node/detail/snapshots/corrupt_state.hpp>
 #include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/none.hpp>
 #include <raftkit/node/detail/snapshots/save.hpp>
 #include <raftkit/node/detail/snapshots/scheduler.hpp>
-#include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/jobs/store_queue.hpp>
 #include <raftkit/snapshot/scrubber.hpp>
@@ -187,6 +187,7 @@ public:
         shared_.saves.advance(parts_.now, shared_.actions);
         shipper.advance();
         installer.advance();
+        corrupt_state_.advance();
         if (shared_.saves.kept().holds_some()) scheduler.remove_old_snapshots(true);
         if (measures_disk() && parts_.now >= measure_at_) {
             measure_at_ = parts_.now + measure_interval;
@@ -329,18 +330,7 @@ private:
     void report_failed_save(error why, const char* cause) {
         if (why.code == errc::no_space) installer.disk_is_full();
         saver_.report_failure(why, cause);
-        if (is_corrupt_state_file(why)) replace_corrupt_state(why);
-    }
-
-    // A file of the live state is corrupt, so only another member's snapshot can repair it. Without
-    // such a member, the node keeps serving what it can, and its snapshots keep failing.
-    [[gnu::cold]] void replace_corrupt_state(error why) {
-        if (!others_vote(parts_.core->members(), parts_.self.self) || !parts_.core->discard_state())
-            return;
-        parts_.queue.mark_machine_lost();
-        const index_t at = parts_.core->applied();
-        parts_.notify(damage_found{{damaged_part::snapshot, at, at, 0, why.where, subject_of(why)},
-                                   damage_verdict::repair});
+        if (is_corrupt_state_file(why)) corrupt_state_.on_found(why);
     }
 
     // ---- The store ----
@@ -409,6 +399,7 @@ private:
     Parts& parts_;
     snapshot_context<Parts> shared_;
     snapshot_saver<Parts> saver_;
+    corrupt_state<Parts> corrupt_state_{parts_, shared_};
     instant stalls_at_ = never;  // When the pending work counts as stalled.
 
 public:

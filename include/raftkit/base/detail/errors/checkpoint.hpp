@@ -15,7 +15,7 @@ inline constexpr struct checkpoint_error_group : error_group {
         "the state directory[ @] contains the data directory of a node, which adopting a snapshot "
         "would delete", "Keep the state in a directory of its own"};
     message file_changed{"checkpoint: a file changed",
-        "[the file @|a file] of a checkpoint changed while it was being saved",
+        "[the file @|a file] of a checkpoint changed during or after a snapshot",
         "Copy such files into the checkpoint instead of linking them"};
     message file_corrupt{"checkpoint: an immutable file is corrupt",
         "the state machine's immutable file[ @] no longer matches its checksum",

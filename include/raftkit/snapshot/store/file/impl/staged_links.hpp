@@ -40,6 +40,9 @@ result<bool> staged_snapshot<Files>::link_checkpoint_file(const std::string& pat
         if (const error why = known_->load(*catalog_, builder_.chunk_bytes())) return why;
     }
     if (const known_files::file* known = known_->find(status->id)) {
+        // Growth points to a wrong is_immutable(), which another member's state would not fix.
+        if (status->bytes > known->bytes)
+            return detail::about({errc::io, 0, detail::checkpoint_errors.file_changed}, path);
         const known_files::source& from = known_->source_of(*known);
         if (from.has_usable_checksums && known->bytes == status->bytes) {
             const result<bool> linked =
