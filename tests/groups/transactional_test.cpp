@@ -1,10 +1,13 @@
 // Checks a transactional state machine with timers and exactly_once, through open() and in a host.
 
 #include <atomic>
-#include <filesystem>
+#include <string>
 
 #include <raftkit/admin.hpp>
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/node/restore_to.hpp>
+#include <raftkit/snapshot/capture/merge_log.hpp>
+#include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/watch.hpp>
 
 #include <compiled/support/group.hpp>
@@ -45,19 +48,26 @@ stored_leases::database state_of(replicated<leases>& node) {
     return must(node.read([](const stored_leases& state) { return state.now; }, hang_timeout));
 }
 
-// Calls `test(start)` for a node of open() and for a hosted group.
+// Calls `test(start)` for a node of open() and for a hosted group, on and off the event loop.
 template <class Test>
 void in_both_kinds_of_node(Test test) {
-    const node_tests::group one(1);
-    test([&](stored_leases state) {
-        return when_ready(open<leases>(one.options(1), std::move(state)));
-    });
-    hosts site(1);
-    site.use_long_election_timeouts();
-    site.start_all();
-    test([&](stored_leases state) {
-        return when_ready(site[1].open<leases>(group_options(1).members({1}), std::move(state)));
-    });
+    for (const bool off_loop : {false, true}) {
+        CAPTURE(off_loop);
+        const node_tests::group one(1);
+        open_options options = one.options(1);
+        options.node.apply_off_loop = off_loop;
+        test([&](stored_leases state) {
+            return when_ready(open<leases>(options, std::move(state)));
+        });
+        hosts site(1);
+        site.use_long_election_timeouts();
+        site.common.node.apply_off_loop = off_loop;
+        site.start_all();
+        test([&](stored_leases state) {
+            return when_ready(
+                site[1].open<leases>(group_options(1).members({1}), std::move(state)));
+        });
+    }
 }
 
 TEST_CASE("stored replies and the clock survive a restart, lost writes and a restore") {
@@ -106,6 +116,59 @@ TEST_CASE("no reply, read or watch sees a batch whose commit failed") {
         CHECK(must(node.execute_once(key, for_a_day, hang_timeout)) == 2);
         CHECK(state_of(node).granted == 2);
     });
+}
+
+TEST_CASE("a batch has one commit, and a batched watch omits its duplicates") {
+    const node_tests::group one(1);
+    database_file file;
+    std::atomic<u64> commands = 0, in_larger_batch = 0, replies = 0;
+    open_options options = one.options(1);
+    options.watch<leases>([&](const watch::batched_event<stored_leases>& event) {
+        if (event.why == watch::cause::command && ++commands < event.state.now.granted)
+            ++in_larger_batch;
+    });
+    replicated<leases> node = when_ready(open<leases>(options, file.open()));
+    const instant until = node.latest_until();
+    // The read occupies the event loop, which therefore receives all requests at once.
+    const auto send_each_thrice = [&](const stored_leases&) {
+        for (u64 attempt = 0; attempt < 30; ++attempt) {
+            node.execute_once({"client", 1 + attempt / 3, 0, until}, for_a_day, hang_timeout,
+                              [&](result<u64> reply) { replies += reply ? 1 : 0; });
+        }
+    };
+    must(node.read(send_each_thrice, hang_timeout));
+    REQUIRE(eventually([&] { return replies == 30; }));
+    CHECK(state_of(node).granted == 10);
+    CHECK(commands == 10);
+    CHECK(in_larger_batch > 0);
+}
+
+TEST_CASE("a snapshot without the records stops the node that restores it") {
+    const node_tests::group one(1);
+    const stored_leases empty({.bug = stored_tests::storage_bug::snapshot_without_records});
+    must(when_ready(open<leases>(one.options(1), empty)).snapshot(hang_timeout));
+    const auto node = open<leases>(one.options(1), empty);
+    const auto failure = [&] { return node ? node->status().stop_cause : node.why(); };
+    REQUIRE(eventually([&] { return bool(failure()); }));
+    check_error(failure(), errc::corrupt, "load_records()");
+}
+
+TEST_CASE("merge_log and restore_to load the records of a snapshot") {
+    const node_tests::group one(1);
+    const node_tests::directory backups;
+    const stored_leases empty(stored_leases::options{});
+    replicated<leases> node = when_ready(open<leases>(one.options(1), empty));
+    must(node.execute_once({"client", 1, 0, node.latest_until()}, for_a_day, hang_timeout));
+    merge_log<leases> merged(empty);
+    must(merged.restore(
+        must(open_backup(must(node.export_snapshot(backups.path + "/1", hang_timeout))))));
+    CHECK(merged.machine().requests().sessions() == 1);
+
+    file_snapshots archive(backups.path + "/1");
+    must(archive.recover({}));
+    leases restored(empty);
+    must(restore_to(restored, archive, {.index = merged.at().index}));
+    CHECK(restored.requests().sessions() == 1);
 }
 
 TEST_CASE("a database needs its own data directory and all of its records") {
