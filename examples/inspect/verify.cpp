@@ -43,9 +43,9 @@ std::string broken_file(posix_files& files, const std::string& place) {
         const auto size = file ? files.size(*file) : result<u64>(file.why());
         const section_meta& of = manifest->sections[section];
         const bool is_plain = !path.ends_with(".snap");
-        const u64 bytes =
+        const u64 expected =
             is_plain ? of.bytes : snapshot_disk::stored_bytes(of, manifest->chunk_bytes);
-        if (!size || *size != bytes) return path;
+        if (!size || *size != expected) return path;
     }
     return place;  // something elsewhere, to which it refers
 }
