@@ -30,6 +30,7 @@ struct workload {
     unsigned callers;
     int rounds;
     duration length;
+    duration warm_up;  // A new log prepares its spare segments in this time, which slows its syncs.
 
     std::string name(const char* callers_are) const {
         return std::to_string(command.size()) + " B, " + std::to_string(callers) + callers_are;
@@ -64,7 +65,8 @@ double commands_per_second(replicated<exactly_once<counter>>& node, const worklo
 void measure_forwarding(const std::string& parent, const workload& work) {
     const bench::scratch directory(parent);
     bench::local_cluster<exactly_once<counter>> members(directory.path() + "/", 3);
-    commands_per_second(members.follower(), work);  // This round is a warm-up.
+    for (const instant until = monotonic_now() + work.warm_up; monotonic_now() < until;)
+        commands_per_second(members.follower(), work);
     std::vector<double> direct, forwarded;
     for (int round = 0; round < work.rounds; ++round) {
         if (round % 2 == 0) direct.push_back(commands_per_second(members.leader(), work));
@@ -83,7 +85,7 @@ void measure_forwarding(const std::string& parent, const workload& work) {
 }
 
 // Returns the latencies of the calls that began in each round. The threads run for one more round
-// before and after those, so that their creation and their exit are not measured.
+// afterwards, so that their exit is not measured.
 std::vector<bench::histogram> blocking_latencies(replicated<counter>& node, const workload& work) {
     struct sample {
         instant began;
@@ -104,7 +106,7 @@ std::vector<bench::histogram> blocking_latencies(replicated<counter>& node, cons
             }
         });
     }
-    from = monotonic_now() + work.length;
+    from = monotonic_now() + work.warm_up;
     created.count_down();
     for (std::thread& each : threads) each.join();
 
@@ -143,8 +145,10 @@ int main(int argc, char** argv) {
     const std::vector<unsigned> threads = args.list("--threads", "256,2560");
     const std::vector<unsigned> payloads = args.list("--payload", "128");
     const auto rounds = static_cast<int>(args.number("--rounds", 7));
-    const auto length =
-        duration::from(std::chrono::duration<double>(args.number("--seconds", 0.5)));
+    const auto time = [&](const char* name, double otherwise) {
+        return duration::from(std::chrono::duration<double>(args.number(name, otherwise)));
+    };
+    const duration length = time("--seconds", 0.5), warm_up = time("--warm-up", 4);
     const std::string parent = args.text("--directory", ".");
     // A value of 0 skips the measurement.
     if (!args.all_known() || rounds <= 0 || length.ns <= 0 ||
@@ -157,10 +161,10 @@ int main(int argc, char** argv) {
     for (const unsigned bytes : payloads) {
         const std::string text(bytes, 'c');
         for (const unsigned callers : in_flight) {
-            if (callers != 0) measure_forwarding(parent, {text, callers, rounds, length});
+            if (callers != 0) measure_forwarding(parent, {text, callers, rounds, length, warm_up});
         }
         for (const unsigned callers : threads) {
-            if (callers != 0) measure_blocking(parent, {text, callers, rounds, length});
+            if (callers != 0) measure_blocking(parent, {text, callers, rounds, length, warm_up});
         }
     }
     bench::print_load("after");

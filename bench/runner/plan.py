@@ -50,7 +50,7 @@ BENCHES = (
     Bench("execute_cost", "execute() and co_await, beside propose().",
           ("--seconds 0.15 --sync 1" + EACH, "--seconds 0.15 --sync 0" + EACH), ("--seconds 0.02" + ONCE,)),
     Bench("call_cost", "Commands at a follower, compared with the leader, and the latency of many blocking threads.",
-          ("--seconds 0.5" + EACH,), ("--in-flight 16 --threads 4 --seconds 0.2" + ONCE,)),
+          ("--seconds 0.5" + EACH,), ("--in-flight 16 --threads 4 --seconds 0.2 --warm-up 0.1" + ONCE,)),
     Bench("service_cost", "Typed commands beside hand-encoded ones, and how late a lease expires.",
           ("--seconds 0.3" + EACH,), ("--nodes 1 --seconds 0.02" + ONCE,)),
     Bench("cow_map_cost", "The CPU time of the copy-on-write map, compared with that of std::map.",

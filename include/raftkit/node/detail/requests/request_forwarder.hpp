@@ -55,6 +55,7 @@ public:
         const auto timeout_ms = static_cast<u32>(std::min<i64>(left_ms, ~u32{0}));
         const auto size = static_cast<u32>(frame.size() + command.size());
         if (!is_large_payload(size)) {
+            if (number % requests_per_flush == 0) peers_.flush();
             entry_.clear();
             entry_.append(frame.data(), frame.data() + frame.size());
             entry_.append(command.data(), command.data() + command.size());
@@ -117,6 +118,9 @@ protected:
 
 private:
     static constexpr reply_codec expected_codec = static_reply_codec<Machine>;
+    // A burst is sent in parts, so that the peer works on one part while this node prepares the
+    // next. The parts of requests are larger, because each may cost the leader a log write.
+    static constexpr u64 requests_per_flush = 256, replies_per_flush = 128;
 
     struct attempt : operation {
         request_forwarder* owner = nullptr;
@@ -192,6 +196,7 @@ private:
         const bytes_view sent = bytes_view::of(fits ? reply : byte_span());
         peers_.send(from, core::pass_tell{number, at, state_.leader(), code, {sent}});
         has_queued_replies_ = true;
+        if (number % replies_per_flush == 0) flush_replies();
     }
 
     node_state& state_;
