@@ -67,8 +67,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .wants_vote = true,
                                             .wants_traits = true,
                                             .stalled = true,
-                                            .accepts_large_notes = true},
-                                core::about{.speaks_max = 2, .capturing = true}};
+                                            .accepts_large_notes = true,
+                                            .capturing = true}};
 
 }  // namespace
 
