@@ -247,6 +247,19 @@ TEST_CASE("without a light-load delay, a slight harm to a light client slows a s
     CHECK_FALSE(throttle::adaptive{.light_load_delay = {-1}}.validate());
 }
 
+TEST_CASE("a lowered slowdown limit holds under light load, unless a delay is chosen too") {
+    for (const bool chooses_delay : {false, true}) {
+        throttle::adaptive pace{.log_slowdown_percent = 2};
+        if (chooses_delay) pace.light_load_delay = milliseconds(3);
+        instant now = at(seconds(5));
+        sync_lightly(pace, 20, milliseconds(1), false, now);
+        CHECK(pace.allows_large_steps() == chooses_delay);
+        sync_lightly(pace, 40, milliseconds(2), true, now);
+        CHECK(pace.rate() ==
+              (chooses_delay ? pace.busy_bytes_per_second : pace.least_bytes_per_second));
+    }
+}
+
 TEST_CASE("a save beside a heavily loaded log starts at the full rate, in small steps") {
     throttle::adaptive pace;
     instant now = at(seconds(5));

@@ -185,14 +185,23 @@ struct adaptive {
     // A group of the log is on the disk, which took so long.
     constexpr void log_synced(duration took, instant now) noexcept {
         log.rate = rate();
-        log.synced(took, now, log_slowdown_percent, light_load_delay);
+        log.synced(took, now, log_slowdown_percent, tolerated_delay());
     }
     /// Returns true if a save may write in large steps although the log is busy. Large steps are
     /// faster, but a sync may have to wait for a whole step.
     constexpr bool allows_large_steps() const noexcept {
         constexpr u64 large_steps_rate_min = u64{128} << 20;
-        return log.has_light_load() && light_load_delay > duration{} &&
+        return log.has_light_load() && tolerated_delay() > duration{} &&
                rate() >= large_steps_rate_min;
+    }
+
+private:
+    // The default delay must not loosen a limit that the application has tightened.
+    constexpr duration tolerated_delay() const noexcept {
+        const adaptive defaults{};
+        const bool is_strict = log_slowdown_percent < defaults.log_slowdown_percent &&
+                               light_load_delay == defaults.light_load_delay;
+        return is_strict ? duration{} : light_load_delay;
     }
 };
 
