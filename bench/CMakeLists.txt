@@ -17,6 +17,12 @@ if(NOT benchmark_FOUND)
     message(NOTICE "raftkit: the benches are left out: google-benchmark was not found (apt install libbenchmark-dev).")
 endif()
 
+include(../examples/queue/rocksdb.cmake)
+if(NOT TARGET raftkit_rocksdb)
+    list(FILTER sources EXCLUDE REGEX "/rocksdb_state\\.cpp$")
+    message(NOTICE "raftkit: rocksdb_state is not built: it needs RocksDB (apt install librocksdb-dev).")
+endif()
+
 add_custom_target(raftkit_benches)  # those that run.sh runs
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM program)
@@ -34,6 +40,8 @@ foreach(source IN LISTS sources)
     endif()
     if(program MATCHES "_bench$")
         target_link_libraries(${program} PRIVATE benchmark::benchmark)
+    elseif(program STREQUAL "rocksdb_state")
+        set_target_properties(${program} PROPERTIES LINK_LIBRARIES "raftkit::compiled;raftkit_rocksdb")
     endif()
 endforeach()
 

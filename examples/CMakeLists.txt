@@ -32,6 +32,15 @@ target_link_libraries(locks PRIVATE raftkit::compiled)
 add_executable(locks_simulation locks/simulation.cpp)
 target_link_libraries(locks_simulation PRIVATE raftkit::raftkit)
 
+# A job queue on RocksDB.
+include(queue/rocksdb.cmake)
+if(TARGET raftkit_rocksdb)
+    add_executable(queue queue/main.cpp)
+    target_link_libraries(queue PRIVATE raftkit::compiled raftkit_rocksdb)
+else()
+    message(NOTICE "raftkit: queue is not built: it needs RocksDB (apt install librocksdb-dev).")
+endif()
+
 # A key-value store that is sharded over many Raft groups.
 add_executable(shards shards/main.cpp)
 target_link_libraries(shards PRIVATE raftkit::compiled_groups)

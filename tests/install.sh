@@ -6,7 +6,7 @@ build_packages=(clang-16 lld-16 cmake ninja-build python3 doctest-dev libssl-dev
                 libasio-dev libboost-dev libprotobuf-dev protobuf-compiler)
 main_packages=("${build_packages[@]}" redis-tools openssl sqlite3)
 extended_packages=("${main_packages[@]}" g++ git pkgconf curl redis-server python3-redis prometheus
-                   nodejs npm flake8 mypy)
+                   nodejs npm flake8 mypy librocksdb-dev)
 bench_packages=(libbenchmark-dev libraft-dev libuv1-dev golang-go golang-github-hashicorp-raft-dev
                 golang-github-hashicorp-raft-boltdb-dev iproute2)
 
@@ -16,8 +16,8 @@ packages_of() { # step
         main | layer | portable) say "${main_packages[@]}" ;;
         extended) say "${extended_packages[@]}" ;;
         gcc) say "${build_packages[@]}" g++ ;;
-        lint) say "${build_packages[@]}" git clang-format-16 clang-tidy-16 flake8 mypy ;;
-        headers) say clang-16 python3 ;;
+        lint) say "${build_packages[@]}" git clang-format-16 clang-tidy-16 flake8 mypy librocksdb-dev ;;
+        headers) say clang-16 python3 libssl-dev libcurl4-openssl-dev librocksdb-dev ;;
         fuzz | asan | tsan) say "${build_packages[@]}" libclang-rt-16-dev ;;
         asan_all) say "${extended_packages[@]}" libclang-rt-16-dev ;;
         release | benches | seeds) say "${extended_packages[@]}" "${bench_packages[@]}" ;;

@@ -81,6 +81,8 @@ BENCHES = (
           ("--mib 64" + EACH,), ("--mib 2" + ONCE,)),
     Bench("snapshot_targets", "How long a save, a load and a capture take as the state grows.",
           ("--keys 1000000" + EACH,), ("--keys 1000 --mib 4" + ONCE,)),
+    Bench("rocksdb_state", "A state machine on RocksDB, compared with bare RocksDB and a plain TCP copy.",
+          ("--mb 500" + EACH,), ("--mb 2 --commands 1000" + ONCE,), packages="librocksdb-dev"),
     Bench("connections", "50 busy clients of kvd among thousands of idle ones, beside the same alone.",
           ("--requests 20000 --report-only" + EACH,), ("--idle 100 --new 20 --requests 500 --report-only" + ONCE,),
           script="connections.py", server="kvd", tools=("redis-benchmark",), packages="redis"),

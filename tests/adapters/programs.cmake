@@ -96,6 +96,24 @@ if(TARGET asio_tickets)
     set_tests_properties(example_asio PROPERTIES LABELS examples)
 endif()
 
+# Only CI installs RocksDB, so raftkit_main_tests does not build these programs.
+include("${PROJECT_SOURCE_DIR}/examples/queue/rocksdb.cmake")
+if(TARGET raftkit_rocksdb)
+    add_executable(raftkit_rocksdb_tests "${CMAKE_CURRENT_LIST_DIR}/rocksdb_test.cpp")
+    target_include_directories(raftkit_rocksdb_tests PRIVATE
+        "${CMAKE_CURRENT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/examples")
+    target_link_libraries(raftkit_rocksdb_tests PRIVATE raftkit::raftkit raftkit_rocksdb raftkit_tests_main)
+    add_test(NAME adapters/rocksdb COMMAND raftkit_rocksdb_tests)
+else()
+    raftkit_adapter_not_tested(rocksdb librocksdb-dev)
+endif()
+set_tests_properties(adapters/rocksdb PROPERTIES LABELS "adapters;extended")
+if(TARGET queue)
+    add_test(NAME example_queue
+        COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/queue_test.py" $<TARGET_FILE:queue>)
+    set_tests_properties(example_queue PROPERTIES LABELS examples)
+endif()
+
 get_property(adapter_tests DIRECTORY PROPERTY TESTS)
 list(FILTER adapter_tests INCLUDE REGEX "^adapters/")
 set_tests_properties(${adapter_tests} PROPERTIES SKIP_REGULAR_EXPRESSION "raftkit: not run: ")

@@ -24,6 +24,8 @@ REQUEST_CODES = "cancelled timed_out stopped"
 # (pattern, codes): each defined `where` that starts with the pattern occurs with these codes.
 INDIRECT = [
     (r"s3_client\.", "io"),
+    ("rocksdb: failed", "io no_space corrupt incompatible"),
+    ("rocksdb: file", "io not_found no_space"),
     ("key_file: (a changed|a key as|a pipe|another|no such)", "unauthentic"),
     ("configuration: ", "invalid_option"),
     ("the |no snapshot reaches|beyond repair", "corrupt"),

@@ -51,6 +51,17 @@ foreach(name IN LISTS names)
         set_property(TEST "e2e/${name}" APPEND PROPERTY LABELS extended)
     endif()
 endforeach()
+if(TARGET raftkit_rocksdb AND faults)
+    add_library(kill_points SHARED kill_points.cpp)
+    target_compile_features(kill_points PRIVATE cxx_std_20)
+    target_link_libraries(kill_points PRIVATE ${CMAKE_DL_LIBS})
+    add_executable(rocksdb_member rocksdb_member.cpp)
+    target_include_directories(rocksdb_member PRIVATE "${PROJECT_SOURCE_DIR}/examples")
+    target_link_libraries(rocksdb_member PRIVATE raftkit::compiled raftkit_rocksdb)
+    add_test(NAME e2e/rocksdb_crashes COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_crashes.py"
+        "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
+    set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60)
+endif()
 # In a browser of its own, which only the long run installs: tests/run.sh browser.
 add_test(NAME e2e/overview
     COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" overview "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>")

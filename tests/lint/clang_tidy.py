@@ -60,7 +60,7 @@ GROUPS = [
     Group("examples and benchmarks", r"examples/|bench/", PRECOMPILED),
     Group("tests in precompiled mode",
           r"tests/(compiled/|examples/|groups/|packaging/|node/compiled_parts/"
-          r"|adapters/(tls_open|tls_host|asio|.*precompiled))",
+          r"|e2e/rocksdb|adapters/(tls_open|tls_host|asio|.*precompiled))",
           PRECOMPILED),
     Group("tests of the node", r"tests/node/"),
     Group("tests of the examples", r"tests/(backup|fuzz|inspect|kvd|serving|sqlited)/"),
@@ -68,7 +68,7 @@ GROUPS = [
 ]
 
 # Source files with these constructs cannot be put into a namespace, or would affect the files after them.
-NEEDS_OWN_UNIT = re.compile(r"operator new|^#define (?!RAFTKIT_IMPL|RAFTKIT_COMPILED)"
+NEEDS_OWN_UNIT = re.compile(r"operator new|RTLD_NEXT|^#define (?!RAFTKIT_IMPL|RAFTKIT_COMPILED)"
                             r"|^RAFTKIT_NAMESPACE_BEGIN|^namespace (raftkit|std|doctest)\b", re.M)
 INCLUDE = re.compile(r"#\s*include\b")
 CONDITIONAL = re.compile(r"#\s*(if|ifdef|ifndef|elif|else|endif)\b")

@@ -95,7 +95,9 @@ inline findings layer_arrows(const std::string& path, std::string_view text) {
         } else if (path == "include/raftkit/fwd.hpp") {
             allowed = target_layer == "base" || target == "include/raftkit/config.hpp";
         } else if (layer.empty()) {
-            allowed = target_layer != "testing";
+            allowed = target_layer != "testing" && target_layer != "adapters";
+        } else if (layer == "adapters" && target_layer.empty()) {
+            allowed = true;  // Like an application, an adapter builds on the top-level headers.
         } else {
             allowed =
                 floor || target_layer == layer || layers_below().at(layer).contains(target_layer);

@@ -1,5 +1,5 @@
 #pragma once
-// The errors of the adapters for libsodium key files, S3 and TLS.
+// The errors of the adapters for libsodium key files, RocksDB, S3 and TLS.
 
 #include <raftkit/base/detail/errors/definition.hpp>
 
@@ -49,6 +49,24 @@ inline constexpr struct key_file_error_group : error_group {
     message sodium_init{"libsodium can't start: install it again", "can't initialize libsodium",
         "Reinstall the library"};
 } key_file_errors;
+
+inline constexpr struct rocksdb_error_group : error_group {
+    message early_flush{"rocksdb: early flush",
+        "RocksDB flushed later writes before a checkpoint[ of @] was complete",
+        "Retry the snapshot. If this recurs, raise the memory limit for RocksDB's write buffers"};
+    message failed{"rocksdb: failed", "RocksDB failed[ in @]",
+        "Check the disk and the file LOG in the database's directory, then restart the node"};
+    message file{"rocksdb: file", "can't prepare [@|a file] for RocksDB"};
+    message foreign{"rocksdb: foreign",
+        "the RocksDB database[ in @] has data that raftkit's adapter did not write",
+        "Give the state machine a new directory, and import existing data through commands"};
+    message option{"rocksdb: option",
+        "[the RocksDB option @|a RocksDB option] has a value that is unsafe for a replica",
+        "Leave that option at its default"};
+    message value_type{"rocksdb: value type",
+        "a value in the RocksDB database[ in @] does not have the type that the application reads",
+        "Run a version of the application that reads each key with the type that it was given"};
+} rocksdb_errors;
 
 inline constexpr struct s3_error_group : error_group {
     message timed_out{"s3_client", "the object store did not respond in time[ (@)]",

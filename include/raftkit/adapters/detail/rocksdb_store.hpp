@@ -1,0 +1,186 @@
+#pragma once
+// The part of rocks::state_machine that does not depend on the application: it commits batches,
+// starts checkpoints and adopts snapshots. It owns this directory:
+//
+//   lock       excludes other processes, also while the database is being replaced
+//   db/        the database
+//   db.work/   the snapshots that the node is saving or restoring (see checkpoints.hpp)
+//   staging/   the checkpoints that the node has not taken over yet
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <type_traits>
+#include <utility>
+
+#include <raftkit/adapters/detail/rocksdb_checkpoint.hpp>
+#include <raftkit/adapters/detail/rocksdb_database.hpp>
+#include <raftkit/adapters/detail/rocksdb_records.hpp>
+#include <raftkit/adapters/rocksdb_transaction.hpp>
+#include <raftkit/checkpoints.hpp>
+#include <raftkit/io/files.hpp>
+#include <raftkit/port/transactional.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+
+/// Use it only on the apply thread. After a failed commit or adoption, every operation fails.
+class rocksdb_store {
+public:
+    struct checkpoint_job {
+        result<void> write(const std::string& directory) { return files->move_to(directory); }
+        std::shared_ptr<rocksdb_checkpoint> files;
+    };
+
+    static result<std::unique_ptr<rocksdb_store>> open(const std::string& directory,
+                                                       const rocksdb::Options& options) {
+        if (const char* const name = unsupported_rocksdb_option(options))
+            return about({errc::invalid_option, 0, rocksdb_errors.option}, name);
+        std::error_code code;
+        const std::filesystem::path root = std::filesystem::absolute(directory, code);
+        if (code) return rocksdb_file_error(code, directory);
+        std::unique_ptr<rocksdb_store> store(new rocksdb_store(root, options));
+        if (const error why = store->prepare_directory(root)) return why;
+        if (const error why = store->open_database()) return why;
+        return store;
+    }
+    ~rocksdb_store() {
+        collect_checkpoint();
+        // The flush only shortens the next start, which replays the log otherwise.
+        if (database_.is_open() && !options_.avoid_flush_during_shutdown) (void)database_.flush();
+    }
+
+    rocks::transaction& transaction() noexcept { return transaction_; }
+    error failure() const noexcept { return transaction_.failure_; }
+    const rocksdb_database& database() const noexcept { return database_; }
+
+    error commit(const transactional::batch& batch) {
+        rocksdb::WriteBatch writes;
+        for (const auto& [name, value] : std::exchange(transaction_.writes_, {})) {
+            const auto& key = transaction_.stored_key(name);
+            transaction_.succeeded(value ? writes.Put(key, *value) : writes.Delete(key));
+        }
+        if (!failure()) transaction_.failure_ = records_.write(batch, writes);
+        if (!checkpoint_.expired() && database_.is_memtable_nearly_full()) collect_checkpoint();
+        if (!failure()) transaction_.failure_ = database_.write(writes, batch.at());
+        return failure();
+    }
+
+    error load_records(transactional::record_sink& records) const {
+        return failure() ? failure() : records_.load(records);
+    }
+
+    /// If the position cannot be read, returns the previous one, which is also durable.
+    log_id flushed_position() {
+        if (!failure()) flushed_ = database_.flushed_position().value_or(flushed_);
+        return flushed_;
+    }
+
+    /// Requires: the transaction is empty. A failure affects only this query.
+    template <class Query, class Value = std::invoke_result_t<Query, const rocks::transaction&>>
+    result<Value> query(Query&& run) {
+        if (failure()) return failure();
+        if constexpr (std::is_void_v<Value>) {
+            run(std::as_const(transaction_));
+            return std::exchange(transaction_.failure_, {});
+        } else {
+            Value value = run(std::as_const(transaction_));
+            if (failure()) return std::exchange(transaction_.failure_, {});
+            return value;
+        }
+    }
+
+    result<checkpoint_job> begin_checkpoint() {
+        if (failure()) return failure();
+        collect_checkpoint();
+        if (const error why = database_.start_flush()) return why;
+        // A job can outlive this object, so a counter would not give unique names.
+        checkpoint_job job{std::make_shared<rocksdb_checkpoint>(
+            database_, staging_ / std::to_string(os_random()))};
+        checkpoint_ = job.files;
+        return job;
+    }
+
+    error adopt(checkpoints::incoming& snapshot) {
+        if (!failure()) transaction_.failure_ = replace_database(snapshot);
+        return failure();
+    }
+
+private:
+    rocksdb_store(const std::filesystem::path& root, rocksdb::Options options)
+        : options_(std::move(options)), staging_(root / "staging"), database_(root / "db") {
+        options_.create_if_missing = true;
+        options_.error_if_exists = false;
+    }
+
+    // Creates `path` and its missing parents durably.
+    static error create_directories(const std::filesystem::path& path) {
+        posix_files disk;
+        std::filesystem::path reached;
+        for (const std::filesystem::path& name : path) {
+            reached /= name;
+            if (std::error_code ignored; std::filesystem::exists(reached, ignored)) continue;
+            if (const error why = disk.make_directory(reached).why()) return why;
+            if (const error why = disk.sync_directory(reached.parent_path()).why()) return why;
+        }
+        return {};
+    }
+
+    error prepare_directory(const std::filesystem::path& root) {
+        if (const error why = create_directories(database_.directory())) return why;
+        result<posix_file> locked = posix_files().lock(root / "lock");
+        if (!locked) return locked.why();
+        lock_ = std::move(*locked);
+        std::error_code code;
+        std::filesystem::remove_all(staging_, code);
+        return code ? rocksdb_file_error(code, staging_) : create_directories(staging_);
+    }
+
+    error open_database() {
+        if (const error why = database_.open(options_)) return why;
+        flushed_ = database_.position();
+        return records_.open();
+    }
+
+    // Makes the pending checkpoint independent of the database.
+    void collect_checkpoint() {
+        if (const auto pending = std::exchange(checkpoint_, {}).lock()) pending->collect();
+    }
+
+    error replace_database(checkpoints::incoming& snapshot) {
+        if (const error why = store_position(snapshot)) return why;
+        collect_checkpoint();
+        database_.close();
+        if (const error why = snapshot.move_into_place().why()) return why;
+        return open_database();
+    }
+
+    // A backup gets a new position in the cluster that restores it. Opening the snapshot also
+    // proves that this version of RocksDB can read it, before the old state is given up.
+    error store_position(const checkpoints::incoming& snapshot) const {
+        rocksdb::Options options = options_;
+        options.create_if_missing = false;
+        options.disable_auto_compactions = true;
+        rocksdb_database incoming(snapshot.directory());
+        if (const error why = incoming.open(std::move(options))) return why;
+        if (incoming.position() == snapshot.position()) return {};
+        rocksdb::WriteBatch empty;
+        if (const error why = incoming.write(empty, snapshot.position())) return why;
+        return incoming.flush();
+    }
+
+    posix_file lock_;
+    rocksdb::Options options_;
+    std::filesystem::path staging_;
+    rocksdb_database database_;
+    rocks::transaction transaction_{database_};
+    rocksdb_records records_{database_};
+    std::weak_ptr<rocksdb_checkpoint> checkpoint_;
+    log_id flushed_;
+};
+
+}  // namespace detail
+
+RAFTKIT_NAMESPACE_END

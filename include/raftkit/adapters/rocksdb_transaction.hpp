@@ -1,0 +1,166 @@
+#pragma once
+// The keys and values of a state machine on RocksDB, as its commands and queries see them.
+// Applications include this header through <raftkit/adapters/rocksdb.hpp>.
+
+#include <rocksdb/db.h>
+
+#include <concepts>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <raftkit/adapters/detail/rocksdb_database.hpp>
+#include <raftkit/typed/binary.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+class rocksdb_store;
+}
+
+namespace rocks {
+
+/// Returns `prefix` followed by 8 bytes for each number. Keys with the same prefix sort in the
+/// order of their numbers. A signed and an unsigned number give different bytes. Thread-safe.
+template <std::integral... Numbers>
+std::string key(std::string_view prefix, Numbers... numbers) {
+    std::string bytes(prefix);
+    [[maybe_unused]] const auto append = [&](u64 number) {
+        for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(number >> shift);
+    };
+    (append(static_cast<u64>(numbers) ^ (u64{std::is_signed_v<Numbers>} << 63)), ...);
+    return bytes;
+}
+
+/// A key and its value.
+template <class Value = std::string>
+struct row {
+    std::string key;
+    Value value;
+};
+
+/// Reads and writes the application's keys. Reads see all earlier writes. A string is stored as it
+/// is, and any other value is encoded with typed::binary. Use the object only during the call that
+/// receives it.
+///
+/// After a disk failure, or a value that cannot be decoded, all reads find nothing. The adapter
+/// then discards the caller's result and writes, and reports the error instead.
+class transaction {
+public:
+    transaction(const transaction&) = delete;  // The writes to a copy would be lost.
+
+    /// Returns the value of `key`, or nothing if the key does not exist.
+    template <class Value = std::string>
+    std::optional<Value> get(std::string_view key) const {
+        if (failure_) return std::nullopt;
+        if (const auto written = writes_.find(key); written != writes_.end())
+            return written->second ? decode<Value>(std::string(*written->second)) : std::nullopt;
+        std::string bytes;
+        const auto status = database_.engine().Get(rocksdb::ReadOptions(), stored_key(key), &bytes);
+        if (status.IsNotFound() || !succeeded(status)) return std::nullopt;
+        return decode<Value>(std::move(bytes));
+    }
+
+    /// Returns the first `limit` rows, in bytewise order, whose keys start with `prefix` and are
+    /// not less than `from`.
+    template <class Value = std::string>
+    std::vector<row<Value>> scan(std::string_view prefix, std::size_t limit,
+                                 std::string_view from = {}) const {
+        if (failure_ || limit == 0) return {};
+        std::vector<row<Value>> rows;
+        visit(prefix, from < prefix ? prefix : from, [&](std::string_view key, std::string bytes) {
+            if (std::optional<Value> value = decode<Value>(std::move(bytes)))
+                rows.push_back({std::string(key), std::move(*value)});
+            return !failure_ && rows.size() < limit;
+        });
+        if (failure_) rows.clear();
+        return rows;
+    }
+
+    /// Sets `key` to `value`.
+    template <class Value>
+    void put(std::string_view key, const Value& value) {
+        std::string& bytes = writes_[std::string(key)].emplace();
+        if constexpr (std::is_convertible_v<const Value&, std::string_view>) {
+            bytes = std::string_view(value);
+        } else {
+            bytes.resize(typed::binary::size(value));
+            typed::binary::encode(value, std::as_writable_bytes(std::span(bytes)));
+        }
+    }
+
+    /// Removes `key` if it exists.
+    void erase(std::string_view key) { writes_[std::string(key)].reset(); }
+
+private:
+    friend class raftkit::detail::rocksdb_store;
+    using database = raftkit::detail::rocksdb_database;
+
+    explicit transaction(const database& source) : database_(source) {}
+
+    // Merges the stored rows with the pending writes, until `wants_more` returns false.
+    void visit(std::string_view prefix, std::string_view from, const auto& wants_more) const {
+        if (!from.starts_with(prefix)) return;
+        const std::string end = end_of_prefix(stored_key(prefix));
+        const rocksdb::Slice bound(end);
+        rocksdb::ReadOptions options = database::scan_options();
+        options.iterate_upper_bound = &bound;
+        const std::unique_ptr<rocksdb::Iterator> stored(database_.engine().NewIterator(options));
+        auto written = writes_.lower_bound(from);
+        for (stored->Seek(stored_key(from)); succeeded(stored->status()); stored->Next()) {
+            const bool at_end = !stored->Valid();
+            const std::string_view key = at_end ? "" : stored->key().ToStringView().substr(1);
+            bool is_replaced = false;
+            for (; written != writes_.end() && written->first.starts_with(prefix); ++written) {
+                if (!at_end && written->first > key) break;
+                is_replaced = written->first == key;
+                if (written->second && !wants_more(written->first, *written->second)) return;
+            }
+            if (at_end || (!is_replaced && !wants_more(key, stored->value().ToString()))) return;
+        }
+    }
+
+    // The result is valid until the next call.
+    const std::string& stored_key(std::string_view key) const {
+        return key_.assign(1, database::data_prefix).append(key);
+    }
+    // Requires: `prefix` has a byte other than 0xff.
+    static std::string end_of_prefix(std::string prefix) {
+        prefix.resize(prefix.find_last_not_of('\xff') + 1);
+        prefix.back() = static_cast<char>(prefix.back() + 1);
+        return prefix;
+    }
+    bool succeeded(const auto& status) const {
+        if (!status.ok() && !failure_) failure_ = database_.error_of(status);
+        return status.ok();
+    }
+    template <class Value>
+    std::optional<Value> decode(std::string&& bytes) const {
+        if constexpr (std::is_same_v<Value, std::string>) {
+            return std::move(bytes);
+        } else {
+            if (Value value{}; typed::binary::decode(raftkit::as_bytes(bytes), value)) return value;
+            const error why{errc::incompatible, 0, raftkit::detail::rocksdb_errors.value_type};
+            failure_ = raftkit::detail::about(why, database_.directory());
+            return std::nullopt;
+        }
+    }
+
+    const database& database_;
+    // An erased key has no value. Unlike rocksdb::WriteBatchWithIndex, the map yields each key once
+    // and in order, which makes the insertion into the memtable much cheaper.
+    std::map<std::string, std::optional<std::string>, std::less<>> writes_;
+    mutable error failure_;
+    mutable std::string key_;
+};
+
+}  // namespace rocks
+
+RAFTKIT_NAMESPACE_END

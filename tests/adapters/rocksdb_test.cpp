@@ -1,0 +1,319 @@
+#include <raftkit/adapters/rocksdb.hpp>
+
+#include <doctest/doctest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <thread>
+#include <variant>
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/testing/conform/state_machine.hpp>
+#include <raftkit/testing/simulation.hpp>
+
+#include "queue/job_queue.hpp"
+#include "support/waiting.hpp"
+
+using namespace raftkit;
+
+namespace {
+
+namespace fs = std::filesystem;
+using rows = std::map<std::string, std::string>;
+
+struct append_text {
+    std::string key, text;
+};
+struct notebook {
+    using command_set = typed::commands<typed::id<1, append_text>>;
+    static constexpr bool cuts_log_at_durable_index = true;
+
+    static u64 apply(rocks::transaction& db, const append_text& request) {
+        const std::string value = db.get(request.key).value_or("") + request.text;
+        db.put(request.key, value);
+        return value.size();
+    }
+};
+using stored_notebook = rocks::state_machine<notebook>;
+static_assert(!std::is_copy_constructible_v<rocks::transaction>);
+
+rows rows_of(const auto& state) {
+    rows all;
+    const auto scan = [&](const rocks::transaction& db) {
+        for (const auto& row : db.scan("", 100'000)) all[row.key] = row.value;
+    };
+    REQUIRE(state.query(scan));
+    return all;
+}
+std::string rows_as_text(const auto& state) {
+    std::string text;
+    for (const auto& [key, value] : rows_of(state)) text += key + '=' + value + ';';
+    return text;
+}
+log_id position(u64 index) { return {index_t{index}, term_t{1}}; }
+result<void> write(stored_notebook& state, u64 index, const append_text& request) {
+    state.apply(request);
+    transactional::batch batch(position(index));
+    batch.add("last", request.key);
+    return state.commit_batch(batch);
+}
+
+struct disk {
+    disk() {
+        REQUIRE(::mkdtemp(root.data()) != nullptr);
+        options.avoid_flush_during_shutdown = true;  // Closing then loses what a crash would lose.
+        options.compression = rocksdb::kNoCompression;
+        options.max_file_opening_threads = 1;
+    }
+    ~disk() { fs::remove_all(root); }
+
+    stored_notebook open(const std::string& name = "state") const {
+        return stored_notebook::open(root + '/' + name, options).value();
+    }
+    result<void> save(auto& job, const std::string& name) const {
+        fs::create_directories(root + '/' + name + "/db");
+        return job.write(root + '/' + name + "/db");
+    }
+
+    std::string root = fs::temp_directory_path() / "raftkit-rocksdb-XXXXXX";
+    rocksdb::Options options;
+};
+
+struct notebook_places : disk {
+    using machine = typed::adapter<stored_notebook>;
+
+    machine fresh() { return machine(open(std::to_string(++opened))); }
+    static std::vector<std::byte> command(u64 n) {
+        const std::string bytes =
+            typed::encode<stored_notebook>(append_text{std::to_string(n % 7), std::to_string(n)});
+        return {as_bytes(bytes).begin(), as_bytes(bytes).end()};
+    }
+    static u64 fingerprint(const machine& state) {
+        return std::hash<std::string>()(rows_as_text(state.machine()));
+    }
+    static void a_second_passes() {}
+    void crash(machine& state) const {
+        const fs::path directory = state.machine().state_directory();
+        std::destroy_at(&state);
+        std::construct_at(&state, open(directory.parent_path().filename()));
+    }
+    void reopen(machine& state) const {
+        REQUIRE(state.machine().flush());
+        crash(state);
+    }
+
+    int opened = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a state machine on RocksDB passes the conformance suite") {
+    notebook_places places;
+    conform::check_state_machine(places, [](const std::string& name, bool ok, const char* why) {
+        CHECK_MESSAGE(ok, name << ": " << std::string(why));
+    });
+}
+
+TEST_CASE_FIXTURE(disk, "the job queue survives a simulation that loses its unflushed writes") {
+    using stored_queue = rocks::state_machine<jobs::job_queue>;
+    using service = exactly_once<stored_queue>;
+    namespace use = testing::use;
+
+    u64 takes = 0;
+    const auto workload = [&](prng& random) -> std::variant<jobs::push, jobs::take, jobs::finish> {
+        if (random.below(8) == 0) return jobs::push{std::to_string(random.below(1000))};
+        if (random.below(2) == 0) return jobs::finish{random.below(takes + 1)};
+        ++takes;
+        return jobs::take{std::chrono::milliseconds(random.between(1, 2000))};
+    };
+    const auto directory_of = [&](node_id id) { return root + '/' + std::to_string(id.value); };
+    const auto open_state = use::machine([&](testing::simulated_host host) {
+        return service(stored_queue::open(directory_of(host.id()), options).value());
+    });
+    const auto wipe = use::wipe([&](node_id id) { fs::remove_all(directory_of(id)); });
+    const auto view = use::view([](const stored_queue& state) { return rows_as_text(state); });
+    testing::simulation_options brief;
+    brief.faults = 3;
+    CHECK(bool(testing::simulation<service>(1, workload, open_state, wipe, view, brief)));
+}
+
+TEST_CASE("keys sort in the order of their numbers") {
+    CHECK(rocks::key("a", 255u) < rocks::key("a", 256u));
+    CHECK(rocks::key("a", -2, 9) < rocks::key("a", -1, 0));
+    CHECK(rocks::key("a", -1) < rocks::key("a", 0));
+    CHECK(rocks::key("a", u64{258}) == std::string("a\0\0\0\0\0\0\1\2", 9));
+}
+
+TEST_CASE_FIXTURE(disk, "a transaction behaves like a map, wherever its batches end") {
+    const auto store = detail::rocksdb_store::open(root, options).value();
+    rocks::transaction& db = store->transaction();
+    rows model;
+    prng random(1);
+    const auto any_key = [&] {
+        std::string key(random.below(4), ' ');
+        for (char& byte : key) byte = "\0p\x7f\xff"[random.below(4)];
+        return key;
+    };
+    for (u64 step = 1; step <= 5000; ++step) {
+        const std::string key = any_key(), from = any_key();
+        const u64 action = random.below(20), limit = random.below(6);
+        if (action < 8) {
+            db.put(key, model[key] = from);
+        } else if (action < 12) {
+            db.erase(key);
+            model.erase(key);
+        } else if (action < 15) {
+            REQUIRE(db.get(key).value_or("none") == (model.contains(key) ? model[key] : "none"));
+        } else if (action < 19) {
+            std::vector<rows::value_type> expected, found;
+            for (const auto& row : model) {
+                if (row.first.starts_with(key) && row.first >= from && expected.size() < limit)
+                    expected.push_back(row);
+            }
+            for (const auto& row : db.scan(key, limit, from))
+                found.emplace_back(row.key, row.value);
+            REQUIRE(found == expected);
+        } else {
+            transactional::batch batch(position(step));
+            batch.add(key, "a record is not a row");
+            REQUIRE_FALSE(store->commit(batch));
+        }
+    }
+}
+
+TEST_CASE_FIXTURE(disk, "records keep their latest values across full journals and restarts") {
+    options.avoid_flush_during_shutdown = false;
+    rows model;
+    prng random(1);
+    for (u64 index = 0; index < 4 * detail::rocksdb_records::journal_entries_max;) {
+        stored_notebook state = open();
+        transactional::record_sink stored;
+        REQUIRE(state.load_records(stored));
+        rows loaded;
+        for (const auto [key, value] : stored) REQUIRE(loaded.emplace(key, value).second);
+        REQUIRE(loaded == model);
+        do {
+            transactional::batch batch(position(++index));
+            const std::string key = std::to_string(random.below(500));
+            if (random.below(3) == 0) {
+                model.erase(key);
+                batch.add(key, "");
+            } else {
+                batch.add(key, model[key] = std::to_string(index));
+            }
+            REQUIRE(state.commit_batch(batch));
+        } while (index % 700 != 0);
+    }
+}
+
+TEST_CASE_FIXTURE(disk, "the data, the position and the records persist together") {
+    SUBCASE("after a crash") {}
+    SUBCASE("after a shutdown") { options.avoid_flush_during_shutdown = false; }
+    {
+        stored_notebook state = open();
+        REQUIRE(write(state, 1, {"1", "flushed"}));
+        REQUIRE(state.flush());
+        REQUIRE(write(state, 2, {"2", "in memory"}));
+        CHECK(state.durable_index() == position(1));
+        state.apply(append_text{"3", "never committed"});
+    }
+    const u64 kept = options.avoid_flush_during_shutdown ? 1 : 2;
+    const stored_notebook state = open();
+    CHECK(state.durable_index() == position(kept));
+    CHECK(rows_of(state).size() == kept);
+    transactional::record_sink records;
+    REQUIRE(state.load_records(records));
+    REQUIRE((records.begin() != records.end()));
+    CHECK((*records.begin()).value == std::to_string(kept));
+}
+
+TEST_CASE_FIXTURE(disk, "a checkpoint has the state at its start, despite later flushes") {
+    options.write_buffer_size = 256 << 10;
+    options.enable_blob_files = true;
+    std::optional state(open());
+    REQUIRE(write(*state, 1, {"early", "x"}));
+    auto job = state->begin_checkpoint().value();
+    const auto fill_memtables = [&] {
+        for (u64 index = 2; index < 200; ++index)
+            REQUIRE(write(*state, index, {std::to_string(index), std::string(10'000, 'y')}));
+    };
+    SUBCASE("written concurrently") {
+        const std::jthread worker([&] { CHECK(save(job, "copy")); });
+        fill_memtables();
+    }
+    SUBCASE("written late") {
+        fill_memtables();
+        CHECK(state->durable_index().index > index_t{1});
+        REQUIRE(save(job, "copy"));
+    }
+    SUBCASE("written after the database was closed") {
+        state.reset();
+        REQUIRE(save(job, "copy"));
+    }
+    const stored_notebook copy = open("copy");
+    CHECK(copy.durable_index() == position(1));
+    CHECK(rows_of(copy) == rows{{"early", "x"}});
+}
+
+TEST_CASE_FIXTURE(disk, "a checkpoint fails if a memory limit has flushed later writes") {
+    options.db_write_buffer_size = 1 << 20;
+    stored_notebook state = open();
+    auto job = state.begin_checkpoint().value();
+    for (u64 index = 1; index < 8; ++index)
+        REQUIRE(write(state, index, {std::to_string(index), std::string(500'000, 'y')}));
+    REQUIRE(testing_support::eventually([&] { return bool(state.durable_index().index); }));
+    CHECK(save(job, "copy").why().code == errc::busy);
+}
+
+TEST_CASE_FIXTURE(disk, "a failed flush fails the checkpoint and the next commit") {
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "x"}));
+    fs::rename(state.state_directory(), root + "/elsewhere");
+    auto job = state.begin_checkpoint().value();
+    CHECK(save(job, "copy").why().code == errc::io);
+    const error why = write(state, 2, {"b", "x"}).why();
+    CHECK(to_string(why).find(state.state_directory()) != std::string::npos);
+    CHECK(state.durable_index() == log_id{});
+    CHECK_FALSE(state.flush());
+    CHECK_FALSE(state.query([](const rocks::transaction&) {}));
+}
+
+TEST_CASE_FIXTURE(disk, "a corrupt block is an error, and not a missing key") {
+    options.avoid_flush_during_shutdown = false;
+    std::optional state(open());
+    REQUIRE(write(*state, 1, {"a", std::string(10'000, 'x')}));
+    state.reset();
+    for (const auto& file : fs::directory_iterator(root + "/state/db"))
+        if (file.path().extension() == ".sst") std::fstream(file.path()).seekp(100).put('y');
+    state = open();
+    CHECK(state->query([](auto& db) { return db.get("a"); }).why().code == errc::corrupt);
+    CHECK(state->query([](auto& db) { return db.scan("", 1); }).why().code == errc::corrupt);
+    CHECK(state->commit_batch(transactional::batch(position(2))));
+    CHECK(write(*state, 3, {"a", "x"}).why().code == errc::corrupt);
+    state.reset();
+    CHECK(open().durable_index() == position(2));
+}
+
+TEST_CASE_FIXTURE(disk, "a value of another type is an error") {
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "text"}));
+    const auto read_number = [](const rocks::transaction& db) { return db.get<u64>("a"); };
+    CHECK(state.query(read_number).why().code == errc::incompatible);
+}
+
+TEST_CASE_FIXTURE(disk, "the properties of the database can be read") {
+    CHECK(open().property("rocksdb.background-errors") == "0");
+    CHECK_FALSE(open().property("unknown"));
+}
+
+TEST_CASE_FIXTURE(disk, "open rejects a directory in use, a foreign database and unsafe options") {
+    auto store = detail::rocksdb_store::open(root, {}).value();
+    CHECK(stored_notebook::open(root).why().code == errc::busy);
+    REQUIRE(store->database().engine().Put({}, "written without the adapter", "").ok());
+    store.reset();
+    CHECK(stored_notebook::open(root).why().code == errc::foreign);
+    options.compaction_style = rocksdb::kCompactionStyleFIFO;
+    const error why = stored_notebook::open(root, options).why();
+    CHECK(to_string(why).find("compaction_style") != std::string::npos);
+}
