@@ -148,7 +148,7 @@ TEST_CASE("the default spacing yields only to a log that is large and dwarfs the
     CHECK(is_due(320, 10));
     CHECK_FALSE(is_due(319, 10));
     CHECK_FALSE(is_due(1000, 0, {.apart = seconds(10)}));
-    CHECK_FALSE(is_due(1000, 0, {.relative_bytes = {.bytes_min = 2000U << 20}}));
+    CHECK_FALSE(is_due(1000, 0, {.relative_bytes = {.bytes_min = 1U << 20}}));
 }
 
 TEST_CASE("a count of entries alone does not save a large state for a small log") {

@@ -58,17 +58,19 @@ struct standard {
 private:
     // Under heavy load the default spacing would grow the log by gigabytes, and writing new blocks
     // is much slower than reusing compacted segments. A save that is cheap in comparison therefore
-    // does not wait. Any other value of `apart` is the application's choice, and always applies.
+    // does not wait. An application that has set `apart` or a threshold always gets its spacing.
     bool overrides_spacing(const growth& since) const noexcept {
         constexpr trigger::relative_bytes large_log{.ratio = 32, .bytes_min = 128U << 20};
-        return apart == standard{}.apart &&
+        return apart == standard{}.apart && has_default_thresholds() &&
                since.bytes >= large_log.threshold(since.snapshot_bytes);
     }
     // An application that has set a threshold gets its saves at exactly that threshold.
     bool staggers(const growth& since) const noexcept {
+        return since.member_count > 1 && !since.closing && has_default_thresholds();
+    }
+    bool has_default_thresholds() const noexcept {
         const standard defaults;
-        return since.member_count > 1 && !since.closing &&
-               entries.count == defaults.entries.count &&
+        return entries.count == defaults.entries.count &&
                relative_bytes.ratio == defaults.relative_bytes.ratio &&
                relative_bytes.bytes_min == defaults.relative_bytes.bytes_min &&
                interval.period == defaults.interval.period;
