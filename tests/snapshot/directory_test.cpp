@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
 #include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/object.hpp>
@@ -69,7 +70,10 @@ struct deferred_tables : tables {
             return frozen.checkpoint(directory);
         }
     };
-    result<job> begin_checkpoint() const { return job{*this, extra_files}; }
+    result<job> begin_checkpoint() const {
+        const tables& state = *this;
+        return job{state, extra_files};
+    }
 
     u32 extra_files = 0;
 };
@@ -209,6 +213,14 @@ TEST_CASE_FIXTURE(two_replicas, "a follower fetches a file whose local copy is c
     REQUIRE(disk.flip_bits("db/tables/1.sst", table_bytes - 1));
     CHECK(install(save_with(leader, "d")) / table_bytes == 2);
     CHECK(agree());
+}
+
+TEST_CASE_FIXTURE(two_replicas, "a start completes an install at the state machine's own index") {
+    const log_id at = save_with(leader, "a", 1).id.at;
+    std::vector<snapshot_manifest> listing = leader.store.list().value();
+    CHECK(gather({}, listing, at).restore_skipped);
+    listing.front().meta.installing = true;
+    CHECK_FALSE(gather({}, listing, at).restore_skipped);
 }
 
 TEST_CASE("a restore rejects an invalid index before it creates a file") {

@@ -18,6 +18,7 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/recovered.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/port/manifest.hpp>
 
@@ -43,6 +44,12 @@ RAFTKIT_NAMESPACE_BEGIN
     if (durable_machine && seen.snapshot && durable_machine->index >= seen.base.at.index &&
         durable_machine->index >= seen.snapshot->id.at.index) {
         seen.restore_skipped = true;
+    }
+    // A directory snapshot at the state machine's own index may be replacing corrupt files.
+    if (seen.restore_skipped && seen.snapshot->installing &&
+        durable_machine->index == seen.snapshot->id.at.index) {
+        const std::vector<section_meta>& sections = listing.front().sections;
+        seen.restore_skipped = sections.empty() || !detail::is_file_section(sections.back());
     }
     if (durable_machine && !seen.snapshot) seen.restore_skipped = true;
     if (seen.restore_skipped) seen.machine_applied = durable_machine->index;

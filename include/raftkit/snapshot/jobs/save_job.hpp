@@ -51,6 +51,8 @@ public:
     // What the next step does.
     stage_t stage() const noexcept { return stage_; }
     u64 saved_bytes() const noexcept { return pump_.bytes(); }
+    /// The part of saved_bytes() that is shared with earlier snapshots, and needed no space.
+    u64 shared_bytes() const noexcept { return shared_bytes_; }
     // Before the step that publishes: how long it took so far.
     void took(duration time) noexcept { wanted_.took = time; }
     // Ensures, when done without an error: published() holds. listing() may still be missing.
@@ -90,6 +92,7 @@ private:
     stage_t stage_ = stage_t::create;
     u32 chunk_bytes_;
     u64 free_min_;
+    u64 shared_bytes_ = 0;
     bool verify_;
     bool refers_ = false;
     u32 verify_section_ = 0;
@@ -198,7 +201,9 @@ error save_job<Image, Store>::link_file() noexcept {
         if (path.empty()) return {};  // A proxy's image may lack the member.
         const result<bool> is_known = writer_->link_file(path);
         if (!is_known) return is_known.why();
-        if (*is_known) pump_.skip(image_->skip_immutable_file());
+        const u64 skipped = *is_known ? image_->skip_immutable_file() : 0;
+        pump_.skip(skipped);
+        shared_bytes_ += skipped;
     }
     return {};
 }

@@ -158,6 +158,8 @@ constexpr bool check_members_with_capture() noexcept {
 template <class M>
 constexpr bool check_members_with_checkpoint() noexcept {
     check_common_members<M>();
+    warn_if<misdeclared::commit_batch, M,
+            (RAFTKIT_NAMES_FUNCTION(M, commit_batch) && !transactional_machine<M>)>();
     warn_if<misdeclared::cuts_log_at_durable_index, M,
             (RAFTKIT_MAY_SET(M, cuts_log_at_durable_index) && !log_cutting_machine<M>)>();
     return true;

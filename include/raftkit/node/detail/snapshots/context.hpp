@@ -110,6 +110,7 @@ public:
     instant close_at = never;
     u32 running_steps = 0;  ///< The job steps that the work executor has not completed yet.
     u64 newest_bytes = 0;   ///< The size of the snapshot that was last saved, restored or listed.
+    u64 shared_bytes = 0;   ///< The bytes that the last save shared with earlier snapshots.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
     /// The log needs the next snapshot to shrink, or the snapshot replaces corrupt entries.

@@ -103,6 +103,9 @@ private:
             if (stored == 0) stored = plain;
             // The progress of a save counts the bytes before compression.
             if (stored < plain) saved = static_cast<u64>(detail_u128{saved} * stored / plain);
+            // The next save will link these files too.
+            stored -= std::min(stored, shared_.shared_bytes);
+            saved -= std::min(saved, shared_.shared_bytes);
         }
         const u64 reserve = stored + stored / 8 + growth;
         wanted_bytes_ = reserve + growth;

@@ -196,6 +196,7 @@ private:
         if (published != nullptr) {
             shared_.needs_repair_save = false;
             shared_.cost.saved();
+            shared_.shared_bytes = job_->shared_bytes();
             const u64 bytes = published->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
             const u64 before = std::exchange(shared_.newest_bytes, bytes);
             const duration write = shared_.progress.complete(bulk_use::save, job_->saved_bytes());
