@@ -198,3 +198,36 @@ TEST_CASE("a restarted leader that replays its log from a slow disk transfers le
 TEST_CASE("a failed write releases none of the messages that waited for earlier writes") {
     CHECK(run_or_tell(draw_swarm(17'013'132)).ok);
 }
+
+TEST_CASE("a simulated member announces its capabilities after an unrelated node with its id") {
+    const node_id receiver{1}, sender{2};
+    const u64 member_directory = u64{2} << 32, foreign_directory = u64{3} << 32;
+    configuration founders;
+    founders.members.emplace_back().id = receiver;
+    world home(swarm{}, founders, false);
+    network unrelated(home.time, 1);
+    const auto seen = std::make_shared<sim_witness>();
+    seen->in = &home;
+    seen->id = receiver;
+    seen->wake = [](void*) {};
+    sim_transport(seen).begin_again(u64{1} << 32);
+    core::about capabilities;
+    capabilities.speaks_max = core::wire_newest;
+    home.net.attach(sender, {.incarnation = member_directory, .program = capabilities});
+    unrelated.attach(sender, {.incarnation = foreign_directory, .program = capabilities});
+    const auto announces = [&](network& from) {
+        // A misdirected message reaches either network, so the sender repeats it.
+        for (int copy = 0; copy < 20; ++copy)
+            from.send(sender, parcel(envelope{receiver, 0, introduce{}}));
+        home.time.run_until(home.time.now() + seconds(1));
+        seen->programs[sender] = capabilities;
+        return !std::exchange(seen->notes_arrived, {}).empty();
+    };
+
+    home.net.misdirect(receiver, sender, unrelated);
+    CHECK(announces(unrelated));
+    home.net.correct_addresses();
+    unrelated.correct_addresses();
+    CHECK(announces(home.net));
+    CHECK_FALSE(announces(home.net));
+}

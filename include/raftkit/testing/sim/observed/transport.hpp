@@ -152,14 +152,17 @@ private:
         if (by.evidence != nullptr) by.evidence->on_reached(incarnation, "");
         const core::about* peer_capabilities = by.in->net.program_at(peer);
         const core::about* known = by.programs.find(peer);
-        if (by.speaks_1 || peer_capabilities == nullptr ||
-            (known != nullptr && *known == *peer_capabilities))
-            return;
-        // A node of the unrelated cluster never imitates 0.1, even if the member with its id does.
+        if (by.speaks_1 || peer_capabilities == nullptr) return;
         const mail_slot* foreign = by.in->net.misdirected_to(by.id, peer);
-        if (peer_capabilities->speaks_max < 2 && foreign != nullptr &&
-            same_directory(foreign->incarnation, incarnation))
-            return;
+        const bool is_foreign =
+            foreign != nullptr && same_directory(foreign->incarnation, incarnation);
+        // The node may have ignored the announcement from the unrelated cluster. The member with
+        // the same id has a separate connection, which begins with another announcement.
+        const bool is_new_connection = !is_foreign && by.announcer_is_foreign[peer];
+        if (!is_new_connection && known != nullptr && *known == *peer_capabilities) return;
+        // A node of the unrelated cluster never imitates 0.1, even if the member with its id does.
+        if (is_foreign && peer_capabilities->speaks_max < 2) return;
+        by.announcer_is_foreign[peer] = is_foreign;
         by.notes_arrived.emplace_back(core::note_envelope{peer, incarnation, *peer_capabilities});
     }
     // Imitates version 0.1, which closes a connection that carries a configuration of feature

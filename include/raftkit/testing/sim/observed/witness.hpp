@@ -50,6 +50,8 @@ struct sim_witness {
     bool rejected_a_directory = false;
     u64 contacted = 0;  // one bit for each peer contacted since the faults ended
     std::string snapshot_directory = "snap";
+    // True for each peer id whose latest announcement came from a node of an unrelated cluster.
+    flat_map<node_id, bool> announcer_is_foreign;
 };
 using witness_handle = std::shared_ptr<sim_witness>;
 
