@@ -260,6 +260,7 @@ private:
     void incremental_install() {
         member_.reset();
         const double shared = table_mb();
+        restart();  // The leader may still be keeping its log for the previous transfer.
         grow((megabytes_ + 18) / 19);
         double moved = 0;
         wait_until([&] {  // The log prepares its next segment in the background.
