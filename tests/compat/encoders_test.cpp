@@ -45,6 +45,8 @@ struct encoder_row {
 };
 
 constexpr encoder_row encoder_rows[] = {
+    {"adapters/detail/rocksdb_database.hpp", 2, application_data, "the position in a database"},
+    {"adapters/detail/rocksdb_records.hpp", 1, never_written, "records need a trait of level 2"},
     {"adapters/detail/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
     {"adapters/protobuf.hpp", 2, application_data, "the application's commands, replies and state"},
     {"adapters/zstd_codec.hpp", 1, same_as_0_1, "a compressed chunk"},
@@ -72,6 +74,7 @@ constexpr encoder_row encoder_rows[] = {
     {"port/detail/clock_entry.hpp", 3, never_written, "clock entries need a trait of level 2"},
     {"port/request_key.hpp", 5, never_written,
      "commands get a frame behind a list with that trait, of level 2"},
+    {"session/detail/table_records.hpp", 5, never_written, "the table needs a trait of level 2"},
     {"session/table.hpp", 3, never_written, "declares that of the table of keys"},
     {"session/table_bytes.hpp", 15, never_written,
      "the table of keys is in snapshots behind such a list"},
@@ -79,6 +82,7 @@ constexpr encoder_row encoder_rows[] = {
     {"snapshot/capture/map_image.hpp", 12, same_as_0_1, "the stream of a map"},
     {"snapshot/capture/map_merge.hpp", 12, same_as_0_1, "the same, made of a chain"},
     {"snapshot/capture/persistent_map.hpp", 1, same_as_0_1, "what a map's digest is of"},
+    {"snapshot/detail/directory/index.hpp", 1, application_data, "the file list of a checkpoint"},
     {"snapshot/manifest.hpp", 34, same_as_0_1, "a manifest, with a list of version 1"},
     {"snapshot/offer.hpp", 2, same_as_0_1, "a manifest and who holds its snapshot"},
     {"snapshot/replacement.hpp", 6, same_as_0_1, "parts of a state that comes through the log"},

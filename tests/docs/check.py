@@ -20,7 +20,8 @@ from pages import MANUAL, ROOT, Block, all_pages, blocks_of, prose_of  # noqa: E
 # An example that includes a header matching the pattern needs the system header and its Debian package.
 OPTIONAL_LIBRARIES = (("tls_", "openssl/core.h", "libssl-dev"), ("asio", "asio/version.hpp", "libasio-dev"),
                       ("sodium", "sodium/version.h", "libsodium-dev"), ("zstd", "zstd.h", "libzstd-dev"),
-                      ("s3_", "curl/curl.h", "libcurl4-openssl-dev"), ("rocksdb", "rocksdb/version.h", "librocksdb-dev"),
+                      ("s3_", "curl/curl.h", "libcurl4-openssl-dev"),
+                      ("rocksdb", "rocksdb/version.h", "librocksdb-dev"),
                       ("protobuf", "google/protobuf/message.h", "libprotobuf-dev"))
 
 

@@ -47,8 +47,9 @@ TEST_CASE_FIXTURE(handshake_fixture, "introductions back off until a peer connec
     settings.heartbeat_interval = {10};
     settings.election_timeout_min = {30};
     CHECK(handshake.begin_round({}, settings));
+    CHECK_FALSE(handshake.begin_round({1}, settings));
     handshake.on_peer_connected({1});
-    CHECK_FALSE(handshake.begin_round({9}, settings));
+    CHECK(handshake.begin_round({1}, settings));
     for (const i64 expected : {10, 20, 30, 30}) {
         handshake.back_off({}, settings);
         CHECK(handshake.next_round_at() == instant{expected});

@@ -64,6 +64,7 @@ const std::map<std::string, std::string> exempt = {
      "the suite sees it as tcp_transport, and in stream_test.cpp and tls_stream_test.cpp"},
     {"chain_image", "the state is in a store, not in a machine"},
     {"merged_map_image", "the state is in a store, not in a machine"},
+    {"detail::directory_image", "adapters/rocksdb_test.cpp runs the suite on it"},
     {"witness_machine", "has no state that commands could change: node/witness_test.cpp"},
     {"applier", "hands a machine its restores"},
     {"detail::snapshot_installer", "orders restores"},
