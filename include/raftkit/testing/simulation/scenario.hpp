@@ -131,7 +131,10 @@ void scenario<Node>::play() {
             "timers with idle clients and across a failover, because the cluster had not enabled "
             "timers before those steps");
     }
-    if (shared_.changes_membership) change_membership();
+    if (shared_.changes_membership) {
+        change_membership();
+        if (has_snapshots) restart_from_snapshot();  // It must contain the effects of the changes.
+    }
     inject_random_faults();
     report_skipped_checks();
     if (shared_.past.varied()) return;
