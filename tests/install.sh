@@ -17,7 +17,7 @@ packages_of() { # step
         extended) say "${extended_packages[@]}" ;;
         gcc) say "${build_packages[@]}" g++ ;;
         lint) say "${build_packages[@]}" git clang-format-16 clang-tidy-16 flake8 mypy librocksdb-dev ;;
-        headers) say clang-16 python3 libssl-dev libcurl4-openssl-dev librocksdb-dev ;;
+        headers) say clang-16 python3 libssl-dev libcurl4-openssl-dev ;;
         fuzz | asan | tsan) say "${build_packages[@]}" libclang-rt-16-dev ;;
         asan_all) say "${extended_packages[@]}" libclang-rt-16-dev ;;
         release | benches | seeds) say "${extended_packages[@]}" "${bench_packages[@]}" ;;
