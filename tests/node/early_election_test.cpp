@@ -29,6 +29,18 @@ TEST_CASE("a new cluster elects a leader as soon as its last founder has started
     }
 }
 
+TEST_CASE("connections that open while the nodes are still recovering count as well") {
+    cluster nodes(3);
+    for (u64 id = 1; id <= 3; ++id) nodes.at(id).work.closed = true;
+    nodes.start_all();
+    for (u64 id = 1; id <= 3; ++id) {
+        nodes.run(milliseconds(5));
+        REQUIRE(nodes.status(id).phase == node_phase::recovering);
+        nodes.at(id).work.open();
+    }
+    CHECK(elects_within(nodes, milliseconds(80)));
+}
+
 TEST_CASE("the first leader is the voter with the highest priority") {
     cluster nodes(3);
     nodes.at(1).options.priority = nodes.at(2).options.priority = 50;

@@ -61,7 +61,8 @@ public:
     /// Returns true if introductions are due, and then schedules the next ones.
     bool begin_round(instant now, const core::options& options) noexcept {
         if (now < next_round_at_) return false;
-        next_round_at_ = now + options.heartbeat_interval;
+        next_round_at_ = now + options.heartbeat_interval / (quick_rounds_ != 0 ? 4 : 1);
+        if (quick_rounds_ != 0) --quick_rounds_;
         return true;
     }
     /// Doubles the pause before the next round, up to one election timeout.
@@ -69,10 +70,12 @@ public:
         pause_ = std::clamp(pause_ * 2, options.heartbeat_interval, options.election_timeout_min);
         next_round_at_ = now + pause_;
     }
-    /// Makes the next round due, and ends any backoff.
+    /// Makes the next round due, and ends any backoff. A few rounds follow at short intervals,
+    /// because a peer that has just started drops messages until it has opened its files.
     void on_peer_connected(instant now) noexcept {
         next_round_at_ = now;
         pause_ = {};
+        quick_rounds_ = 4;
     }
 
 private:
@@ -80,6 +83,7 @@ private:
     term_t highest_term_;
     instant next_round_at_{};
     duration pause_{};
+    u8 quick_rounds_ = 0;
     bool campaign_seen_ = false;
 };
 

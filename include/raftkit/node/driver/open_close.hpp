@@ -89,7 +89,7 @@ void driver<Parts>::start_core() noexcept {
     parts_.core.emplace(parts_.self, parts_.options.for_core(), bootstrap_.take_state(), seed,
                         shared != nullptr ? &shared->blocks : nullptr);
     peers_.share_with_core();
-    messages_.histories.start();
+    messages_.start();
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);

@@ -159,7 +159,15 @@ public:
                 }});
     }
 
+    /// Call this when the core has started. A peer may have connected during the recovery, and the
+    /// core needs to know that to campaign early.
+    void start() noexcept {
+        histories.start();
+        if (last_connected_) state_.core->peer_changed(last_connected_, true);
+    }
+
     void on_peer_state(peer_state peer) noexcept {
+        if (peer.reachable) last_connected_ = peer.peer;
         if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
         if (peer.reachable) changed_directories_.forget(peer.peer);
         if (!peer.reachable) peers_.on_disconnected(peer.peer);
@@ -274,6 +282,7 @@ private:
     typename Types::duties& duties_;
     typename Types::requests& requests_;
     typename Types::notify notify_;
+    node_id last_connected_;
     dropped_entries dropped_;
     bootstrap_mismatch mismatch_;
     changed_directories changed_directories_;
