@@ -31,12 +31,13 @@ TEST_CASE("a new cluster elects a leader as soon as its last founder has started
 
 TEST_CASE("connections that open while the nodes are still recovering count as well") {
     cluster nodes(3);
-    for (u64 id = 1; id <= 3; ++id) nodes.at(id).work.closed = true;
+    for (u64 id = 1; id <= 3; ++id) nodes.at(id).disk.late = true;
     nodes.start_all();
     for (u64 id = 1; id <= 3; ++id) {
         nodes.run(milliseconds(5));
         REQUIRE(nodes.status(id).phase == node_phase::recovering);
-        nodes.at(id).work.open();
+        nodes.at(id).disk.late = false;
+        nodes.node(id).storage().release();
     }
     CHECK(elects_within(nodes, milliseconds(80)));
 }
