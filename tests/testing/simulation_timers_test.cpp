@@ -120,6 +120,8 @@ simulation_report simulate_leases(lease_bug bug, Workload workload, u32 silent_s
     inproc_hub hub;
     u32 starts = 0;
     simulation_options options{.faults = 8, .print = false, .wait_for_clock = false};
+    // The random faults must replace every silent process before a timer can fire.
+    if (silent_starts != 0) options.faults = 30;
     options.node.level_after = seconds(1);
     return testing::simulation<Machine>(
         1, workload, more..., options, use::machine([bug] { return leases{bug}; }),
