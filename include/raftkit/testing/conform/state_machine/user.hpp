@@ -128,8 +128,8 @@ struct described_image : image_bytes {
 
     // Reads `image`, and adds its sections. Returns false if reading fails.
     template <class Machine>
-    bool append(image_of<Machine>& image, u32 chunk_bytes) {
-        image_reading reading(image, chunk_bytes);
+    bool append(image_of<Machine>& image, u32 chunk_size) {
+        image_reading reading(image, chunk_size);
         while (!reading.ended()) {
             if (!reading.step()) return false;
         }
@@ -148,9 +148,9 @@ struct described_image : image_bytes {
     }
 };
 template <class Writer>
-result<void> fill_writer(Writer& to, const described_image& from, u64 chunk_bytes) {
+result<void> fill_writer(Writer& to, const described_image& from, u64 chunk_size) {
     const result<void> announced = raftkit::detail::announce_manifest(to, from.manifest);
-    return announced ? conform::fill_writer(to, from, chunk_bytes) : announced;
+    return announced ? conform::fill_writer(to, from, chunk_size) : announced;
 }
 
 }  // namespace detail
