@@ -2,7 +2,7 @@
 """Measures kvd on emulated networks, and compares each result with its physical limit.
 
 The environment variable KVD names the kvd program. The benchmark needs root, /dev/net/tun and the ip command.
-bench/README.md describes the cases."""
+bench/methods.md describes the cases."""
 
 import argparse
 import contextlib

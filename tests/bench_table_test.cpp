@@ -13,8 +13,8 @@ namespace {
 
 const std::string bench = RAFTKIT_SOURCE_DIRECTORY "/bench/";
 
-std::string published() {
-    std::ifstream file(bench + "README.md", std::ios::binary);
+std::string read_page(const std::string& name) {
+    std::ifstream file(bench + name, std::ios::binary);
     REQUIRE(file.is_open());
     return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
@@ -29,9 +29,8 @@ std::string part(const std::string& of, const std::string& heading) {
 }  // namespace
 
 TEST_CASE("every measured number names a program that is here, and the page says how to run it") {
-    const std::string page = published();
-    const std::string how = part(page, "How to run");
-    const std::string measured = part(page, "Results");
+    const std::string how = part(read_page("methods.md"), "How to run");
+    const std::string measured = read_page("README.md");
     std::set<std::string> programs;
     for (const std::string_view line : tidy::lines_of(measured)) {
         // Rows that begin with a digit or a capital are headers, or belong to durable_cluster.

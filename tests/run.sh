@@ -183,7 +183,7 @@ step_seeds() {
         RAFTKIT_FULL_SCALE=1 run_ctest release -R '^testing/host_scenarios$'
 }
 
-# The benchmarks only have to run here. bench/README.md says how to measure with them.
+# The benchmarks only have to run here. bench/methods.md says how to measure with them.
 step_benches() { build release && run_counted bench/run.sh --smoke --bin build/release/bin; }
 
 step_browser() { build tests kvd kvload kvd_proxy && run_ctest tests -L '^browser$'; }
