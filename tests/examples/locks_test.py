@@ -1,7 +1,6 @@
 """Runs three `locks` processes as guides/services.md describes, and kills their leader while a lock is held."""
 
 import queue
-import re
 import socket
 import subprocess
 import sys
@@ -9,7 +8,9 @@ import tempfile
 import threading
 import time
 
-NOT_EXECUTED = re.compile("is not the leader|nothing was executed|had no effect")
+from replies import ELECTION, EXPIRED, NOT_LEADER, STARTING, poll
+
+NOT_EXECUTED = ELECTION + STARTING + EXPIRED
 
 
 class Member:
@@ -31,20 +32,11 @@ class Member:
         return self.replies.get(timeout=120)
 
 
-def poll(goal):
-    """Yields until the caller leaves the loop, or fails after two minutes."""
-    deadline = time.monotonic() + 120
-    while time.monotonic() < deadline:
-        yield
-        time.sleep(0.01)
-    raise AssertionError(f"timed out waiting for {goal}")
-
-
 def execute(members, line):
     """Returns the member that executed `line` as the leader, and its reply. The leader may change at any moment."""
     for _ in poll(f"a leader to execute '{line}'"):
         for member in members:
-            if member.leads and not NOT_EXECUTED.search(reply := member.ask(line)):
+            if member.leads and not (reply := member.ask(line)).startswith(NOT_EXECUTED):
                 return member, reply
 
 
@@ -60,8 +52,10 @@ def check(members):
     for _ in poll("a follower to reject a request"):
         leader, reply = execute(members, "acquire printer 1")
         assert reply == "taken"
-        if "leader" in next(member for member in members if member is not leader).ask("acquire printer 1"):
+        reply = next(member for member in members if member is not leader).ask("acquire printer 1")
+        if reply.startswith(NOT_LEADER):
             break
+        assert reply == "taken" or reply.startswith(NOT_EXECUTED), reply  # That member has become the leader.
     for member in members:
         assert member.changes.get(timeout=120) == f"printer is held with token {token}"
     assert reply_to(members, f"release printer {token + 1}") == "not held"

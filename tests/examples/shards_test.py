@@ -7,9 +7,13 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
+
+from replies import ELECTION, EXPIRED, EXPIRED_IN_LOG, STARTING, poll
 
 KEYS = [f"key{number}" for number in range(24)]
+NO_REPLICA = ("this host has no replica of group ",)
+# A replica that a leader has invited cannot serve reads until it is a member.
+NOT_A_MEMBER = (*NO_REPLICA, "first start: node ", "this node cannot serve reads, because it is not in the leader's")
 
 
 class Host:
@@ -36,26 +40,33 @@ class Host:
         return dict(map(int, pair.split(":")) for pair in self.ask("leaders").split()[1:])
 
 
-def wait_until(goal, condition):
-    deadline = time.monotonic() + 120
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting until {goal}"
-        time.sleep(0.1)
-
-
-def expect(hosts, request, reply):
-    wait_until(f"'{request}' returns '{reply}'", lambda: any(host.ask(request) == reply for host in hosts))
+def expect(hosts, request, expected, allowed=()):
+    """Sends `request` to each host in turn until one executes it. An error must be temporary or in `allowed`."""
+    for _ in poll(f"'{request}' to return '{expected}'"):
+        for host in hosts:
+            if (reply := host.ask(request)) == expected:
+                return
+            assert reply.startswith(ELECTION + STARTING + EXPIRED + allowed), f"'{request}' returned '{reply}'"
 
 
 def write_and_read(writers, readers, value):
     for key in KEYS:
-        expect(writers, f"set {key} {value}{key}", "ok")
+        expect(writers, f"set {key} {value}{key}", "ok", EXPIRED_IN_LOG)
     read(readers, value)
 
 
-def read(readers, value):
+def read(readers, value, allowed=()):
     for key in KEYS:
-        expect(readers, f"get {key}", value + key)
+        expect(readers, f"get {key}", value + key, allowed)
+
+
+def delete_replica(host, group):
+    """The leader invites a host back until that host has acknowledged its removal, or for an election timeout."""
+    for _ in poll(f"the replica of group {group} to stay deleted"):
+        expect([host], f"remove {group}", "ok", (f"group {group} is open", f"the removal of group {group} has not"))
+        if (reply := host.ask("create")) != "ok":
+            assert reply.startswith(f"group {group} was removed from this host"), reply
+            return
 
 
 def check(hosts, addresses, folder):
@@ -64,21 +75,23 @@ def check(hosts, addresses, folder):
     assert one.ask("get ann") == "this host has no replica of group 1"
     for host in (one, two, three):
         assert host.ask("create") == "ok"
-    expect([one], "set ann 1", "ok")
+    expect([one], "set ann 1", "ok", EXPIRED_IN_LOG)
     expect([two], "get ann", "1")
     write_and_read([one], [three], "a")
 
-    expect([one, two, three], f"move 1 1 4 {addresses[3]}", "ok")
+    # If a change of leader interrupts the move, any host may have to finish it.
+    expect(hosts, f"move 1 1 4 {addresses[3]}", "ok", (*NOT_A_MEMBER, "the replacement has started,"))
     expect([four], "get ann", "1")
     assert list(four.leaders()) == [1]
-    # The leader invites host 1 back until that host has acknowledged its removal, or for an election timeout.
-    wait_until("host 1 has deleted its replica", lambda: one.ask("remove 1") == "ok" and "removed" in one.ask("create"))
+    delete_replica(one, 1)
 
     two.kill()
     shutil.rmtree(os.path.join(folder, "shards-2"))
     two.start()
-    read([two], "a")
-    wait_until("host 2 is a voter again, and leads its share of the groups", lambda: 2 in two.leaders().values())
+    read([two], "a", NOT_A_MEMBER)
+    for _ in poll("host 2 to be a voter again, and to lead its share of the groups"):
+        if 2 in two.leaders().values():
+            break
     write_and_read([three], [two], "b")
 
     for host in hosts:
@@ -86,7 +99,7 @@ def check(hosts, addresses, folder):
         assert host.process.wait(120) == 0
     for host in hosts:
         host.start()
-    read([one, four], "b")
+    read([one, four], "b", NOT_A_MEMBER)
 
 
 def main():
