@@ -63,6 +63,14 @@ def link_problems(page: Path) -> Iterator[str]:
             yield f"names <{header}>, which does not exist"
 
 
+def library_path_problems(page: Path) -> Iterator[str]:
+    """Checks the paths that begin with a folder of include/raftkit, unless they exist relative to the page."""
+    library = MANUAL.parent
+    for path, folder in re.findall(r"`(?:raftkit/)?((\w+)/(?:[\w/-]+(?:/|\.[ch]pp|\.md)))`", prose_of(page)):
+        if (library / folder).is_dir() and not any((base / path).exists() for base in (library, page.parent)):
+            yield f"names {path}, which does not exist in include/raftkit"
+
+
 def without_indentation(text: str) -> str:
     return "".join(f"\n{line.strip()}" for line in text.splitlines()) + "\n"
 
@@ -128,7 +136,7 @@ def compile_problems(page: Path) -> Iterator[str]:
 
 
 def main(arguments: list[str]) -> int:
-    checks = {"links": (link_problems, block_problems), "compile": (compile_problems,)}
+    checks = {"links": (link_problems, library_path_problems, block_problems), "compile": (compile_problems,)}
     if not arguments or arguments[0] not in checks:
         print(__doc__)
         return 2
