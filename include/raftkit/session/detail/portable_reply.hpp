@@ -11,7 +11,7 @@
 //
 // A version 0.2 node can therefore read every portable reply except a failure. The appended text
 // makes a failure longer than the node expects, so it reports `reply_lost`.
-// docs/guides/exactly-once.md lists the reply types whose padding and pointers cannot be detected.
+// docs/reference/exactly-once.md lists the types whose padding and pointers cannot be detected.
 
 #include <cstddef>
 #include <cstring>
