@@ -202,6 +202,13 @@ struct administration<Machine> {
             host, timeout, resume_on, table(host), std::move(edit));
     }
 
+    static const admin_calls* table(const host_base& host) noexcept {
+#if !defined(RAFTKIT_COMPILED)
+        if (host.admin == nullptr) return &admin_calls_of<default_node<adapted_machine<Machine>>>;
+#endif
+        return host.admin;
+    }
+
 private:
     // The deduced return types make the compiler report these errors before any others.
     static auto diagnose_witness() {
@@ -224,12 +231,6 @@ private:
             detail::run_with_callback<Call>(host, timeout, done..., table(host),
                                             std::move(argument));
         }
-    }
-    static const admin_calls* table(const host_base& host) noexcept {
-#if !defined(RAFTKIT_COMPILED)
-        if (host.admin == nullptr) return &admin_calls_of<default_node<adapted_machine<Machine>>>;
-#endif
-        return host.admin;
     }
 };
 

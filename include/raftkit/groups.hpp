@@ -17,6 +17,7 @@
 
 #include <raftkit/impl/hosted_group.hpp>
 #include <raftkit/io/detail/owning_process.hpp>
+#include <raftkit/node/detail/handle/host_access.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/open.hpp>
 
@@ -98,6 +99,8 @@ public:
     void stop() noexcept;
 
 private:
+    friend struct detail::host_access;
+
     template <class Machine, class... Chosen>
     result<replicated<Machine>> open_replica(const group_options& options,
                                              detail::movable_form<Machine>& machine,

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/handle/admin_calls.hpp>
@@ -44,12 +45,14 @@ public:
     host(const open_options& options, Machine& state, Policies& policies, Components& components)
         : host_base{&table},
           stop_timeout_(stop_timeout_of(options.node)),
+          directory_(anchored_path<posix_files>(options.directory)),
           node_(detail::make_node<Node>(detail::prepare_node(options, std::move(components.storage),
                                                              std::move(components.network)),
                                         std::move(state), std::move(policies),
                                         std::move(components.store))) {
         inbox = &node_.inbox();
         node = &node_;
+        directory = directory_.c_str();
     }
 
     Node& typed() noexcept { return node_; }
@@ -119,6 +122,7 @@ private:
                                       &members, &on_loop, &reconfigure};
 
     std::atomic<duration> stop_timeout_;
+    std::string directory_;
     first_start_log first_start_;
     Node node_;
     Loop loop_{node_};

@@ -24,6 +24,7 @@ public:
     hosted_group(const std::shared_ptr<drive::shared_loop>& loop, Node* created)
         : hosted_group(loop, created->options(), erased_ptr(created), *created) {
         node = created;
+        hosted_.handle = this;
         admin = &admin_calls_of<Node>;
         inbox = &created->inbox();
         machine = &created->machine();

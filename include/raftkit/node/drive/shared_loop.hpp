@@ -123,6 +123,10 @@ public:
 
     /// Returns the open and the stored groups, ordered by id. Thread-safe.
     std::vector<hosting::group_info> groups() const;
+    /// Returns the node of `group`, or null if that group is not open. Call it on the event loop.
+    hosting::hosted_node* find(u64 group) const noexcept;
+    /// Returns the data directory, independently of the working directory. Thread-safe.
+    std::string directory() const;
     /// Replaces the content of `text` with the host's metrics in the Prometheus text format.
     /// Thread-safe.
     void metrics(std::string& text) const;

@@ -15,6 +15,10 @@
 
 RAFTKIT_NAMESPACE_BEGIN
 
+namespace detail {
+struct host_base;
+}
+
 namespace hosting {
 
 class scheduler;
@@ -55,6 +59,9 @@ public:
     const node_options& options() const noexcept { return calls_->options(node_); }
     /// Returns node::members(). Call it on the event loop.
     const configuration* members() const noexcept { return calls_->members(node_); }
+
+    /// For internal use: the object through which the remote layer reaches the node, or null.
+    raftkit::detail::host_base* handle = nullptr;
 
 private:
     friend class scheduler;

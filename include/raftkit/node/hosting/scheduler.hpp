@@ -112,6 +112,12 @@ public:
     /// Advances `group` to the next higher id of an open group, and returns that group's status.
     /// Returns nothing if there is no such group. Thread-safe.
     std::optional<node_status> next_status(u64& group) const;
+    /// Returns the node of `group`, or null if that group is not open.
+    hosted_node* find(u64 group) const noexcept {
+        const std::lock_guard hold(mutex_);
+        const auto found = open_.find(group);
+        return found != open_.end() ? found->second : nullptr;
+    }
     /// Returns how many groups have closed so far.
     u64 closed_count() const noexcept { return closed_count_; }
 

@@ -53,6 +53,7 @@ struct host_base {
     // True if wait_until_current() has timed out, and has not seen the node current since.
     std::atomic<bool> gave_up_waiting{false};
     owning_process process{};
+    const char* directory = "";  // The data directory of a single node.
 };
 
 }  // namespace detail

@@ -362,6 +362,12 @@ RAFTKIT_INLINE void shared_loop::metrics(std::string& text) const {
 RAFTKIT_INLINE const std::string& shared_loop::listening_at() const noexcept {
     return impl_->listening_at_;
 }
+RAFTKIT_INLINE hosting::hosted_node* shared_loop::find(u64 group) const noexcept {
+    return impl_->scheduler_.find(group);
+}
+RAFTKIT_INLINE std::string shared_loop::directory() const {
+    return impl_->snapshot_root_.substr(0, impl_->snapshot_root_.rfind('/'));
+}
 RAFTKIT_INLINE const node_options& shared_loop::node_defaults() const noexcept {
     return impl_->scheduler_.options().node;
 }
