@@ -14,6 +14,16 @@ spec:
     - {name: client, port: 6101}
     - {name: peer, port: 7101}
 ---
+# Keeps the quorum while Kubernetes nodes are drained.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kvd
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: kvd}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,15 +39,34 @@ spec:
     metadata:
       labels: {app: kvd}
     spec:
+      # Two pods on one Kubernetes node would lose the quorum together with that node.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: kvd}
       containers:
         - name: kvd
           image: registry.example.com/kvd
-          # Pod kvd-0 is node 1.
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            # The name must never change. Use "kvd" for volumes created without --cluster-name.
+            - {name: CLUSTER_NAME, value: "kvd-$(NAMESPACE)"}
+            - {name: CLUSTER_DOMAIN, value: cluster.local}
+          # Pod kvd-0 is node 1. Redirects use its full DNS name, which resolves in every namespace.
           command:
             - sh
             - -c
             - >-
-              exec kvd --id $(expr ${HOSTNAME##*-} + 1)
+              id=$(expr ${POD##*-} + 1);
+              exec kvd --id $id --cluster-name $CLUSTER_NAME
+              --client-peers $id=$POD.kvd.$NAMESPACE.svc.$CLUSTER_DOMAIN:6101
               --cluster 1=kvd-0.kvd:7101,2=kvd-1.kvd:7101,3=kvd-2.kvd:7101
               --client :6101 --data /var/lib/kvd/data
           readinessProbe:

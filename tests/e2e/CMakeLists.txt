@@ -34,7 +34,7 @@ endforeach()
 set(main_scenarios resp command_line failover snapshots once reads identity readiness advice disk_advice
     nemesis tls sqlited expiry)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
-list(APPEND names service tls users readiness advice disk_advice identity histories sharding)
+list(APPEND names service tls users readiness advice disk_advice identity histories sharding manifest)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads expiry)
 endif()
