@@ -87,6 +87,37 @@ TEST_CASE("a crash while a shared log and its first groups are created loses not
     });
 }
 
+TEST_CASE("a crash while a replica is replaced leaves the old or the new one, and other groups") {
+    model_group next;
+    next.stored = next.was_removed = next.peers.newcomer = true;
+    next.incarnation = 9U << 16;
+    SUBCASE("by an empty replica") {}
+    SUBCASE("by a part of its log") { next.entries = {{1, 7, 24}, {1, 7, 24}, {2, 0, 0}}; }
+    SUBCASE("by a backup") {
+        next.base = base_at(9, 1);
+        next.entries = {{2, 0, 0}};
+    }
+    const run last = next.entries.empty() ? run() : next.entries.back().encoded(next.last());
+    if (!next.entries.empty()) next.hard = {{2}, host_identity.self, {}};
+    identity self = identity_of(1);
+    self.incarnation = next.incarnation;
+
+    check_every_crash({}, [&](test_host& host, promises& made) {
+        for (const u64 id : {1U, 2U}) {
+            modeled_group group(host, made, id);
+            group.write_at(1, 1, 3, 24);
+            (void)host.settle();
+            group.note_acknowledgement();
+            if (host.log.failure()) return;
+            CHECK(host.log.replace(identity_of(id), {}, {}).why().code == errc::busy);
+        }
+        made[1].push_back(next);
+        CHECK(host.log.replace(self, next.base, last.view()));
+        (void)host.settle();
+        if (host.log.is_durable(1)) made[1] = {next};
+    });
+}
+
 // scenario L155
 TEST_CASE("a power cut while entries are copied and truncated leaves no gap") {
     starting_point start;

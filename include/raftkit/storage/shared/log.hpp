@@ -82,6 +82,13 @@ public:
     /// Fails without finishing `done` if the group is open (`busy`), was never stored
     /// (`not_found`), or if the log has failed. Removing a removed group succeeds.
     result<void> remove(u64 group, operation& done) noexcept;
+    /// Replaces the replica of the group `self.group`, if any, by one with the identity `self`. The
+    /// new log has the stored entries between `base` and `last`, followed by the single entry
+    /// `last`, whose term must exceed the stored term. If `last` is empty, so is the new replica.
+    ///
+    /// A crash before is_durable() leaves the old or the new replica, or possibly none if `last` is
+    /// empty. Fails with `busy` if the group is open, or with the log's failure.
+    result<void> replace(const identity& self, const log_base& base, const run_view& last) noexcept;
 
     /// Handles a `persisted` or `loaded` event of the inner storage, and ignores other events. The
     /// caller must call advance() afterwards.

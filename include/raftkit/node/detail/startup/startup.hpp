@@ -51,6 +51,10 @@ inline u32 traits_of_stored_state(const core::recovered& state) noexcept {
 inline bool is_new_directory(const core::recovered& state) noexcept {
     const bool imported = state.snapshot && state.snapshot->origin == snapshot_origin::imported;
     const log_id first = imported ? state.snapshot->id.at : log_id{};
+    // A restored group also has the entry that makes this node its only voter.
+    if (imported && state.last.index == first.index.next() && !state.members.empty() &&
+        state.base.at == first && state.members.back().members.size() == 1)
+        return true;
     return state.last == first && state.hard.term == first.term && !state.fence;
 }
 

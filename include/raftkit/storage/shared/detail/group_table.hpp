@@ -32,6 +32,8 @@ public:
         open.erase(found);
     }
 
+    // Implements shared_log::replace().
+    error replace(const identity& self, const log_base& base, const run_view& last);
     void write(open_group& group, const persist_batch& batch);
     void compact(open_group& group, const log_base& base);
     // Posts a `persisted` event to each group whose records have become durable.
@@ -160,6 +162,31 @@ inline void group_table::write_state(group_state& group, const opening_record& s
     record.last = state.last;
     record.hard.commit_hint = std::min(record.hard.commit_hint, state.last.index);
     log_->write(record, &group);
+}
+
+inline error group_table::replace(const identity& self, const log_base& base,
+                                  const run_view& last) {
+    if (open.contains(self.group))
+        return {errc::busy, 0, detail::shared_log_errors.group_busy, self.group};
+    group_state& state = log_->contents.find_or_add(self.group);
+    RAFTKIT_ASSERT(last.empty() ? !base.at.index : last.term > state.hard.term);
+    group_record record;
+    record.group = self.group;
+    record.kind = record_kind::remove;
+    if (last.empty()) log_->write(record, &state);  // Only a tombstone lets the term fall.
+
+    // The two flags keep members() from making the new replica a founder.
+    group_metadata meta{self, base, {}, {}, true};
+    meta.peers.newcomer = true;
+    const std::vector<std::byte> encoded = encode_state(meta);
+    record.kind = record_kind::state;
+    record.state = encoded;
+    record.resets = last.empty() || last.first == base.at.index.next();
+    record.last = record.resets ? base.at : state.last;
+    if (!last.empty()) record.hard = {last.term, self.self, {}};
+    write_entries(state, record, {&last, 1});
+    state.last_write = log_->last();
+    return log_->failure;
 }
 
 inline group_metadata group_table::changed_by(const persist_batch& batch, group_metadata meta) {

@@ -32,6 +32,12 @@ RAFTKIT_INLINE void shared_log::adopt(u64 group) noexcept { engine_->adopt(group
 RAFTKIT_INLINE result<void> shared_log::remove(u64 group, operation& done) noexcept {
     return engine_->remove(group, done);
 }
+RAFTKIT_INLINE result<void> shared_log::replace(const identity& self, const log_base& base,
+                                                const run_view& last) noexcept {
+    const std::lock_guard hold(engine_->mutex);
+    if (!engine_->is_open) return error{errc::stopped, 0, detail::shared_log_errors.not_open};
+    return engine_->groups.replace(self, base, last);
+}
 RAFTKIT_INLINE void shared_log::on_event(event& arrived) noexcept { engine_->on_event(arrived); }
 RAFTKIT_INLINE instant shared_log::advance(instant now) noexcept { return engine_->advance(now); }
 RAFTKIT_INLINE result<log_scrubbed> shared_log::scrub_step() noexcept {
