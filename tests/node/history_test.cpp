@@ -200,6 +200,62 @@ TEST_CASE("a founder that missed the first leader accepts a later one that its p
     CHECK(one.status(3).history == one.status(4).history);
 }
 
+TEST_CASE("an announcement takes effect once its sender turns out not to be foreign") {
+    site one(100);
+    one.at(1).options.first_start = start_rule::trusted;
+    one.at(2).options.priority = 0;
+    one.start_all();
+    REQUIRE(one.run_until([&] { return one.status(2).joined && one.status(3).joined; }));
+    one.cut_off(3);
+    REQUIRE(one.elect() == 1);
+    one.add_voter(4);
+    REQUIRE(!one.assign(3, member_role::none));
+    asked<leadership_transfer> transfer;
+    transfer.to = {4};
+    one.node(1).transfer(transfer);
+    REQUIRE(one.run_until([&] { return transfer.done() && one.leader() == 4; }));
+    REQUIRE(!one.assign(3, member_role::learner));
+    // After a restart, node 3 takes the leader for foreign until it can ask the other founders.
+    one.crash(3);
+    REQUIRE(one.start(3));
+    one.at(3).heard.carry_message = [&](const envelope& mail) {
+        if (mail.peer == node_id{4}) one.node(3).transport().inproc_transport::send(mail);
+    };
+    one.cut_off(3, false);
+    REQUIRE(one.run_until([&] { return one.status(3).foreign_peer == node_id{4}; }));
+    core::about changed = one.at(4).heard.program;
+    ++changed.speaks_max;
+    one.node(4).transport().announce_program(changed);
+    one.run(seconds(1));
+    REQUIRE(!one.status(3).leader);
+
+    one.at(3).heard.carry_message = {};
+    REQUIRE(one.run_until([&] { return one.status(3).last == one.status(4).last; }));
+    CHECK(one.status(3).leader_speaks == changed.speaks_max);
+}
+
+TEST_CASE("a node stops for another cluster only if a member's directory was recovered into it") {
+    site one(100);
+    one.found(1);
+    const auto stops_for = [&](u64 peer, u64 directory) {
+        one.at(1).heard.refusals.push_back(
+            {{peer}, refusal_reason::other_cluster, true, {}, 0xabc, directory});
+        one.run(seconds(1));
+        return one.at(1).heard.was_stopped;
+    };
+    u64 recovered = detail::recovered_incarnation(one.status(2).incarnation);
+    SUBCASE("once") {}
+    SUBCASE("twice") { recovered = detail::recovered_incarnation(recovered); }
+    CHECK(!stops_for(2, 0));
+    CHECK(!stops_for(2, one.status(2).incarnation));
+    CHECK(!stops_for(3, recovered));
+    CHECK(!stops_for(4, detail::recovered_incarnation(0)));
+    CHECK(stops_for(2, recovered));
+    CHECK(
+        to_string(one.at(1).heard.stop_cause).find("host 2 with the cluster id 0000000000000abc") !=
+        std::string::npos);
+}
+
 TEST_CASE("running clusters stay apart although each trusts a founder that it has never met") {
     site one(100), other(200);
     one.found_without(3);

@@ -223,6 +223,7 @@ private:
     // ---- one round ----
 
     void run_round(bool first) noexcept {
+        if (const error* why = messages_.histories.replaced()) fail(*why);
         if (parts_.core) messages_.advance();
         if (parts_.core) requests_.reads.flush(first);
         more_work_ = parts_.core && run_effects();

@@ -48,6 +48,20 @@ u64 derive_history(u64 cluster, const configuration& members, const auto& direct
     return hash >> 18 | final_history_bit;
 }
 
+/// Returns the incarnation that replaces `old` when its group is recovered or restored. Members that
+/// knew `old` can thus tell their group's successor from an unrelated cluster.
+constexpr u64 recovered_incarnation(u64 old) noexcept {
+    return (hash_with(0, old >> 16) | 1) << 16;
+}
+/// Returns whether up to 16 recoveries turn `old` into `current`. An unknown incarnation is 0.
+constexpr bool was_recovered_as(u64 old, u64 current) noexcept {
+    for (int recoveries = 0; old != 0 && recoveries < 16; ++recoveries) {
+        old = recovered_incarnation(old);
+        if (same_directory(old, current)) return true;
+    }
+    return false;
+}
+
 /// Describes how a node's configuration lists the id of a peer.
 enum class peer_listing : u8 {
     absent,       ///< The id is not a member, or the node cannot vouch for its configuration.

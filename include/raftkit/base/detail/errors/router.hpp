@@ -21,10 +21,15 @@ inline constexpr struct router_error_group : error_group {
         "the replica on [@|another host] was rejected, because it belongs to a group that has the "
         "same id but was created with different members or a different initial state",
         "Keep the data of both replicas. Create a group with the same members on every host. Open "
-        "a new replica with join(), then add it on the leader"};
+        "a new replica with join(), then add it on the leader. If the group was recovered or "
+        "restored, run raftctl rejoin-group on the host of the old replica"};
     message rejected_cluster{"transport/router.rejected_cluster",
         "[@|another host] rejected this replica, because its group with the same id was created "
         "with different members or a different initial state", other_cluster.remedy};
+    message group_recovered{"transport/router.group_recovered",
+        "this replica is outdated, because its group was recovered or restored on "
+        "[@|another host with a new cluster id]",
+        "Stop this host, and run raftctl rejoin-group with that id, which keeps the old data"};
     message corrupt_entries{"transport/router.corrupt_entries",
         "[@|a member] sent corrupt log entries, which were discarded",
         "If this happens again, check the network and the memory of both hosts"};

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/base/detail/errors/router.hpp>
 #include <raftkit/base/detail/errors/transport.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/status.hpp>
@@ -20,6 +21,15 @@ namespace detail {
         static_cast<unsigned long long>(peer.value), static_cast<unsigned long long>(theirs),
         static_cast<unsigned long long>(own));
     return about({errc::foreign, 0, transport_errors.other_history}, subject);
+}
+
+/// Returns the error which says that the group continues on `host`, with the id `cluster`.
+[[gnu::cold]] inline error group_recovered_error(node_id host, u64 cluster) noexcept {
+    char subject[80];
+    (void)std::snprintf(subject, sizeof subject, "host %llu with the cluster id %016llx",
+                        static_cast<unsigned long long>(host.value),
+                        static_cast<unsigned long long>(cluster));
+    return about({errc::foreign, 0, router_errors.group_recovered}, subject);
 }
 
 /// Keeps the value of `node_status::foreign_peer`.

@@ -32,6 +32,7 @@ public:
         // The last RequestVote or introduction that was dropped. Its sender would repeat it late.
         owned<message> held{};
         u64 history = 0;  // The id in the peer's last claim, or 0 if its directory was empty.
+        owned<core::about> announcement{};  // The last one that arrived while `is` was `foreign`.
     };
 
     contact* begin() noexcept { return contacts_.begin(); }

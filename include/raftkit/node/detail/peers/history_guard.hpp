@@ -44,10 +44,30 @@ public:
         return sender->is == relation::trusted ||
                (sender->is == relation::older && !is_new_learner(peer));
     }
-    bool is_foreign(node_id peer, u64 incarnation) noexcept {
-        const contact* sender = contacts_.find(peer, incarnation);
-        // A later configuration may have named the directory of a sender that seemed foreign.
-        return sender != nullptr && sender->is == relation::foreign && !trusts(peer, incarnation);
+
+    /// Returns whether the node may act on an announcement. A peer does not repeat it, so the
+    /// announcement of a sender that seems foreign is held for release_announcements().
+    bool admits_announcement(node_id peer, u64 incarnation, const core::about& announced) noexcept {
+        discard_announcement(peer);
+        contact* sender = contacts_.find(peer, incarnation);
+        if (sender == nullptr || !is_foreign(*sender)) return true;
+        sender->announcement = make_owned<core::about>(announced);
+        holds_announcements_ = true;
+        return false;
+    }
+    void discard_announcement(node_id peer) noexcept {
+        for (contact& each : contacts_) {
+            if (each.peer == peer) each.announcement.reset();
+        }
+    }
+    /// Calls `deliver(peer, announcement)` for each sender that has turned out not to be foreign.
+    void release_announcements(const auto& deliver) noexcept {
+        if (!std::exchange(holds_announcements_, false)) return;
+        for (contact& each : contacts_) {
+            if (each.announcement && !is_foreign(each))
+                deliver(each.peer, *std::exchange(each.announcement, {}));
+            if (each.announcement) holds_announcements_ = true;
+        }
     }
 
     /// Returns whether the core may receive `mail`. Claims and their answers are handled here.
@@ -81,6 +101,15 @@ public:
         return other_history_error(peer, theirs, own_.id());
     }
 
+    /// Handles a rejection by a replica of `cluster` that has answered at the address of `peer`.
+    void on_other_cluster(node_id peer, u64 incarnation, u64 cluster) noexcept {
+        // A new learner may still be replaying the configurations of an earlier history.
+        if (state_.core->status().joined && was_recovered_as(own_.directory_of(peer), incarnation))
+            replaced_ = make_owned<error>(group_recovered_error(peer, cluster));
+    }
+    /// Returns the reason to stop if a recovered group has replaced this node's history, or null.
+    const error* replaced() const noexcept { return replaced_.get(); }
+
     void describe(node_status& into) const noexcept {
         into.rejected += rejected_;
         into.history = own_.evidence.history;
@@ -90,6 +119,11 @@ public:
 private:
     using contact = history_contacts::contact;
     using relation = history_contacts::relation;
+
+    // A later configuration may have named the directory of a sender that seemed foreign.
+    bool is_foreign(const contact& sender) noexcept {
+        return sender.is == relation::foreign && !trusts(sender.peer, sender.incarnation);
+    }
 
     [[gnu::noinline]] bool examine(const envelope& mail) noexcept {
         if (!mail.peer || mail.peer == state_.self.self) return true;  // The core counts these.
@@ -326,6 +360,8 @@ private:
     u64 rejected_ = 0;  // The number of claims from unexpected directories.
     term_t confirmed_term_;
     instant ask_leader_at_ = core::long_ago;
+    owned<error> replaced_;
+    bool holds_announcements_ = false;
     bool has_news_ = false;  // A held message may have become acceptable.
 };
 

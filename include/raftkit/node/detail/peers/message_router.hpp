@@ -83,6 +83,8 @@ public:
     /// Does the work that earlier messages have left. Requires that the core has started.
     void advance() noexcept {
         histories.advance([this](const envelope& held) { pass_to_core(held); });
+        histories.release_announcements(
+            [this](node_id from, const core::about& held) { on_announcement(from, held); });
         conflicts.advance();
         if constexpr (need::storage_ready_despite_budget<typename Types::storage>)
             dropped_.request_if_space_available(*state_.core, admission_);
@@ -138,7 +140,7 @@ public:
             message.body,
             overloaded{
                 [&](const core::about& announced) {
-                    if (!histories.is_foreign(from, message.incarnation))
+                    if (histories.admits_announcement(from, message.incarnation, announced))
                         on_announcement(from, announced);
                 },
                 [&](const core::read_ask& request) {
@@ -170,6 +172,7 @@ public:
         if (peer.reachable) last_connected_ = peer.peer;
         if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
         if (peer.reachable) changed_directories_.forget(peer.peer);
+        if (!peer.reachable) histories.discard_announcement(peer.peer);
         if (!peer.reachable) peers_.on_disconnected(peer.peer);
         if (!peer.reachable) requests_.idempotent.on_disconnected(peer.peer);
         notify_(peer_changed{peer.peer, peer.reachable});
@@ -238,6 +241,8 @@ private:
 
     void on_rejection(const transport_adapter::rejection& report) noexcept {
         const node_id peer = report.event.peer;
+        if (report.other_cluster && state_.core)
+            histories.on_other_cluster(peer, report.incarnation, report.cluster);
         if (report.cluster != 0) {
             mismatch_.record(peer, report.cluster, state_.self.cluster, state_.options,
                              state_.imported_state);

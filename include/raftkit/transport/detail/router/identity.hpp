@@ -56,7 +56,7 @@ inline void router_state::reject(routed_group& group, group_peer& peer, refusal_
                                  answered ? tag.sender : 0},
                     {}});
     const identity& self = group.self;
-    // No release reads the sender's incarnation in a refusal, so that field carries the details.
+    // Within one cluster, the field for the sender's incarnation carries the details instead.
     const u64 details = !other_cluster && group.evidence != nullptr
                             ? group.evidence->details_for(peer.expected, answering_address(peer.id))
                             : self.incarnation;
@@ -98,9 +98,10 @@ inline void router_state::on_refusal(routed_group& group, node_id from, const fr
     const error why = peer_error(errc::foreign, place, from, {});
     const u64 details =
         answering_address(from) ? rejection_details::after_dialling(tag.sender) : tag.sender;
-    enqueue(group,
-            {peer_refused{from, reason, true, why, other_cluster ? tag.cluster : 0, 0, "", details},
-             {}});
+    const u64 answered_as = other_cluster && answering_address(from) ? tag.sender : 0;
+    enqueue(group, {peer_refused{from, reason, true, why, other_cluster ? tag.cluster : 0,
+                                 answered_as, "", details},
+                    {}});
 }
 
 inline void router_state::expect(routed_group& group, node_id id, u64 incarnation) noexcept {
