@@ -158,6 +158,15 @@ else()
 
     include(adapters/programs.cmake)
 
+    # The remote layer, in precompiled mode. The files named tls_* need OpenSSL.
+    file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/remote/*_test.cpp")
+    if(NOT OPENSSL_FOUND)
+        list(FILTER files EXCLUDE REGEX "/remote/tls_[^/]*$")
+    endif()
+    raftkit_test_program(remote "remote;threads" ${files})
+    target_link_libraries(raftkit_remote_tests PRIVATE
+        raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
+
     # Some kept snapshots are compressed; without the library their test is left out.
     if(RAFTKIT_ZSTD)
         target_link_libraries(raftkit_compat_tests PRIVATE "${RAFTKIT_ZSTD}")

@@ -20,7 +20,7 @@ main_steps=(main)
 ci_steps=("${main_steps[@]}" extended gcc portable lint headers fuzz asan tsan)
 long_steps=("${ci_steps[@]}" release platforms seeds benches asan_all browser mutants)
 layers=(base core io port concepts policy storage snapshot transport session node typed testing paper
-        compiled groups adapters compat kvd sqlited inspect backup fuzz models project)
+        compiled groups remote adapters compat kvd sqlited inspect backup fuzz models project)
 
 passed=0
 failed=0

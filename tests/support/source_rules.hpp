@@ -36,7 +36,7 @@ inline std::string_view layer_of(std::string_view path) {
 }
 
 // base <- {core io} <- port <- concepts <- {policy storage snapshot transport session} <- node <-
-// typed <- {testing adapters}
+// typed <- remote <- {testing adapters}
 inline const std::map<std::string_view, std::set<std::string_view>>& layers_below() {
     using layers = std::set<std::string_view>;
     static const layers common = {"base", "core", "io", "port", "concepts"};
@@ -47,9 +47,14 @@ inline const std::map<std::string_view, std::set<std::string_view>>& layers_belo
         all.insert("node");
         return all;
     }();
-    static const layers under_testing = [] {
+    static const layers under_remote = [] {
         layers all = under_typed;
         all.insert("typed");
+        return all;
+    }();
+    static const layers under_testing = [] {
+        layers all = under_remote;
+        all.insert("remote");
         return all;
     }();
     static const std::map<std::string_view, layers> below = {
@@ -65,6 +70,7 @@ inline const std::map<std::string_view, std::set<std::string_view>>& layers_belo
         {"session", common},
         {"node", under_node},
         {"typed", under_typed},
+        {"remote", under_remote},
         {"testing", under_testing},
         {"adapters", under_testing},
     };
@@ -95,9 +101,10 @@ inline findings layer_arrows(const std::string& path, std::string_view text) {
         } else if (path == "include/raftkit/fwd.hpp") {
             allowed = target_layer == "base" || target == "include/raftkit/config.hpp";
         } else if (layer.empty()) {
-            allowed = target_layer != "testing" && target_layer != "adapters";
-        } else if (layer == "adapters" && target_layer.empty()) {
-            allowed = true;  // Like an application, an adapter builds on the top-level headers.
+            allowed =
+                target_layer != "testing" && target_layer != "adapters" && target_layer != "remote";
+        } else if ((layer == "adapters" || layer == "remote") && target_layer.empty()) {
+            allowed = true;  // Like an application, these layers build on the top-level headers.
         } else {
             allowed =
                 floor || target_layer == layer || layers_below().at(layer).contains(target_layer);

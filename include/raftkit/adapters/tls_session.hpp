@@ -80,6 +80,10 @@ public:
         if (why) keys_.count(why.cause);
         handshake_.found = std::move(why);
     }
+    /// Returns the peer's verified certificate, or null. The session owns it.
+    X509* peer_certificate() const noexcept {
+        return handshake_done_ ? SSL_get0_peer_certificate(ssl_.get()) : nullptr;
+    }
     /// Returns the expiry of the peer's certificate in seconds since 1970, or 0 if it has none.
     i64 peer_not_after() const noexcept;
     /// Returns the number of bytes allocated for this session's ciphertext buffers.

@@ -15,6 +15,7 @@
 #include <raftkit/base/detail/errors/io.hpp>
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/errors/options.hpp>
+#include <raftkit/base/detail/errors/remote.hpp>
 #include <raftkit/base/detail/errors/router.hpp>
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
@@ -37,8 +38,8 @@ class error_lookup {
 public:
     [[gnu::cold]] explicit error_lookup(const error& why) noexcept {
         search_all(why, checkpoint_errors, core_errors, host_errors, io_errors, key_file_errors,
-                   membership_errors, node_errors, option_errors, request_errors, rocksdb_errors,
-                   router_errors, s3_errors, serialization_errors, service_errors,
+                   membership_errors, node_errors, option_errors, remote_errors, request_errors,
+                   rocksdb_errors, router_errors, s3_errors, serialization_errors, service_errors,
                    shared_log_errors, snapshot_errors, storage_errors, store_errors, tls_errors,
                    transport_errors);
     }

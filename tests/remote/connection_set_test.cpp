@@ -1,0 +1,82 @@
+#include <raftkit/remote/detail/connection_set.hpp>
+
+#include "remote/support/connected_sets.hpp"
+#include "support/reserved_port.hpp"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+using namespace raftkit;
+using remote_support::connected_sets;
+
+TEST_CASE("output that exceeds the socket's buffers arrives intact before an orderly close") {
+    connected_sets sets;
+    const auto [dialled, accepted] = sets.connect();
+    std::string text(8U << 20, 'a');
+    for (std::size_t at = 0; at < text.size(); at += 1001) text[at] = static_cast<char>(at);
+    sets.server.find(accepted)->output() += text;
+    sets.server.find(accepted)->close_after_sending();
+    sets.client.find(dialled)->output() += "unread input must not reset the connection";
+    sets.run_until([&] { return !sets.client_failures.empty(); });
+    CHECK((sets.received == text));
+}
+
+TEST_CASE("a failed dial is reported as a closed connection that names the address") {
+    connected_sets sets;
+    const testing_support::reserved_port unused;
+    const u64 id = sets.client.dial(unused.address(), {}).id();
+    sets.run_until([&] { return sets.client.find(id) == nullptr; });
+    CHECK(sets.client_failures.at(id).os == ECONNREFUSED);
+    CHECK(detail::subject_of(sets.client_failures.at(id)) == unused.address());
+}
+
+TEST_CASE("only a loopback address may be served without TLS by default") {
+    CHECK(detail::is_loopback_address("localhost:1"));
+    CHECK(detail::is_loopback_address("[::1]:1"));
+    CHECK_FALSE(detail::is_loopback_address("127.example:1"));
+    connected_sets sets;
+    for (const char* address : {":0", "0.0.0.0:0", "[::]:0"})
+        CHECK(sets.server.listen(address, {}, false).why().code == errc::invalid_option);
+}
+
+TEST_CASE("a full set replaces a connection that has a deadline, and otherwise rejects") {
+    connected_sets sets({.connections_max = 1, .greeting_timeout = minutes(5)});
+    const u64 first = sets.connect().accepted;
+    const u64 second = sets.connect().accepted;
+    CHECK(sets.server_failures.contains(first));
+    sets.server.find(second)->deadline = never;
+    const u64 third = sets.client.dial(sets.address, {}).id();
+    sets.run_until([&] { return sets.client_failures.contains(third); });
+    CHECK_FALSE(sets.server_failures.contains(second));
+}
+
+TEST_CASE("a connection that exceeds a limit is closed, and its neighbour is not") {
+    detail::connection_limits limits{.greeting_timeout = minutes(5)};
+    errc expected = errc::timed_out;
+    std::size_t input_bytes = 0, output_bytes = 0;
+    SUBCASE("its deadline") {}
+    SUBCASE("unconsumed input") {
+        input_bytes = 2U << 20;
+        expected = errc::too_large;
+    }
+    SUBCASE("the time to accept output") {
+        output_bytes = 32U << 20;
+        limits.send_timeout = milliseconds(1);
+    }
+    SUBCASE("the total size of the buffers") {
+        output_bytes = 32U << 20;
+        limits.buffered_bytes_max = 1U << 20;
+        expected = errc::busy;
+    }
+    connected_sets sets(limits);
+    const u64 neighbour = sets.connect().accepted;
+    const auto ends = sets.connect();
+    sets.client.find(ends.dialled)->pause_reading(true);
+    sets.client.find(ends.dialled)->output().append(input_bytes, 'a');
+    sets.server.find(ends.accepted)->output().append(output_bytes, 'a');
+    if (input_bytes + output_bytes == 0) sets.server.find(ends.accepted)->deadline = {};
+    sets.run_until([&] { return sets.server.find(ends.accepted) == nullptr; });
+    CHECK(sets.server_failures.at(ends.accepted).code == expected);
+    CHECK_FALSE(sets.server_failures.contains(neighbour));
+}
