@@ -67,7 +67,8 @@ TEST_CASE("idle groups elect new leaders although a dead host's last heartbeat b
         CAPTURE(how == death::power);
         settled_hosts hosts(scaled(10'000));
         const u64 groups = hosts.groups().size();
-        CHECK(hosts.leaders_on(host_1) == groups / 3);
+        CHECK(hosts.leaders_on(host_1) >= groups / 3);
+        CHECK(hosts.leaders_on(host_1) <= (groups + 2) / 3);
         for (const node_id other : {host_2, host_3})
             hosts.links().delay_batches(host_1, other, milliseconds(300));
         hosts.run_for(milliseconds(200));

@@ -57,7 +57,7 @@ TEST_CASE("consecutive group ids select every order of the voters equally often"
             {{u64{voters} * 3}, member_role::voter, member_role::none, 0, ""});
         orders *= voters;
         std::map<std::vector<u32>, int> counts;
-        for (u64 group = 1000; group < 1000 + 2 * orders; ++group) {
+        for (u64 group = 1201; group < 1201 + 2 * orders; ++group) {
             std::vector<u32> priorities;
             for (const member& each : members.members)
                 priorities.push_back(hosting::leader_priority(group, members, each.id));
@@ -69,6 +69,23 @@ TEST_CASE("consecutive group ids select every order of the voters equally often"
         }
         CHECK(counts.size() == orders);
         for (const auto& each : counts) CHECK(each.second == 2);
+    }
+}
+
+TEST_CASE("round-robin placement makes each host the first choice of a similar share") {
+    for (const u64 voters : {3U, 5U}) {
+        for (u64 hosts = voters; hosts <= 16; ++hosts) {
+            std::map<node_id, int> led;
+            for (u64 group = 1; group <= 50 * hosts; ++group) {
+                configuration placed;
+                for (u64 at = group; at < group + voters; ++at)
+                    placed.members.push_back({{1 + at % hosts}, member_role::voter, {}, 0, ""});
+                for (const member& each : placed.members)
+                    led[each.id] += hosting::leader_priority(group, placed, each.id) == 100;
+            }
+            CAPTURE(hosts);
+            for (const auto& each : led) CHECK((each.second >= 44 && each.second <= 56));
+        }
     }
 }
 

@@ -36,7 +36,10 @@ result<node_options> options_for_group(const node_options& host, const address_b
 /// Returns the priority of the member `self`. The group id selects an order of the voters, which
 /// receive the priorities 100, 99, 98 and so on. Consecutive ids select all orders in turn, so each
 /// voter is the first choice of an equal share of the groups, and the second choice of an equal
-/// share of the groups of a failed host.
+/// share of the groups of a failed host. Ids at regular distances give nearly equal shares.
+///
+/// Hosts need not agree on the order, and those of version 0.3 use another. Each member announces
+/// its own priority, and leadership moves only to a higher one.
 u32 leader_priority(u64 group, const configuration& members, node_id self) noexcept;
 
 }  // namespace hosting

@@ -125,6 +125,12 @@ RAFTKIT_INLINE u32 leader_priority(u64 group, const configuration& members, node
         votes |= each.id == self;
     }
     if (!votes) return 100 - voters;
+    // Each run of `pairs` ids selects every first and second choice once. With round-robin
+    // placement, a set of voters gets the same position in every run, so each run is rotated by the
+    // next multiple of an irrational number. The fraction of sqrt(115) suits 3 to 16 hosts.
+    const u64 pairs = std::max(voters * (voters - 1), 1U), run = (group - 1) / pairs;
+    const u64 rotation = static_cast<u32>(run * 0xb94b4dc5) * pairs >> 32;
+    group = run * pairs + (group + rotation) % pairs;
     // Read the id as a number with the mixed radix n, n - 1, ... Each digit selects the next choice
     // among the voters that remain.
     for (u32 remaining = voters;; group /= remaining--) {
