@@ -19,6 +19,12 @@ struct master {
     std::vector<slot_range> ranges;
 };
 
+// Returns whether this node would not learn who leads `group`, because it is not a member.
+bool is_outside_of(const raft_group& group, raftkit::node_id self) {
+    const raftkit::configuration* members = group.membership();
+    return group.removed || (!group.leader && (members == nullptr || !members->find(self)));
+}
+
 // Returns every node that is a member of a group, with the slots that it leads.
 //
 // This node claims the slots of a group without a leader. Some libraries cannot handle a gap in the
@@ -29,6 +35,7 @@ std::map<raftkit::node_id, master> all_masters(session& client) {
     for (const raftkit::node_id id : host.node_ids())
         masters[id].node = {id, node_name(id), client.address_of(id), true, host.is_silent(id)};
     for (const raft_group* group : host.groups()) {
+        if (is_outside_of(*group, host.values().id)) continue;
         const auto leader = masters.find(group->leader);
         master& owner = leader != masters.end() ? leader->second : masters[host.values().id];
         owner.ranges.push_back(group->slots);
@@ -43,6 +50,10 @@ bool reject_without_table(session& client) {
     const auto has_leader = [](const raft_group* each) { return bool(each->leader); };
     const raft_group* culprit = std::ranges::none_of(groups, has_leader) ? groups[0] : nullptr;
     for (const raft_group* each : groups) {
+        if (is_outside_of(*each, client.host().values().id)) {
+            client.answer().error(client.moved(*each, {}, 0));
+            return true;
+        }
         if (each->leader && !client.address_of(each->leader).known()) culprit = each;
     }
     if (culprit != nullptr) client.answer().error(client.moved(*culprit, culprit->leader, 0));

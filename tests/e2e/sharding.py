@@ -455,6 +455,21 @@ def test_adding_and_removing():
         assert [cluster.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
 
 
+def test_partly_joined_node():
+    """a node claims no slots of the groups that it has not joined"""
+    with Sharded(1) as cluster:
+        second = Node(cluster, 2)
+        cluster.nodes.append(second)
+        second.start("--join", info(cluster.nodes[0])["cluster_id"])
+        wait_until(lambda: cluster.ask("RAFT", 1, "ADD", 2, "127.0.0.1:%d" % second.peer) == "OK", "the new learner")
+        wait_until(lambda: groups_of(second)[1]["members"] not in ("", "1"), "the membership of group 1")
+        for table in ("SLOTS", "SHARDS"):
+            reply = second.ask("CLUSTER", table)
+            assert isinstance(reply, Error) and reply.startswith("CLUSTERDOWN") and "group 2" in reply, reply
+        own = next(line for line in second.ask("CLUSTER", "NODES").decode().splitlines() if "myself" in line)
+        assert "-16383" not in own, own
+
+
 def test_wrong_backup():
     """--begin-with rejects a backup whose snapshots do not match the groups"""
     with Sharded(1) as cluster:
