@@ -22,7 +22,7 @@ enum class state : u8 {
     not_added,    ///< The node has no configuration, and waits for a leader to add it.
     no_state,     ///< The node waits for a snapshot from the leader.
     repairing,    ///< The node lost log entries, and is fetching them again.
-    not_member,   ///< The node's configuration does not list the node.
+    not_member,   ///< The node's configuration does not list the node, or it was removed.
     no_leader,    ///< The node has not heard from a leader recently.
     catching_up,  ///< The node is behind the leader's commit index, or stays unhealthy.
     not_voting    ///< The node is meant to vote, and cannot vote yet.

@@ -92,6 +92,9 @@ struct node_status : core::status {
     /// while it is. It is in the distant past if the node may have missed entries before it was
     /// opened.
     instant outdated_since{-never.ns};
+    /// True if a member has confirmed that the removal of this hosted replica is committed. The
+    /// replica may be deleted if this is still true after it has stopped.
+    bool removed = false;
 
     node_status() noexcept = default;
 

@@ -167,6 +167,7 @@ private:
     timer_heap timers_;
     std::vector<hosted_node*> draining_;  // Ordered by `drain_deadline_`.
     raftkit::detail::lean_vector<event> events_;
+    std::map<u64, instant> unwanted_until_;  // The groups that were removed recently.
     u64 closed_count_ = 0;
     bool is_open_ = false, has_been_polled_ = false;
 };

@@ -81,6 +81,7 @@ public:
     void on_leader_heard(instant at) noexcept {
         if (leader_heard_at_ == never || at > leader_heard_at_) leader_heard_at_ = at;
     }
+    instant leader_heard_at() const noexcept { return leader_heard_at_; }
 
     /// Records the last index that the log held when the core started.
     void set_recovered(index_t last) noexcept { recovered_last_ = last; }
@@ -151,6 +152,7 @@ public:
         if (stopping) facts.by_phase = state::stopped;
         facts.membership = membership_state_of(into.self, raft.members(),
                                                raft.members_at(into.commit), into.joined);
+        if (into.removed) facts.membership = membership_state::outside;
         if (raft.leads()) leader_heard_at_ = state_.now;
         // Allow one timeout to notice a leader's failure, and one to elect its successor.
         facts.had_leader_recently =

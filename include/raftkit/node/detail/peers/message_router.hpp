@@ -16,6 +16,7 @@
 #include <raftkit/node/detail/peers/dropped_entries.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
 #include <raftkit/node/detail/peers/history_guard.hpp>
+#include <raftkit/node/detail/peers/removal_inquiry.hpp>
 #include <raftkit/node/status.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -86,6 +87,8 @@ public:
         histories.release_announcements(
             [this](node_id from, const core::about& held) { on_announcement(from, held); });
         conflicts.advance();
+        if constexpr (need::transport_shared<transport_type>)
+            removal_.advance(status_.leader_heard_at(), peers_);
         if constexpr (need::storage_ready_despite_budget<typename Types::storage>)
             dropped_.request_if_space_available(*state_.core, admission_);
     }
@@ -144,10 +147,16 @@ public:
                         on_announcement(from, announced);
                 },
                 [&](const core::read_ask& request) {
+                    if (request.number == removal_inquiry::number) {
+                        if (const auto reply = removal_.reply_to(from)) peers_.send(from, *reply);
+                        return;
+                    }
                     if (known) return reads.on_read_index_request(from, request);
                     peers_.send(from, core::read_tell{request.number, {}, {}, errc::not_member});
                 },
                 [&](const core::read_tell& reply) {
+                    if (trusted && reply.number == removal_inquiry::number)
+                        return removal_.on_reply(reply);
                     if (trusted) reads.on_read_index_reply(from, reply);
                 },
                 [&](const core::pass_ask& request) {
@@ -187,6 +196,7 @@ public:
         into.cluster_there = mismatch_.peer_cluster;
         changed_directories_.describe(state_, into);
         histories.describe(into);
+        into.removed = removal_.is_confirmed();
     }
 
 private:
@@ -288,6 +298,7 @@ private:
     typename Types::requests& requests_;
     typename Types::notify notify_;
     node_id last_connected_;
+    removal_inquiry removal_{state_};
     dropped_entries dropped_;
     bootstrap_mismatch mismatch_;
     changed_directories changed_directories_;

@@ -49,6 +49,8 @@ RAFTKIT_INLINE void scheduler::observe_network() noexcept {
     reports.context = this;
     reports.group_wanted = [](void* context, u64 group, u64 cluster, node_id from) noexcept {
         const scheduler& self = *static_cast<scheduler*>(context);
+        const auto removed = self.unwanted_until_.find(group);
+        if (removed != self.unwanted_until_.end() && self.now_ < removed->second) return;
         if (!self.log_.find(group)) self.options_.observer.on(group_wanted{group, cluster, from});
     };
     reports.peer_changed = [](void* self, node_id peer, bool connected, const error& why) noexcept {
@@ -175,6 +177,9 @@ RAFTKIT_INLINE result<identity> scheduler::remove(u64 group, operation& durable)
     if (!stored && !log_.was_removed(group))
         return error{errc::not_found, 0, detail::host_errors.not_stored, group};
     if (const error why = log_.remove(group, durable).why()) return why;
+    // A leader addresses a former member for up to an election timeout after the removal commits.
+    std::erase_if(unwanted_until_, [this](const auto& each) { return each.second <= now_; });
+    if (stored) unwanted_until_[group] = now_ + options_.node.election_timeout_max * 2;
     inbox_.wake();
     return stored ? stored->self : identity{0, group, {}, 0};
 }

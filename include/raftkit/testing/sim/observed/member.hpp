@@ -116,6 +116,9 @@ void observed_member<Node>::look() {
     in_->check.observe(id_, now);
     if (now.digest_at) RAFTKIT_MARK(sim_digest_taken);
     if (now.divergences != 0) in_->fail(id_, "its state digest differs from the leader's");
+    if (now.removed && in_->check.members_now().votes(id_) &&
+        same_directory(in_->check.members_now().find(id_)->incarnation, now.incarnation))
+        in_->fail(id_, "reports that it was removed, although it is a voter");
     if (now.snapshots_kept > snapshots_max_)
         in_->fail(id_, "I-12 exceeds its retention limit with " +
                            std::to_string(now.snapshots_kept) + " snapshots");
