@@ -113,16 +113,16 @@ open_options options_of(const std::string& directory, u64 id) {
     open_options options;
     options.self(id).member(id, text_of(*local_address(unused)));
     options.data_in(directory).log = false;
-    options.node.apply_off_loop = true;
-    options.node.snapshot_fallback = false;
     return options;
 }
+stored_table state_of(const open_options& options) {
+    return stored_table::open(options.directory + "/state", tuning()).value();
+}
 // The log keeps nothing that a snapshot covers, so a lagging member needs the snapshot.
-template <class Machine = stored_table>
-replicated<Machine> start(const open_options& options) {
-    Machine state(stored_table::open(options.directory + "/state", tuning()).value());
+replicated<stored_table> start(open_options options) {
+    options.node.snapshot_fallback = false;
     const auto policies = options.with(trigger::manual{}, compaction::to_snapshot{});
-    return open<Machine>(policies, std::move(state)).value();
+    return open<stored_table>(policies, state_of(options)).value();
 }
 
 double ms_of(const auto& work) {
@@ -202,12 +202,11 @@ private:
     double table_mb() const {
         return sum_over_tables([](auto& file) { return double(file.file_size()) / 1e6; });
     }
-    void evict_tables() const {
-        sum_over_tables([](auto& file) {
-            bench::bulk::forget_pages(posix_files().open(file.path(), {}).value().fd());
-            return 0.0;
-        });
+    static double evict(const std::filesystem::path& path) {
+        bench::bulk::forget_pages(posix_files().open(path, {}).value().fd());
+        return 0;
     }
+    void evict_tables() const { sum_over_tables(evict); }
     void await_install() {
         wait_until([&] { return member_->status().applied >= saved_; });
         wait_until([&] { return member_->status().snapshots_installed == 1; });
@@ -240,9 +239,12 @@ private:
         longest_write_during([&] {
             copy_s = sum_over_tables([&](auto& file) {
                 const std::string to = scratch_.path() / file.path().filename();
-                return double(file.file_size()) / 1e6 / bench::bulk::ship(file.path(), to);
+                return double(file.file_size()) / 1e6 / bench::bulk::ship(file.path(), to, false);
             });
         });
+        // The copies stay cached until here, as installed files do.
+        sum_over_tables(
+            [&](auto& file) { return evict(scratch_.path() / file.path().filename()); });
         evict_tables();
         const double size = table_mb(), written = bench::io_counter("write_bytes");
         longest_write_during([&] {
@@ -320,7 +322,8 @@ private:
 template <class Machine>
 class pipeline {
 public:
-    explicit pipeline(const open_options& options) : node_(start<Machine>(options)) {}
+    explicit pipeline(const open_options& options)
+        : node_(open<Machine>(options, Machine(state_of(options))).value()) {}
 
     double run_ms(u64 commands) {
         node_.execute(put{0}, timeout).value();
@@ -359,13 +362,7 @@ private:
     replicated<Machine> node_;
 };
 
-struct apply_mode {
-    const char* name;
-    bool off_loop;
-    u32 batch_entries_max = node_options().apply_batch_entries_max;
-};
-
-void throughput_round(const std::string& parent, u64 commands, const apply_mode& mode) {
+void throughput_round(const std::string& parent, u64 commands) {
     const bench::scratch scratch(parent);
     std::optional<bare_database> bare(scratch.path() + "/bare");
     const double bare_ms = ms_of([&] {
@@ -374,11 +371,9 @@ void throughput_round(const std::string& parent, u64 commands, const apply_mode&
     bare.reset();
     const auto measure = [&]<class Machine>(std::type_identity<Machine>, const std::string& name,
                                             double target) {
-        open_options options = options_of(scratch.path() + '/' + name, 1);
-        options.node.apply_off_loop = mode.off_loop;
-        options.node.apply_batch_entries_max = mode.batch_entries_max;
+        const open_options options = options_of(scratch.path() + '/' + name, 1);
         const double ms = pipeline<Machine>(options).run_ms(commands);
-        add({name + ", " + mode.name,
+        add({name,
              "commands/s",
              better::higher,
              {"raftkit", {double(commands) * 1e3 / ms}},
@@ -401,10 +396,7 @@ int main(int argc, char** argv) {
     bench::print_machine();
     for (unsigned round = 0; round < rounds; ++round) {
         if (megabytes > 0) snapshot_round(directory, megabytes).run();
-        if (commands == 0) continue;
-        throughput_round(directory, commands, {"event loop", false});
-        throughput_round(directory, commands, {"apply thread", true});
-        throughput_round(directory, commands, {"apply thread, batches of 64", true, 64});
+        if (commands > 0) throughput_round(directory, commands);
     }
     for (const bench::figure& figure : figures) {
         std::printf("%s, %s: %.1f\n", figure.name.c_str(), figure.metric.c_str(),

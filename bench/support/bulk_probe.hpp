@@ -112,7 +112,7 @@ inline void become_blocking(const raftkit::tcp_socket& which) {
 }
 
 // From a file through a loopback connection into a synced file.
-inline double ship(const std::string& from, const std::string& to) {
+inline double ship(const std::string& from, const std::string& to, bool evicts_copy = true) {
     const auto listener = raftkit::listen_tcp(*raftkit::parse_address("127.0.0.1:0"));
     demand(bool(listener), "listen");
     const auto address = raftkit::local_address(*listener);
@@ -156,7 +156,7 @@ inline double ship(const std::string& from, const std::string& to) {
     demand(fdatasync(sink) == 0, "fdatasync");
     const double rate = mb_a_second(bytes, begun);
     sender.join();
-    forget_pages(sink);
+    if (evicts_copy) forget_pages(sink);
     close(source);
     close(sink);
     return rate;
