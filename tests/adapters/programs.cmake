@@ -107,7 +107,17 @@ if(TARGET raftkit_rocksdb)
 else()
     raftkit_adapter_not_tested(rocksdb librocksdb-dev)
 endif()
-set_tests_properties(adapters/rocksdb PROPERTIES LABELS "adapters;extended")
+if(TARGET raftkit_rocksdb AND RAFTKIT_ZSTD)
+    add_executable(raftkit_rocksdb_nodes_tests "${CMAKE_CURRENT_LIST_DIR}/rocksdb_nodes_test.cpp")
+    target_include_directories(raftkit_rocksdb_nodes_tests PRIVATE
+        "${CMAKE_CURRENT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/examples")
+    target_link_libraries(raftkit_rocksdb_nodes_tests PRIVATE
+        raftkit::compiled_groups raftkit_rocksdb "${RAFTKIT_ZSTD}" raftkit_tests_main)
+    add_test(NAME adapters/rocksdb_nodes COMMAND raftkit_rocksdb_nodes_tests)
+else()
+    raftkit_adapter_not_tested(rocksdb_nodes "librocksdb-dev libzstd-dev")
+endif()
+set_tests_properties(adapters/rocksdb adapters/rocksdb_nodes PROPERTIES LABELS "adapters;extended")
 if(TARGET queue)
     add_test(NAME example_queue
         COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/queue_test.py" $<TARGET_FILE:queue>)

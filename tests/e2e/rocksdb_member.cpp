@@ -60,7 +60,6 @@ int main(int argc, char** argv) {
     if (mode == "join") options.join(std::stoull(argv[5]), argv[3]);
     if (mode == "begin-with") options.begin_with = argv[5];
     options.storage = &log;
-    options.node.apply_off_loop = true;
     options.node.snapshot_fallback = false;
     options.node.snapshot_hold_bytes_max = 0;
 

@@ -56,6 +56,9 @@ struct committing : log_cutting {
 struct with_typed_deltas : plain {
     static constexpr bool captures_typed_deltas = true;
 };
+struct blocking : plain {
+    static constexpr bool applies_off_loop = true;
+};
 struct newer_commands : plain {
     static constexpr u32 commands = 3;
 };
@@ -79,7 +82,8 @@ struct with_timers : Machine {
 names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
-                 schema, reads_schema, check_snapshot, check_command, commits, typed_deltas] = all;
+                 schema, reads_schema, check_snapshot, check_command, commits, typed_deltas,
+                 off_loop] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -94,6 +98,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     if (commits) found.insert("commits");
     if (cuts_log) found.insert("cuts log");
     if (typed_deltas) found.insert("typed deltas");
+    if (off_loop) found.insert("off loop");
     if (commands != 0) found.insert("commands " + std::to_string(commands));
     if (schema != 0) found.insert("schema " + std::to_string(schema));
     if (reads_schema(older.schema)) found.insert("reads schema 4");
@@ -145,6 +150,7 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<committing>({"durable", "cuts log", "commits"});
     check_wrappers<newer_commands>({"commands 3"});
     check_wrappers<newer_schema>({"schema 5", "reads schema 4", "accepts schema 4"});
+    check_wrappers<blocking>({"off loop"});
     check_wrappers<with_typed_deltas>({"typed deltas"});
     check_wrappers<validating>({"validates"});
     CHECK(through_proxy<any_member::exactly_once<with_timers<plain>>>() ==

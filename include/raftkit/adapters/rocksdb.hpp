@@ -48,6 +48,9 @@ class state_machine : public Logic {
     using store = raftkit::detail::rocksdb_store;
 
 public:
+    /// RocksDB can pause writes while it compacts, which on the event loop could cause an election.
+    static constexpr bool applies_off_loop = true;
+
     /// Opens the state in `directory`, which is created with its parents if it is missing.
     ///
     /// Any thread may call it. Fails with `busy` if the directory is in use, `invalid_option` if an

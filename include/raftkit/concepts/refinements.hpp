@@ -132,6 +132,8 @@ inline constexpr u32 schema_written_by<Machine> = Machine::schema;
 // The library's adapter provides capture_delta(), whose output needs core::trait_typed_deltas.
 template <class Machine>
 concept typed_delta_machine = requires { requires Machine::captures_typed_deltas; };
+template <class Machine>
+concept off_loop_machine = requires { requires Machine::applies_off_loop; };
 
 /// Describes the optional capabilities of a state machine. The node reads them through
 /// capabilities_of(), and machine_wrapper and machine_proxy pass them on.
@@ -151,6 +153,7 @@ struct machine_capabilities {
     command_check check_command;  ///< Null if the leader does not validate commands.
     bool commits_batches;         ///< The node calls commit_batch() after each batch of entries.
     bool captures_typed_deltas;   ///< Deltas need core::trait_typed_deltas.
+    bool applies_off_loop;        ///< The node turns on node_options::apply_off_loop.
 };
 template <class Machine>
 inline constexpr machine_capabilities declared_capabilities{
@@ -168,7 +171,8 @@ inline constexpr machine_capabilities declared_capabilities{
     .check_snapshot = &check_readable<Machine>,
     .check_command = command_check_of<Machine>,
     .commits_batches = transactional_machine<Machine>,
-    .captures_typed_deltas = typed_delta_machine<Machine>};
+    .captures_typed_deltas = typed_delta_machine<Machine>,
+    .applies_off_loop = off_loop_machine<Machine>};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
 constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {

@@ -30,6 +30,7 @@ struct node_parts : detail::node_state {
           policies(node_policies) {
         options = initial;
         const detail::machine_capabilities& declared = detail::capabilities_of(machine);
+        options.apply_off_loop |= declared.applies_off_loop;
         is_witness = declared.keeps_no_state;
         machine_needs_time = declared.needs_time;
         machine_has_timers = declared.keeps_clock;

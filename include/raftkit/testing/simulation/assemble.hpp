@@ -124,7 +124,8 @@ auto make_process(member_state& member, const node_options& options, machine_che
     const bool all_on_disk = storage_host.disk_used() && (other_host.disk_used() || !stores_state);
     member.in->may_wipe = has_role<role::wipe, Arguments...> ||
                           (built_in_log && built_in_store && built_in_transport && all_on_disk);
-    watched_policies policies(make_part<role::policies>(other_host, all...), member);
+    watched_policies policies(make_part<role::policies>(other_host, all...), member,
+                              raftkit::detail::off_loop_machine<adapted>);
     static_assert(raftkit::detail::diagnose_storage<decltype(log)>::checked);
     static_assert(raftkit::detail::diagnose_snapshot_store<decltype(store)>::checked);
     static_assert(

@@ -130,9 +130,10 @@ template <class Policies>
 struct watched_policies : Policies {
     static_assert(raftkit::detail::diagnose_policies<Policies>::checked);
 
-    watched_policies(Policies&& users, member_state& of)
+    watched_policies(Policies&& users, member_state& of, bool applies_off_loop)
         : Policies(std::move(users)), work_on(of.work), observer{&of} {
-        if (of.in->options.node.apply_off_loop) apply_on = sim_apply_thread(of.work);
+        if (applies_off_loop || of.in->options.node.apply_off_loop)
+            apply_on = sim_apply_thread(of.work);
         of.work->apply_max = of.work->job_max / 2;
     }
     void connect_observer() noexcept { observer.users = &static_cast<Policies&>(*this).observer; }

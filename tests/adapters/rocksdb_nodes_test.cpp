@@ -1,0 +1,145 @@
+// The job queue on RocksDB in combination with hosts, other snapshot stores and the log archive.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/adapters/zstd_codec.hpp>
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/node/restore_to.hpp>
+#include <raftkit/open_custom.hpp>
+#include <raftkit/snapshot/store/coded.hpp>
+#include <raftkit/snapshot/store/object.hpp>
+#include <raftkit/testing/sim/bucket.hpp>
+
+#include "groups/support/hosts.hpp"
+#include "queue/job_queue.hpp"
+
+namespace {
+
+using namespace group_tests;
+using stored_queue = rocks::state_machine<jobs::job_queue>;
+using service = exactly_once<stored_queue>;
+using bucket_store = object_snapshots<testing::sim_objects>;
+
+service open_state(const std::string& directory) {
+    rocksdb::Options options;
+    options.compression = rocksdb::kNoCompression;
+    return service(must(stored_queue::open(directory, options)));
+}
+
+// Returns the first letter of each waiting job.
+std::string waiting_jobs(const stored_queue& state) {
+    const auto list = [](const rocks::transaction& db) {
+        std::string letters;
+        for (const auto& row : db.scan("ready/", 100)) letters += row.value.front();
+        return letters;
+    };
+    return state.query(list).value();
+}
+bool comes_to_hold(replicated<service>& node, std::string_view letters) {
+    return eventually(
+        [&] { return must(node.read_local(&waiting_jobs, hang_timeout)) == letters; });
+}
+
+// The letter is also the request id, so a repeated call adds nothing.
+void push(replicated<service>& node, char letter, std::size_t bytes = 1) {
+    REQUIRE(eventually([&] { return node.status().keyed; }));
+    const once::request_key id{.session = {&letter, 1}, .until = node.latest_until()};
+    must(node.execute_once(id, jobs::push{std::string(bytes, letter)}, hang_timeout));
+}
+
+auto compressed_store(testing::sim_bucket& bucket) {
+    return coded<bucket_store, codec::zstd>(bucket_store(testing::sim_objects(bucket), {}));
+}
+
+}  // namespace
+
+TEST_CASE("a hosted replica installs a database together with its timers and request ids") {
+    hosts cluster(3);
+    cluster.common.node.snapshot_hold_bytes_max = 0;
+    cluster.start_all();
+    replicas<service> queue;
+    const auto start = [&](u64 id) {
+        const auto options = group_options(1).members({1, 2, 3}).with(compaction::to_snapshot{});
+        service state = open_state(cluster.directory(id) + "/queue-1");
+        queue.put(id, cluster[id].open<service>(options, std::move(state)));
+    };
+    for (const u64 id : {1U, 2U, 3U}) start(id);
+    push(queue[3], 'a');
+    REQUIRE(comes_to_hold(queue[3], "a"));
+    queue.erase(3);
+
+    push(queue[1], 'b');
+    for (const u64 id : {1U, 2U}) {
+        REQUIRE(comes_to_hold(queue[id], "ab"));
+        const index_t saved = must(queue[id].snapshot(hang_timeout)).at.index;
+        REQUIRE(eventually([&] { return queue[id].status().first > saved; }));
+    }
+    start(3);
+    REQUIRE(eventually([&] { return queue[3].status().snapshots_installed != 0; }));
+
+    push(queue[3], 'b');
+    push(queue[3], 'c');
+    CHECK(must(queue[3].execute(jobs::take{std::chrono::milliseconds(1)}, hang_timeout)));
+    for (auto& replica : queue) CHECK(comes_to_hold(replica.second, "bca"));
+
+    // The replica applies off the event loop, so it keeps committing while its state is busy.
+    const auto sees_commit = [&](const stored_queue&) {
+        const index_t before = queue[3].status().commit;
+        queue[1].execute(jobs::finish{99}, hang_timeout, [](const result<bool>&) {});
+        return eventually([&] { return queue[3].status().commit > before; });
+    };
+    CHECK(must(queue[3].read_local(sees_commit, hang_timeout)));
+
+    queue.erase(3);
+    cluster.stop(3);
+    cluster.start(3);
+    start(3);
+    CHECK(comes_to_hold(queue[3], "bca"));
+}
+
+TEST_CASE("a lost database is restored from a compressed bucket, also to an earlier index") {
+    const hosts places(1);
+    testing::sim_bucket snapshots, history;
+    open_options options;
+    options.self(1).member(1, places.address(1)).data_in(places.directory(1));
+    options.storage = &places.disk;
+    options.log = false;
+    options.node.snapshot_hold_bytes_max = 0;  // The archive gets a gap, and needs the snapshot.
+    const auto start = [&](const std::string& state) {
+        log_archive<decltype(compressed_store(history))> archive{compressed_store(history)};
+        return must(open<service>(options.with(compressed_store(snapshots), std::move(archive),
+                                               compaction::to_snapshot{}),
+                                  open_state(options.directory + state)));
+    };
+
+    std::optional node(start("/lost"));
+    push(*node, 'a', 500'000);
+    must(node->snapshot(hang_timeout));  // The archive has now started, and pauses for a minute.
+    push(*node, 'b');
+    const index_t saved = must(node->snapshot(hang_timeout)).at.index;
+    REQUIRE(eventually([&] { return node->status().first > saved; }));
+    push(*node, 'c');
+    node->stop();
+    const index_t before_d = node->status().applied;
+    node.reset();
+
+    std::size_t stored_bytes = 0;
+    for (const std::string& name : snapshots.names())
+        stored_bytes += snapshots.bytes_of(name).size();
+    CHECK(stored_bytes < 100'000);
+
+    std::filesystem::remove_all(options.directory + "/lost");
+    node = start("/restored");
+    push(*node, 'a');
+    push(*node, 'd');
+    CHECK(comes_to_hold(*node, "abcd"));
+    node.reset();
+
+    auto archive = compressed_store(history);
+    testing::sim_objects objects(history);
+    must(archive.recover(must(bucket_store::owners(objects, object_options().prefix)).at(0)));
+    REQUIRE_FALSE(contents_of(must(archive.list())).states.empty());
+    service earlier = open_state(options.directory + "/earlier");
+    must(restore_to(earlier, archive, {.index = before_d}));
+    CHECK(waiting_jobs(earlier.machine()) == "abc");
+}
