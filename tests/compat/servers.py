@@ -11,8 +11,9 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
+import transient  # noqa: E402
 from sharding import Sharding, groups_of  # noqa: E402
-from support import DEADLINE, SHORT, Cluster, Error, NotRun, folder, run, tests_of, wait_until  # noqa: E402
+from support import DEADLINE, SHORT, Cluster, Error, NotRun, folder, retry, run, tests_of, wait_until  # noqa: E402
 
 
 def sha256(data):
@@ -118,7 +119,7 @@ def test_kvd_0_2_new_commands():
             leader.ask("SNAPSHOT")
             return output_of("INSPECT", "show", leader.data, cwd=cluster.folder)
         assert "expiries" not in snapshot_listing()
-        wait_until(lambda: leader.ask("RAFT", "LEVEL", 2) == "OK", "the level to be raised")
+        assert retry(transient.LEVEL, leader.ask, "RAFT", "LEVEL", 2) == "OK"
         assert leader.ask("SET", "lock", "me", "NX", "EX", 1000) == "OK"
         assert "expiries" in snapshot_listing()
 
@@ -150,10 +151,7 @@ def compare_local_keys(node, expected):
         one.ask("READONLY")
 
         def read(command, key):
-            def attempt():
-                reply = one.ask(command, key.encode("latin-1"))
-                return not str(reply).startswith(("LOADING", "CLUSTERDOWN")) and [reply]
-            return wait_until(attempt, "a local read")[0]
+            return retry(transient.ELECTION, one.ask, command, key.encode("latin-1"))
         for key in expected["about to expire"]:
             wait_until(lambda: read("GET", key) is None, "%r to expire" % key)
         for key in expected["absent"]:
@@ -169,8 +167,8 @@ def check_kvd_0_3(name):
     expected = expected_contents(name)
     with on_kept_data(RoutedCluster(3, expected["options"], SHORT, start=False), name) as cluster:
         for request in expected["once"]:
-            reply = wait_until(lambda: not str(got := cluster.ask(*request["words"])).startswith("UNKNOWN") and [got])
-            assert reply == [request["reply"]], (request, reply)
+            reply = retry(transient.ONCE, cluster.ask, *request["words"])
+            assert reply == request["reply"], (request, reply)
         for node in cluster.nodes:
             compare_local_keys(node, expected)
         cluster.put("written later", "yes")

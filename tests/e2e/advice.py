@@ -8,11 +8,15 @@ import re
 import shutil
 import subprocess
 
+import transient
 from identity import grow
 from readiness import get, page, wait_until_ready
-from support import DEADLINE, TIMED, Closed, Cluster, Error, Node, run, tests_of, wait_until
+from support import (DEADLINE, TIMED, Closed, Cluster, Error, Node, is_accepted, retry, retry_until_rejected, run,
+                     tests_of, wait_until)
 
 ELECTION = TIMED
+RAFT_ERRORS = {"ADD": transient.CHANGE, "LEVEL": transient.LEVEL, "PROMOTE": transient.PROMOTION,
+               "REMOVE": transient.REMOVAL, "REPLACE": transient.REPLACEMENT}
 
 
 def logged(node, pattern):
@@ -32,12 +36,14 @@ def restart_in_new_directory(node, *options):
 
 
 def send_to_leader(cluster, command):
-    """Whether any running node carried out the command."""
+    """Returns whether any running node executed the command. The others must reject it for a temporary reason."""
+    words = command.split()
+    allowed = RAFT_ERRORS[words[1]] if words[0] == "RAFT" else transient.IDEMPOTENT
     for node in cluster.alive():
         try:
-            if node.ask(*command.split()) == "OK":
+            if is_accepted(node.ask(*words), allowed + transient.NOT_MEMBER + transient.STOPPING):
                 return True
-        except (OSError, Closed):
+        except (ConnectionError, Closed):
             continue
     return False
 
@@ -221,8 +227,8 @@ def test_forced_removal():
         cluster.write(20)
         leader = cluster.leader()
         wait_until(lambda: "silent_members:%d" % silent.id in leader.ask("RAFT", "STATUS").decode(), what="silence")
-        wait_until(lambda: "writes stop until enough voters are reachable" in leader.ask("RAFT", "REMOVE", living.id),
-                   what="a refusal that explains FORCE")
+        retry_until_rejected("writes stop until enough voters are reachable", transient.CHANGE,
+                             leader.ask, "RAFT", "REMOVE", living.id)
         assert isinstance(leader.ask("RAFT", "REMOVE", living.id, "FORCE"), Error)
         assert isinstance(leader.ask("SET", "k", "v"), Error)
         silent.start()
@@ -241,7 +247,7 @@ def test_superseded_founder():
             node.kill()
         shutil.rmtree(founder.data)
         founder.start()
-        wait_until(lambda: founder.ask("SET", "second", "v") == "OK", what="a write to the second cluster")
+        assert retry(transient.IDEMPOTENT, founder.ask, "SET", "second", "v") == "OK"
         for node in cluster.nodes[1:]:
             node.start()
         assert founder.process.wait(DEADLINE) == 3
@@ -309,8 +315,8 @@ def test_removal_for_a_level_raise():
         node = cluster.followers()[0]
         node.kill()
         cluster.write(20)
-        wait_until(lambda: "Start or remove that node, then try again" in cluster.leader().ask("RAFT", "LEVEL", 2),
-                   what="a refusal that names the offline member")
+        retry_until_rejected("Start or remove that node, then try again", transient.CHANGE,
+                             cluster.ask_leader, "RAFT", "LEVEL", 2)
         for command in ("RAFT REMOVE %d" % node.id, "RAFT LEVEL 2"):
             wait_until(lambda: send_to_leader(cluster, command), what=command)
         check_data(cluster)
@@ -354,7 +360,7 @@ def test_replacement_at_another_address():
         new = cluster.nodes[3] = Node(cluster, 4)
         restart_in_new_directory(new, "--join", cluster_id_of(leader))
         replace = "RAFT REPLACE %d 4 127.0.0.1:%d" % (old.id, new.peer)
-        wait_until(lambda: "remove the learner and try again" in leader.ask(*replace.split()), what="the refusal")
+        retry_until_rejected("remove the learner and try again", transient.CHANGE, leader.ask, *replace.split())
         for command in ("RAFT REMOVE 4", replace):
             wait_until(lambda: send_to_leader(cluster, command), what=command)
         old.kill()

@@ -8,8 +8,9 @@ import signal
 import subprocess
 import urllib.request
 
-from support import (DEADLINE, FAULTS, KVD, NEVER, SHORT, TIMED, Closed, Cluster, Connection, Error, NotRun,
-                     case_seed, encode, folder, free_port, info, run, spawn, tests_of, wait_until)
+import transient
+from support import (DEADLINE, FAULTS, KVD, NEVER, SHORT, TIMED, Closed, Cluster, Connection, Error, NotRun, case_seed,
+                     encode, folder, free_port, info, retry, run, spawn, tests_of, wait_until)
 
 TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z "
 GOOD = {"--id": "1", "--cluster": "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3",
@@ -97,7 +98,7 @@ def test_configuration_file():
     wait_until(lambda: "ready" in said(), what="ready")
     assert "ready id=1 client=127.0.0.1:%d peer=127.0.0.1:%d\n" % (client, peer) in said(), said()
     with Connection(client) as c:
-        wait_until(lambda: c.ask("SET", "k", "v") == "OK", what="a write")
+        assert retry(transient.IDEMPOTENT, c.ask, "SET", "k", "v") == "OK"
         assert isinstance(c.ask("SET", "k", "v" * 1001), Error)
         assert c.ask("GET", "k") == b"v"
     assert os.listdir(os.path.join(cwd, "deep")) == ["e#r"]
@@ -117,7 +118,7 @@ def test_cluster_named_with_quotes():
             one = spawn([KVD] + common + words, cwd=cwd, stderr=log)
         wait_until(lambda: "ready" in open(os.path.join(cwd, key + ".log")).read(), what="ready")
         with Connection(client) as c:
-            wait_until(lambda: c.ask("SET", key, "v") == "OK", what="a write")
+            assert retry(transient.IDEMPOTENT, c.ask, "SET", key, "v") == "OK"
             assert c.ask("GET", "before") == b"v"
         one.terminate()
         assert one.wait(DEADLINE) == 0
@@ -473,8 +474,8 @@ def serves(node):
     if node.dead():
         return True
     try:
-        return not isinstance(node.ask("GET", "x"), Error)
-    except (OSError, Closed):
+        return node.serves()
+    except (ConnectionError, Closed):
         return False
 
 
@@ -564,7 +565,7 @@ def test_loading():
             assert b"loading:1" in one.read()
             assert node.raft()["applied_index"] == 0
             os.unlink(switch)
-            wait_until(lambda: one.ask("GET", "k") == b"v", what="the end of the restore")
+            assert retry(transient.ELECTION, one.ask, "GET", "k") == b"v"
 
 
 def test_full_disk():  # scenario I126
@@ -584,7 +585,7 @@ def test_full_disk():  # scenario I126
             for k, reply in enumerate(replies):
                 assert (one.ask("GET", "k%d" % k) is not None) == (reply == "OK"), (k, reply)
             os.unlink(switch)
-            wait_until(lambda: one.ask("SET", "room", "v") == "OK", what="a write when there is room again")
+            assert retry(transient.NO_SPACE + transient.ELECTION, one.ask, "SET", "room", "v") == "OK"
 
 
 def test_replication_lag():

@@ -8,8 +8,9 @@ import subprocess
 import sys
 import time
 
+import transient
 from support import (DEADLINE, Closed, Cluster, Connection, Error, Node, NotRun, encode, hide_client_address, info,
-                     omit_client_peers, run, spawn, take_in, tests_of, wait_until)
+                     omit_client_peers, retry_until_rejected, run, spawn, take_in, tests_of, wait_until)
 
 
 def told(cluster, client, peers):
@@ -106,7 +107,7 @@ def test_announced_addresses():
         leader, (learning, overriding) = cluster.leader(), cluster.followers()
         assert overriding.ask("CONFIG", "SET", "client-peers", "%d=override:1" % leader.id) == "OK"
         assert leader.ask("CONFIG", "SET", "client-peers", "%d=proxy:2" % leader.id) == "OK"
-        wait_until(lambda: learning.ask("SET", "foo", "v") == "MOVED 12182 proxy:2", "the new address")
+        retry_until_rejected("MOVED 12182 proxy:2", transient.ELECTION, learning.ask, "SET", "foo", "v")
         assert overriding.ask("SET", "foo", "v") == "MOVED 12182 override:1"
 
 
@@ -361,7 +362,7 @@ def test_advice_for_a_joined_member():
         assert old.stop() == 0
         old.words = lambda: words
         old.start()
-        wait_until(lambda: old.ask("SET", "k", "v").endswith(" 127.0.0.1:%d" % new.client), what="a redirect")
+        retry_until_rejected(" 127.0.0.1:%d" % new.client, transient.ELECTION, old.ask, "SET", "k", "v")
 
 
 if __name__ == "__main__":

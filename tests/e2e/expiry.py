@@ -5,23 +5,16 @@ import subprocess
 import threading
 import time
 
+import transient
 from exports import inspect
 from recorder import Client, History, outcome_of
-from support import SHORT, Closed, Cluster, Error, encode, info, run, tests_of, wait_until
+from support import SHORT, Closed, Cluster, Error, encode, info, retry, retry_until_rejected, run, tests_of, wait_until
 
 LEASE_MS = 300
 
 
-def until_executed(attempt):
-    """Returns the reply of `attempt`. It is repeated while the reply shows that the command was not executed."""
-    def executed():
-        reply = attempt()
-        return not (isinstance(reply, Error) and reply.startswith(("MOVED", "CLUSTERDOWN"))) and [reply]
-    return wait_until(executed, "the command to be executed")[0]
-
-
 def on_leader(cluster, *words):
-    return until_executed(lambda: cluster.leader().ask(*words))
+    return retry(transient.ELECTION, cluster.ask_leader, *words)
 
 
 def stale(node, *words):
@@ -29,7 +22,7 @@ def stale(node, *words):
         with node.connect() as one:
             one.ask("READONLY")
             return one.ask(*words)
-    return until_executed(attempt)
+    return retry(transient.ELECTION, attempt)
 
 
 def test_new_cluster():
@@ -42,7 +35,7 @@ def test_new_cluster():
             cluster.caught_up(node)  # The expiry may precede the second write in the log.
             assert stale(node, "MGET", "lock", "kept") == [None, b"v"]
             assert info(node, "keyspace")["db0"].startswith("keys=1,expires=1,")
-        assert "DELIFEQ" in on_leader(cluster, "EVAL", "return 1", 0)
+        retry_until_rejected("DELIFEQ", transient.ELECTION, cluster.ask_leader, "EVAL", "return 1", 0)
 
 
 def test_ttl_of_an_idle_leader():
@@ -102,7 +95,7 @@ def test_failed_watch():
     with Cluster() as cluster:
         node = cluster.followers()[0]
         with node.connect() as one, node.connect() as retrying:
-            wait_until(lambda: stale(node, "TYPE", "k") == "none", "the agreement")
+            assert stale(node, "TYPE", "k") == "none"  # A follower redirects TYPE until it knows of the agreement.
             for each in (one, retrying):
                 assert each.ask("WATCH", "k").startswith("MOVED")
             cluster.make_leader(node)
@@ -122,7 +115,7 @@ def test_incremental_snapshots():
 
         def saves_a_delta():
             cluster.write(10, "later")
-            leader.ask("SNAPSHOT")
+            retry(transient.SNAPSHOT, leader.ask, "SNAPSHOT")
             return "section changes" in inspect("show", leader.data)[1]
         wait_until(saves_a_delta, "a delta")
         full = os.path.join(cluster.folder, "before")
@@ -158,7 +151,7 @@ def test_incremental_snapshots():
         with Cluster(1, ["--begin-with", places[1]], SHORT) as restored:
             check(restored.leader())
             assert restored.leader().ask("PEXPIRE", "lease", 1) == 1
-            wait_until(lambda: restored.leader().ask("GET", "lease") is None, "the key to expire")
+            wait_until(lambda: on_leader(restored, "GET", "lease") is None, "the key to expire")
         status, _, remarks = inspect("export", leader.data, backup + ".old", "--level", "1")
         assert status == 0 and "never expire" in remarks, remarks
         imported = inspect("import", backup + ".old", backup + ".1")[1].split(":")[0]
@@ -227,7 +220,8 @@ class Counter(Client):
 def test_locks_and_counters_under_leader_kills():
     """locks exclude each other and a WATCH-based counter is linearizable while leaders are killed"""
     with Cluster(3, ["--snapshot-entries", 300, "--trailing", 30, "--segment-bytes", 16384], SHORT) as cluster:
-        wait_until(lambda: cluster.leader().ask("TYPE", "k") == "none", "the agreement")
+        not_agreed = (*transient.ELECTION, "is not enabled in this cluster yet")
+        assert retry(not_agreed, cluster.ask_leader, "TYPE", "k") == "none"
         history, stop = History(os.path.join(cluster.folder, "history")), threading.Event()
         lockers = [Locker(number, 1, cluster.nodes, history, stop) for number in (1, 2, 3)]
         results = []

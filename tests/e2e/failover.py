@@ -2,18 +2,19 @@
 every reply keeps its place."""
 
 import json
+import itertools
 import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import threading
 import time
 import urllib.request
 
-from support import (DEADLINE, NEVER, SHORT, TIMED, Closed, Cluster, Error, Load, Node, encode, run, take_in, tests_of,
-                     wait_until)
+import transient
+from support import (DEADLINE, NEVER, SHORT, TIMED, Closed, Cluster, Error, Load, Node, encode, is_accepted, retry,
+                     retry_until_rejected, run, take_in, tests_of, wait_until)
 
 
 def test_leader_killed_five_times():  # scenario J138
@@ -67,8 +68,8 @@ def test_first_start_waits_for_all():
         two.start()
         wait_until(lambda: "3" in waited_for(one) and "2" not in waited_for(one), what="the name of node 3")
         for node in (one, two):
-            wait_until(lambda: node.ask("SET", "k", "v") == "CLUSTERDOWN no leader elected (first start: waiting for "
-                       "node 3. A new cluster forms only after every member has started)", what="an answer that names node 3")
+            retry_until_rejected("CLUSTERDOWN no leader elected (first start: waiting for node 3. A new cluster forms "
+                                 "only after every member has started)", transient.ELECTION, node.ask, "SET", "k", "v")
             assert node.ask("PING") == "PONG"
             seen = node.raft()
             assert seen["role"] == "follower" and seen["leader_id"] == 0 and seen["members"] == "1,2,3", seen
@@ -86,7 +87,7 @@ def test_first_start_with_other_members():
         cluster.nodes.append(Node(cluster, 4))
         three.start()
         said = "Node 3 was started with other members (4 instead of 3)"
-        wait_until(lambda: said in one.ask("SET", "k", "v"), what="an answer that names node 3")
+        retry_until_rejected(said, transient.ELECTION, one.ask, "SET", "k", "v")
         with urllib.request.urlopen("http://127.0.0.1:%d/overview.json" % one.client) as page:
             assert "Node 2 has not responded yet. " + said in json.load(page)["summary"]
 
@@ -122,9 +123,10 @@ def test_wiped_directory():  # known bug 88
         other = next(node for node in others if node is not leader)
         other.kill()
         with leader.connect() as one:
-            wait_until(lambda: isinstance(one.ask("SET", "x", "y"), Error), what="the end of the quorum")
+            wait_until(lambda: not is_accepted(one.ask("SET", "x", "y"), transient.IDEMPOTENT), "the end of the quorum")
         other.start()
-        wait_until(lambda: any(node.ask("GET", "more") == b"v" for node in others), what="the cluster's return")
+        in_turn = itertools.cycle(others)
+        assert retry(transient.ELECTION, lambda: next(in_turn).ask("GET", "more")) == b"v"
         # Both sides say what brings it back, and that works.
         leader = wait_until(lambda: next((node for node in others if node.raft()["role"] == "leader"), None),
                             what="a leader again")
@@ -136,7 +138,7 @@ def test_wiped_directory():  # known bug 88
         shutil.rmtree(wiped.data)
         wiped.start("--join", told[0][2])
         assert leader.ask("RAFT", "ADD", wiped.id, told[0][3]) == "OK"
-        wait_until(lambda: leader.ask("RAFT", "PROMOTE", wiped.id) == "OK", what="its return")
+        assert retry(transient.PROMOTION, leader.ask, "RAFT", "PROMOTE", wiped.id) == "OK"
 
 
 def test_majority_gone_for_good():
@@ -158,7 +160,7 @@ def test_majority_gone_for_good():
         assert done.returncode == 0, done
         left.data = place
         left.start()
-        wait_until(lambda: left.ask("SET", "new", "1") == "OK", "the new cluster to lead itself")
+        assert retry(transient.IDEMPOTENT, left.ask, "SET", "new", "1") == "OK"
         assert left.ask("DBSIZE") == 801
         term = left.raft()["term"]
         others = [node for node in cluster.nodes if node is not left]
@@ -187,7 +189,7 @@ def test_machine_replaced():
         for words in ("REMOVE 9", "REMOVE x", "PROMOTE 9", "ADD %d 127.0.0.1:1" % lost.id, "ADD 9 here", "ADD 9 127.0.0.1:0"):
             assert leader.ask("RAFT", *words.split(" ")).startswith("ERR "), words
         for command in ("REMOVE %d" % other.id, "REMOVE %d FORCEFULLY" % lost.id):  # the living one; a typo
-            wait_until(lambda: "FORCE" in leader.ask("RAFT", *command.split(" ")), what="a refusal that names FORCE")
+            retry_until_rejected("FORCE", transient.CHANGE, leader.ask, "RAFT", *command.split(" "))
         assert "silent_members:%d" % lost.id in leader.ask("RAFT", "STATUS").decode()
         assert leader.ask("RAFT", "REMOVE", lost.id) == "OK"
         assert len(leader.ask("RAFT", "MEMBERS")) == 2
@@ -214,7 +216,7 @@ def straggler_rejects_leader():
     with Cluster(4, ["--segment-bytes", 16384], TIMED) as cluster:
         leader, (away, replaced, _) = cluster.leader(), cluster.followers()
         away.kill()
-        wait_until(lambda: leader.ask("RAFT", "REMOVE", replaced.id) == "OK", what="the removal")
+        assert retry(transient.REMOVAL, leader.ask, "RAFT", "REMOVE", replaced.id) == "OK"
         replaced.kill()
         take_in(replaced, leader)
         assert leader.ask("RAFT", "TRANSFER", replaced.id) == "OK" and cluster.leader() is replaced
@@ -247,13 +249,14 @@ def test_removed_member():
             assert one.ask("GET", "a").startswith("MOVED ")
         removed.stop()
         removed.start()  # nobody tells it who leads
-        wait_until(lambda: removed.ask("GET", "a").startswith("CLUSTERDOWN " + words), what="the same for clients")
+        retry_until_rejected("CLUSTERDOWN " + words, transient.ELECTION + transient.NOT_MEMBER, removed.ask, "GET", "a")
         way = re.search(r"RAFT ADD (\d+) ([\d.:]+) to the leader, and RAFT PROMOTE", removed.log_text())
         assert leader.ask("RAFT", "ADD", way[1], way[2]) == "OK"
-        wait_until(lambda: leader.ask("RAFT", "PROMOTE", way[1]) == "OK", what="its return")
+        assert retry(transient.PROMOTION, leader.ask, "RAFT", "PROMOTE", way[1]) == "OK"
         with removed.connect() as one:
             assert one.ask("READONLY") == "OK"
-            wait_until(lambda: one.ask("GET", "a") == b"new", what="the data that it missed")
+            wait_until(lambda: retry(transient.ELECTION + transient.NOT_MEMBER, one.ask, "GET", "a") == b"new",
+                       "the data that it missed")
 
 
 def test_removed_leader():
@@ -273,19 +276,19 @@ def test_stale_read_after_restart():
         leader, (crashed, saved) = cluster.leader(), cluster.followers()
         assert leader.ask("SET", "k", "v") == "OK"
         for node in (crashed, saved):
-            wait_until(lambda: node.ask("GET", "k") == b"v", "the value")
+            wait_until(lambda: retry(transient.ELECTION, node.ask, "GET", "k") == b"v", "the value")
         saved.ask("SNAPSHOT")
         for node in (crashed, saved, leader):
             node.kill()
         saved.start()
-        wait_until(lambda: saved.ask("GET", "k") == b"v", "the value from the snapshot")
+        assert retry(transient.ELECTION, saved.ask, "GET", "k") == b"v"
         saved.kill()
         crashed.start()
         wait_until(lambda: not crashed.loads(), "the end of the replay")
         assert crashed.ask("GET", "k").startswith("LOADING ")
         assert crashed.ask("PING") == "PONG"
         leader.start()
-        wait_until(lambda: crashed.ask("GET", "k") == b"v", "the value")
+        assert retry(transient.ELECTION, crashed.ask, "GET", "k") == b"v"
 
 
 def test_followers_redirect():
@@ -371,7 +374,7 @@ def test_paused_leader():  # scenario F102
             others = [node for node in cluster.nodes if node is not old]
             fresh = wait_until(lambda: next((node for node in others if node.raft()["role"] == "leader"), None),
                                what="another leader")
-            wait_until(lambda: fresh.ask("SET", "k", "new") == "OK", what="a write")
+            assert retry(transient.IDEMPOTENT, fresh.ask, "SET", "k", "new") == "OK"
             one.send(encode("GET", "k") * 20)
             old.process.send_signal(signal.SIGCONT)
             for _ in range(21):
@@ -439,7 +442,7 @@ def test_exact_counter():  # scenario G109
                 done += 1
                 done_after_kill += node.dead()
                 continue
-            if isinstance(reply, Error) and reply.startswith("UNKNOWN"):
+            if not is_accepted(reply, transient.IDEMPOTENT) and reply.startswith("UNKNOWN"):
                 unknown += 1
             time.sleep(0.05)
             for other in cluster.alive():
@@ -472,13 +475,8 @@ def test_addresses_of_ones_own():
 def test_names():
     """members find each other by name; a node's own name need not lead to it, nor be known to it"""
     def name_of(node, other):
-        if node is other:
-            return "node-%d.invalid" % node.id
-        try:
-            socket.getaddrinfo(socket.gethostname(), None)
-            return socket.gethostname()
-        except OSError:
-            return "127.0.0.1"
+        # raftkit parses "localhost" itself, but passes this spelling to the resolver, which finds it in /etc/hosts.
+        return "node-%d.invalid" % node.id if node is other else "LOCALHOST"
 
     with Cluster(start=False) as cluster:
         for node in cluster.nodes:
@@ -516,7 +514,7 @@ def test_replaced_member_leads():
     with Cluster(3, ["--segment-bytes", 16384, "--trailing", 0]) as cluster:
         def replace(node):
             node.kill()
-            wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
+            assert retry(transient.REMOVAL, cluster.ask_leader, "RAFT", "REMOVE", node.id) == "OK"
             take_in(node, cluster.leader())
         first, second = cluster.followers()
         replace(second)  # from the first change on, configurations name the members' directories

@@ -8,8 +8,9 @@ import select
 import socket
 import time
 
-from support import (DEADLINE, SLOW, TIMED, Closed, Cluster, Connection, Error, NotRun, encode, info, run, tests_of,
-                     wait_until)
+import transient
+from support import (DEADLINE, SLOW, TIMED, Closed, Cluster, Connection, Error, NotRun, encode, info, retry, run,
+                     tests_of, wait_until)
 
 GARBAGE = [
     b"*1\r\n$-5\r\n", b"*1\r\n$x\r\n", b"*x\r\n", b"*1\r\n:5\r\n", b"*3\r\n$3\r\nSET\r\nfoo\r\n",
@@ -338,9 +339,10 @@ def test_few_descriptors():
                 assert first.ask("SET", "k%d" % k, "v") == "OK", k
             for one in crowd:
                 one.close()
-            wait_until(lambda: leader.ask("GET", "k199") == b"v", what="a new connection")
+            assert retry(transient.TOO_MANY_CLIENTS, leader.ask, "GET", "k199") == b"v"
         assert all(not node.dead() for node in cluster.nodes)
-        wait_until(lambda: leader.raft()["snapshots_saved"] > 0 or leader.ask("SNAPSHOT"), what="a snapshot")
+        crowded = (*transient.TOO_MANY_CLIENTS, "Too many open files")
+        assert retry(transient.SNAPSHOT + crowded, leader.ask, "SNAPSHOT") > 0
 
 
 def test_too_many_clients():
@@ -361,7 +363,7 @@ def test_too_many_clients():
         assert leader.log_text().count("clients refused") == 1, leader.log_text()
         for one in crowd:
             one.close()
-        wait_until(lambda: leader.ask("GET", "k499") == b"v" * 500, what="a new connection")
+        assert retry(transient.TOO_MANY_CLIENTS, leader.ask, "GET", "k499") == b"v" * 500
         assert all(not node.dead() for node in cluster.nodes)
 
 

@@ -2,10 +2,11 @@
 
 import re
 
+import transient
 from identity import ELECTION, grow, wipe
 from readiness import wait_until_ready
 from sharding import KEY, Sharded
-from support import DEADLINE, Cluster, Node, info, run, tests_of, wait_until
+from support import DEADLINE, Cluster, Node, info, retry, run, tests_of, wait_until
 
 BOTH_HISTORIES = r"has the history ([0-9a-f]{12}), and this node has (?!\1)[0-9a-f]{12}"
 
@@ -44,7 +45,7 @@ def test_leftover_host():
         wipe(founder)
         wait_until_ready(founder.start())
         leftover.start("--join", cluster_id)
-        wait_until(lambda: "in progress" not in cluster.ask("RAFT", 1, "ADD", 2, address), "the level to be raised")
+        retry(transient.CHANGE, cluster.ask, "RAFT", 1, "ADD", 2, address, final=["is a member already"])
         for node in cluster.nodes:
             wait_for_rejection(node)
         assert cluster.ask("SET", KEY[1], "rebuilt") == "OK"

@@ -4,8 +4,10 @@ import os
 import re
 import shutil
 
+import transient
 from readiness import get, wait_until_ready
-from support import DEADLINE, TIMED, Cluster, Error, Node, info, run, take_in, tests_of, wait_until
+from support import (DEADLINE, TIMED, Cluster, Error, Node, info, retry, retry_until_rejected, run, take_in, tests_of,
+                     wait_until)
 
 ELECTION = TIMED
 
@@ -33,7 +35,7 @@ def wait_for_instruction(node):
 
 def replace_by_hand(cluster, node):
     wipe(node)
-    wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
+    assert retry(transient.REMOVAL, cluster.ask_leader, "RAFT", "REMOVE", node.id) == "OK"
     take_in(node, cluster.leader())
     wait_until_ready(node)
 
@@ -83,7 +85,7 @@ def test_second_cluster_with_a_raised_level():
             wipe(node)
         for node in founders:
             node.start()
-        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", what="the level to be raised")
+        assert retry(transient.LEVEL, cluster.ask_leader, "RAFT", "LEVEL", 2) == "OK"
         for node in founders:
             cluster.caught_up(node)
         for node in founders:
@@ -151,7 +153,7 @@ def test_replaced_directory_returns():
         one, two, old = cluster.nodes
         old.words = lambda words=old.words(): words
         old.kill()
-        wait_until(lambda: cluster.leader().ask("RAFT", "REMOVE", 3) == "OK", what="the removal")
+        assert retry(transient.REMOVAL, cluster.ask_leader, "RAFT", "REMOVE", 3) == "OK"
         leader = cluster.leader()
         new = cluster.nodes[2] = Node(cluster, 3)
         new.data, new.log = new.data + "-new", new.log + "-new"
@@ -164,7 +166,7 @@ def test_replaced_directory_returns():
         try:
             wait_until(lambda: "rejected this node" in old.log_text(), what="the old directory to be rejected")
             one.kill()  # From now on every write needs the replacement.
-            wait_until(lambda: cluster.leader().ask("SET", "late", "1") == "OK", what="a write")
+            assert retry(transient.IDEMPOTENT, cluster.ask_leader, "SET", "late", "1") == "OK"
             assert cluster.leader().ask("DBSIZE") == 6
             assert isinstance(old.ask("SET", "ghost", "1"), Error)
         finally:
@@ -184,13 +186,14 @@ def test_founding_on_request():
         grow(cluster, 3)
         wipe(founder)
         founder.start()
-        wait_until(lambda: "not a member yet" in founder.ask("SET", "ghost", "1"), what="it to give up its list")
+        retry_until_rejected("not a member yet", transient.ELECTION + transient.NOT_MEMBER,
+                             founder.ask, "SET", "ghost", "1")
         assert founder.raft()["last_log_index"] == 0
         assert isinstance(founder.ask("RAFT", "FOUND"), Error)
         survivor = wait_until(lambda: next((node for node in cluster.nodes[1:] if node.serves()), None))
         assert survivor.ask("RAFT", "REMOVE", 1) == "OK"
         assert survivor.ask("RAFT", "ADD", 1, "127.0.0.1:%d" % founder.peer) == "OK"
-        wait_until(lambda: survivor.ask("RAFT", "PROMOTE", 1) == "OK", what="the founder to catch up")
+        assert retry(transient.PROMOTION, survivor.ask, "RAFT", "PROMOTE", 1) == "OK"
 
 
 def test_one_instruction_founds_three():
@@ -221,7 +224,7 @@ def test_sleeper_accepts_the_replacement():
         one.kill()
         replace_by_hand(cluster, five)
         four.kill()
-        wait_until(lambda: cluster.leader().ask("SET", "late", "1") == "OK", what="a write that node 4 misses")
+        assert retry(transient.IDEMPOTENT, cluster.ask_leader, "SET", "late", "1") == "OK"
         two.kill()
         three.kill()
         one.start()
@@ -236,7 +239,7 @@ def test_removed_pair():
         cluster.write(5)
         cluster.make_leader(one)
         for node in (two, three):
-            wait_until(lambda: one.ask("RAFT", "REMOVE", node.id) == "OK", what="the removal")
+            assert retry(transient.REMOVAL, one.ask, "RAFT", "REMOVE", node.id) == "OK"
             wipe(node)
         for node in (two, three):
             node.start()

@@ -59,8 +59,9 @@ if not os.path.exists(os.environ["KVD_PROXY"]):
              "name their folder by --build" % os.environ["KVD_PROXY"])
 
 import protection  # noqa: E402
+import transient  # noqa: E402
 from recorder import History, Mixed, Pipelining, Summing, Tally, Visiting  # noqa: E402
-from support import DEADLINE, FAULTS, SLOW, Closed, Connection, Error, NotRun  # noqa: E402
+from support import DEADLINE, FAULTS, SLOW, Closed, Connection, NotRun, is_accepted  # noqa: E402
 from support import case_seed, run, tests_of, wait_until  # noqa: E402
 from wires import MODES, FaultyCluster, draw_partition, of  # noqa: E402
 
@@ -440,17 +441,17 @@ def everything_on(node):
         cursor, found = b"0", {}
         while True:
             page = one.ask("SCAN", cursor, "COUNT", 1000)
-            if isinstance(page, Error):
+            if not is_accepted(page, transient.ELECTION):
                 return None
             cursor, keys = page
             values = one.ask("MGET", *keys) if keys else []
-            if isinstance(values, Error):
+            if not is_accepted(values, transient.ELECTION):
                 return None
             found.update(zip(keys, values))
             if cursor == b"0":
                 break
         size = one.ask("DBSIZE")
-        if isinstance(size, Error):
+        if not is_accepted(size, transient.ELECTION):
             return None
         assert len(found) == size
         return found

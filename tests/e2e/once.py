@@ -1,7 +1,8 @@
 """ONCE: writes that are executed at most once, to whichever node and however often they are sent."""
 
 
-from support import SHORT, Cluster, Error, Load, encode, run, tests_of, wait_until
+import transient
+from support import SHORT, Cluster, Error, Load, encode, is_accepted, retry, run, tests_of, wait_until
 
 
 def ask_all(cluster, *words):
@@ -49,8 +50,8 @@ def test_pipeline():
             leader.kill()
             replies += [one.read() for _ in lines[100:]]
             for at, line in enumerate(lines):  # plain retries
-                if isinstance(replies[at], Error):
-                    replies[at] = wait_until(lambda: (said := one.ask(*line)) and isinstance(said, int) and said)
+                if not is_accepted(replies[at], transient.ONCE):
+                    replies[at] = retry(transient.ONCE, one.ask, *line)
         assert replies == list(range(1, 3001))
 
 

@@ -6,7 +6,8 @@ import shutil
 import urllib.error
 import urllib.request
 
-from support import DEADLINE, Cluster, Load, Node, info, run, tests_of, wait_until
+import transient
+from support import DEADLINE, Cluster, Load, Node, http_reply, info, is_accepted, retry, run, tests_of, wait_until
 
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -28,27 +29,31 @@ def page(node):
     return json.loads(get(node, "/overview.json")[1])
 
 
+def is_ready(node):
+    return is_accepted(http_reply(*get(node, "/readyz")), ["503 not ready"])
+
+
 def wait_until_ready(*nodes):
     for node in nodes:
-        wait_until(lambda: get(node, "/readyz")[0] == 200, "node %d to be ready" % node.id)
+        wait_until(lambda: is_ready(node), "node %d to be ready" % node.id)
 
 
 def test_healed_node():
     """a wiped voter that heals is ready only once it votes, so that the next voter can then be stopped"""
     with Cluster(options=["--heal", "yes"], election="1000-1500") as cluster:
         cluster.write(50)
-        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", what="feature level 2")
+        assert retry(transient.LEVEL, cluster.ask_leader, "RAFT", "LEVEL", 2) == "OK"
         healed, following = cluster.followers()
         healed.kill()
         shutil.rmtree(healed.data)
         healed.start()
         seen = set()
 
-        def is_ready():
+        def has_healed():
             now = page(healed)
             seen.add((now["node"]["readiness"], now["state"] == "ok"))
-            return get(healed, "/readyz")[0] == 200
-        wait_until(is_ready, "the healed node to be ready")
+            return is_ready(healed)
+        wait_until(has_healed, "the healed node to be ready")
         following.kill()
         assert ("not_voting", False) in seen and ("not_voting", True) not in seen, seen
         assert cluster.leader().ask("SET", "after", "v") == "OK"
@@ -70,7 +75,7 @@ def test_learner():
         leader.start()
         wait_until_ready(leader, learner)
         # The restarted leader may still be completing the change that records the learner's data directory.
-        wait_until(lambda: leader.ask("RAFT", "REMOVE", 2) == "OK", what="the removal")
+        assert retry(transient.REMOVAL, leader.ask, "RAFT", "REMOVE", 2) == "OK"
         wait_until(lambda: "(not_member)" in get(learner, "/readyz")[1], what="the learner to see its removal")
 
 

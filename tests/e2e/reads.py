@@ -3,7 +3,8 @@ shows. Random faults seldom meet them, so the schedules are made on purpose."""
 
 import time
 
-from support import DEADLINE, HELD, NEVER, SLOW, TIMED, Cluster, Error, encode, run, tests_of, wait_until
+import transient
+from support import DEADLINE, HELD, NEVER, SLOW, TIMED, Cluster, Error, encode, is_accepted, run, tests_of, wait_until
 from wires import FaultyCluster
 
 
@@ -32,7 +33,8 @@ def test_deposed_leader():  # scenario F102
         assert old.ask("SET", "k", "old") == "OK"
         assert old.ask("GET", "k") == b"old"
         cut_off(cluster, old)
-        wait_until(lambda: any(each.ask("SET", "k", "new") == "OK" for each in others), what="another leader")
+        wait_until(lambda: any(is_accepted(each.ask("SET", "k", "new"), transient.IDEMPOTENT) for each in others),
+                   "another leader")
         with old.connect() as one:
             one.send(encode("GET", "k") * 20)
             seen = {one.read() for _ in range(20)}
@@ -65,7 +67,7 @@ def test_new_leader():  # scenarios F99 and F100, known bug 93
                 one.send(encode("SET", "k", turn) + encode("RAFT", "TRANSFER", new.id))
                 assert one.read() == "OK"
                 seen, end = other.ask("GET", "k"), time.monotonic() + DEADLINE
-                while isinstance(seen, Error) and time.monotonic() < end:
+                while not is_accepted(seen, transient.ELECTION) and time.monotonic() < end:
                     seen = other.ask("GET", "k")
             assert seen == b"%d" % turn, (turn, seen)
             old = new

@@ -17,9 +17,11 @@ import tarfile
 import threading
 import time
 
+import transient
 from protection import why_no_tls
-from support import (DEADLINE, HERE, SHORT, SLOW, TIMED, Cluster, Node, NotRun, alone, folder, hide_client_address,
-                     omit_client_peers, port_block, run, spawn, tests_of, wait_until)
+from support import (DEADLINE, HERE, SHORT, SLOW, TIMED, Cluster, Error, Node, NotRun, alone, folder,
+                     hide_client_address, http_reply, is_accepted, omit_client_peers, port_block, retry, run, spawn,
+                     tests_of, wait_until)
 
 ROOT = pathlib.Path(HERE).parents[1]
 MANUAL_PAGE = (ROOT / "include/raftkit/docs/servers/sqlited.md").read_text(encoding="utf-8")
@@ -43,11 +45,18 @@ class SqlNode(Node):
         status, _, body = self.http("POST", path, json.dumps(asked))
         return status, json.loads(body)
 
+    def request(self, method, path, body=None):
+        """Returns "OK" or an Error."""
+        status, _, answer = self.http(method, path, body)
+        return http_reply(status, answer)
+
     def order(self, path, form=None):
         """Status and error of a change of members, once it is not "try again"."""
         def settled():
             status, _, body = self.http("POST", path, form)
-            return status != 503 and (status, json.loads(body).get("error", ""))
+            if status == 503:
+                return is_accepted(http_reply(status, body), transient.PROMOTION + transient.LEVEL + transient.TRANSFER)
+            return status, json.loads(body).get("error", "")
         return wait_until(settled, what=path)
 
     def execute(self, *statements):
@@ -62,10 +71,10 @@ class SqlNode(Node):
         return said["results"][0]["values"]
 
     def serves(self):
-        return self.http("POST", "/db/query", '["SELECT 1"]')[0] == 200
+        return is_accepted(self.request("POST", "/db/query", '["SELECT 1"]'), transient.ELECTION + transient.NOT_MEMBER)
 
     def transfer_to(self, other):
-        self.http("POST", "/nodes/transfer", "id=%d" % other.id)
+        is_accepted(self.request("POST", "/nodes/transfer", "id=%d" % other.id), transient.TRANSFER)
 
     def reachable_members(self):
         return {each["id"] for each in json.loads(self.http("GET", "/nodes")[2]) if not each["silent"]}
@@ -142,6 +151,8 @@ def test_manual():
                       env=dict(os.environ, SQLITED=os.path.abspath(SqlNode.program), no_proxy="127.0.0.1",
                                PATH="%s:%s" % (ROOT / "examples", os.environ["PATH"])))
     assert shell.wait(2 * DEADLINE) == 0
+    for error in re.findall(r'\{"error":.*', (place / "shell.log").read_text()):  # The page repeats some requests.
+        is_accepted(Error(error), transient.PROMOTION)
     (shown,) = re.findall("```text\n(.*?)```", MANUAL_PAGE, re.S)
     assert shown in (place / "shell.log").read_text()
 
@@ -152,7 +163,7 @@ def test_first_start():
         node = cluster.nodes[0].start()
         def told():  # it answers before its log is open
             status, said = node.post("/db/execute", ["CREATE TABLE t(a)"])
-            assert status == 503, said
+            assert status == 503 and not is_accepted(http_reply(status, said["error"]), transient.ELECTION), said
             return said["error"].startswith("no leader is known. ") and "first start: waiting for node 2" in said["error"]
         wait_until(told, what="an answer that names node 2")
         wait_until(lambda: "sqlited[1] first start: %s is new. --log nothing" % node.data in node.log_text())
@@ -183,7 +194,7 @@ def test_life():
                     node = cluster.leader()
                     while not ending.wait(0.005):
                         status, said = node.post("/db/execute", ["UPDATE n SET a = a + 1"])
-                        if status == 200:
+                        if is_accepted(http_reply(status, str(said)), transient.IDEMPOTENT):
                             counted[0] += 1
                         elif status == 504:
                             counted[1] += 1
@@ -514,7 +525,7 @@ def test_too_many_clients():
             assert first.recv(1000).startswith(b"HTTP/1.1 200 ")
             for one in crowd:
                 one.close()
-        wait_until(lambda: node.http("GET", "/status")[0] == 200, what="a new connection")
+        retry(transient.TOO_MANY_CLIENTS, node.request, "GET", "/status")
 
 
 def test_levels():
@@ -581,7 +592,7 @@ def test_slow_statement():
         term = leader.raft()["term"]
         endless = "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n) SELECT max(k) FROM n"
         assert leader.http("POST", "/db/execute", json.dumps([endless]))[0] in (400, 504)
-        wait_until(lambda: leader.http("POST", "/db/query", '["SELECT 1"]')[0] == 200, "the end of it", 3 * DEADLINE)
+        wait_until(leader.serves, "the end of it", 3 * DEADLINE)
         assert leader.raft()["term"] == term and leader.raft()["role"] == "leader"
 
 
@@ -612,7 +623,7 @@ def test_costly_statement():
         assert sorted(answers) == [("/db/execute", 504), ("/db/execute", 504), ("/db/query", 504)], answers
         assert node.stop() == 0, node.log_text()[-600:]
         node.start()
-        wait_until(lambda: node.http("POST", "/db/query", '["SELECT 1"]')[0] == 200, "the end of the statement", 3 * DEADLINE)
+        wait_until(node.serves, "the end of the statement", 3 * DEADLINE)
         assert node.rows("SELECT count(*) FROM t") == [[0]]
         status, said = node.post("/db/query?level=none", [endless + "SELECT max(k) FROM n"])
         assert status == 504, (status, said)
@@ -737,7 +748,7 @@ def test_joined_member_leads():
         status, said = new.post("/db/query?level=none", ["SELECT count(*) FROM t"])
         assert status == 503 and "has not caught up" in said["error"], (status, said)
         assert first.order("/nodes/add", "id=2&address=127.0.0.1:%d" % new.peer)[0] == 200
-        wait_until(lambda: first.order("/nodes/promote", "id=2")[0] == 200, "the promotion")
+        retry(transient.PROMOTION, first.request, "POST", "/nodes/promote", "id=2")
         cluster.make_leader(new)
         assert new.rows("SELECT count(*) FROM t", "none") == [[0]]
         status, headers, _ = first.http("POST", "/db/execute", '["SELECT 1"]')
@@ -994,15 +1005,17 @@ def test_replaced_and_promoted():
     """a dead member is replaced by one request, and at level 2 a learner is promoted without another"""
     with SqlCluster(election="1000-1500") as cluster:
         idempotent_write = ["CREATE TABLE IF NOT EXISTS t (n)", "DELETE FROM t", "INSERT INTO t VALUES (7)"]
-        wait_until(lambda: cluster.leader().post("/db/execute", idempotent_write)[0] == 200, what="the write")
+        retry(transient.IDEMPOTENT,
+              lambda: cluster.leader().request("POST", "/db/execute", json.dumps(idempotent_write)))
         leader = cluster.leader()
         dead = next(node for node in cluster.nodes if node is not leader)
         def done(path, form):  # by whoever leads now; an attempt whose outcome was unknown may have done it
             named = leader.raft()["leader"]
             if named == 0 or cluster.nodes[named - 1] not in cluster.alive():
                 return False
-            status, _, body = cluster.nodes[named - 1].http("POST", "/nodes/" + path, form)
-            return status == 200 or b"is a member already" in body
+            reply = cluster.nodes[named - 1].request("POST", "/nodes/" + path, form)
+            allowed = {"level": transient.LEVEL, "replace": transient.REPLACEMENT, "add": transient.CHANGE}[path]
+            return "is a member already" in reply or is_accepted(reply, allowed)
         wait_until(lambda: done("level", "level=2"), what="level 2")
         wait_until(lambda: leader.raft()["level"] == 2)
         dead.kill()

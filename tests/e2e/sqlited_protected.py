@@ -17,10 +17,11 @@ import ssl
 import subprocess
 import threading
 
+import transient
 from protection import (Authority, Guarded, GuardedNode, Watched, basic, canary, client_context,
                         heard, last_words, need_tls, new_password, new_token, new_user,
                         places_of_process, write)
-from support import DEADLINE, NotRun, folder, free_port, run, tests_of, wait_until
+from support import DEADLINE, NotRun, folder, free_port, http_reply, is_accepted, run, tests_of, wait_until
 
 SQLITED = os.environ["SQLITED"]
 ROLES = ("none", "read", "write", "admin")
@@ -87,10 +88,12 @@ class SqlNode(GuardedNode):
         return dict(made, leader_id=made["leader"])
 
     def serves(self):
-        return self.http("POST /db/query", body='["SELECT 1"]', tls=False).status == 200
+        got = self.http("POST /db/query", body='["SELECT 1"]', tls=False)
+        return is_accepted(http_reply(got.status, got.text), transient.ELECTION)
 
     def transfer_to(self, other):
-        self.http("POST /nodes/transfer", body="id=%d" % other.id, tls=False)
+        got = self.http("POST /nodes/transfer", body="id=%d" % other.id, tls=False)
+        is_accepted(http_reply(got.status, got.text), transient.TRANSFER)
 
     def reachable_members(self):
         return {each["id"] for each in json.loads(self.http("GET /nodes", tls=False).text) if not each["silent"]}

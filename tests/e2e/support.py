@@ -18,6 +18,7 @@ import threading
 import time
 import traceback
 
+import transient
 from ports import Ports
 
 KVD = os.environ["KVD"]
@@ -166,6 +167,40 @@ class Error(str):
 
 class Closed(Exception):
     pass
+
+
+def http_reply(status, body):
+    """Converts an HTTP response for `retry` and `is_accepted`: the status 200 becomes "OK", and any other an Error."""
+    return "OK" if status == 200 else Error("%d %s" % (status, os.fsdecode(body)))
+
+
+def is_accepted(reply, allowed):
+    """Returns False if `reply` is one of the `allowed` errors of transient.py. Any other error fails the test."""
+    assert not isinstance(reply, Error) or any(text in reply for text in allowed), "unexpected error: " + reply
+    return not isinstance(reply, Error)
+
+
+def retry(allowed, ask, *words, final=()):
+    """Repeats `ask(*words)` while it returns an `allowed` error, and returns the first other reply.
+
+    If that reply is an error, it fails the test unless it contains one of the texts in `final`."""
+    reply = None
+
+    def is_final():
+        nonlocal reply
+        reply = ask(*words)
+        return isinstance(reply, Error) and any(text in reply for text in final) or is_accepted(reply, allowed)
+    try:
+        wait_until(is_final, "a final reply")
+    except AssertionError as why:
+        raise AssertionError("%s (request: %.100r, last reply: %r)" % (why, words, reply)) from why
+    return reply
+
+
+def retry_until_rejected(text, allowed, ask, *words):
+    """Repeats `ask(*words)` while it returns an `allowed` error, until it returns an error that contains `text`."""
+    reply = retry(allowed, ask, *words, final=[text])
+    assert isinstance(reply, Error), "%r returned %r instead of the error %r" % (words, reply, text)
 
 
 def encode(*words):
@@ -381,10 +416,11 @@ class Node:
             return one.ask(*words)
 
     def serves(self):
-        return not isinstance(self.ask("GET", "is it serving?"), Error)
+        return is_accepted(self.ask("GET", "is it serving?"),
+                           transient.ELECTION + transient.NOT_MEMBER + transient.STOPPING)
 
     def transfer_to(self, other):
-        self.ask("RAFT", "TRANSFER", other.id)
+        is_accepted(self.ask("RAFT", "TRANSFER", other.id), transient.TRANSFER)
 
     def reachable_members(self):
         return {int(line.split()[0]) for line in self.ask("RAFT", "MEMBERS") if not line.endswith(b" silent")}
@@ -501,7 +537,7 @@ class Cluster:
         def found():
             try:
                 seen = {node.id: node.raft() for node in self.alive()}
-            except (OSError, Closed, AttributeError):
+            except (OSError, Closed):
                 return None
             named = {one["leader_id"] for one in seen.values()}
             if len(named) != 1 or 0 in named:
@@ -512,6 +548,9 @@ class Cluster:
             node = self.nodes[one - 1]
             return node if node.serves() else None
         return wait_until(found, "a leader", seconds)
+
+    def ask_leader(self, *words):
+        return self.leader().ask(*words)
 
     def make_leader(self, node):
         def leads():
@@ -541,7 +580,7 @@ class Cluster:
 
     def read(self, key):
         """Returns the value of an existing key, from whichever node is the leader when the read is answered."""
-        return wait_until(lambda: isinstance(value := self.leader().ask("GET", key), bytes) and value, repr(key))
+        return retry(transient.ELECTION, self.ask_leader, "GET", key)
 
     def caught_up(self, node):
         goal = self.leader().raft()["commit_index"]
@@ -630,7 +669,7 @@ def take_in(node, by):
     cluster_id = by.ask("INFO", "cluster").decode().split("cluster_id:")[1].split()[0]
     node.start("--join", cluster_id)
     assert by.ask("RAFT", "ADD", node.id, "127.0.0.1:%d" % node.peer) == "OK"
-    wait_until(lambda: by.ask("RAFT", "PROMOTE", node.id) == "OK", what="the new node to catch up")
+    assert retry(transient.PROMOTION, by.ask, "RAFT", "PROMOTE", node.id) == "OK"
 
 
 def hide_client_address(node):

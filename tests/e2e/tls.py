@@ -14,11 +14,12 @@ import stat
 import subprocess
 import time
 
+import transient
 from protection import (DAY, NAME, Authority, Counting, Guarded, Leaf, Watched, client_context,
                         encrypted, joined, last_words, leaks, need_tls, new_password,
                         new_shared_secret, new_user, note_key, time_text, why_no_tls, write)
-from support import (DEADLINE, HERE, SLOW, Closed, Error, NotRun, alone, encode, folder, free_port, run, tests_of,
-                     wait_until)
+from support import (DEADLINE, HERE, SLOW, Closed, Error, NotRun, alone, encode, folder, free_port, retry, run,
+                     tests_of, wait_until)
 from wires import PROXY, lay_wires
 
 YES = ("--tls-cluster", "yes")
@@ -87,7 +88,7 @@ def on_the_wire(mode):
 
         def out_of_reach():
             cluster.write(100, size=1000)
-            leader.ask("SNAPSHOT")
+            retry(transient.SNAPSHOT, leader.ask, "SNAPSHOT")
             return leader.raft()["first_log_index"] > 20
         wait_until(out_of_reach, what="a compaction")
         assert wires.say("record", tape) == "ok"
@@ -331,7 +332,7 @@ def test_who_may_be_a_client():
             plain.send(encode("SET", "k", "in clear, and long enough"))
             assert plain.closed_by_peer() and b"+OK" not in plain.data, plain.data
         with Watched(node.client, contexts[2]) as one:
-            wait_until(lambda: one.ask("GET", "k") is None, what="a leader")
+            assert retry(transient.ELECTION, one.ask, "GET", "k") is None
             value = os.urandom(700_000)  # many records, and more answers than a socket takes
             one.send(encode("SET", "k", value) + encode("GET", "k") * 12 + encode("QUIT"))
             assert [one.read() for _ in range(14)] == ["OK"] + [value] * 12 + ["OK"]

@@ -10,9 +10,10 @@ import subprocess
 import threading
 import time
 
+import transient
 from protection import Authority, Counting, Guarded, need_tls
 from recorder import History, Mixed
-from support import DEADLINE, KVD, TIMED, Cluster, Error, info, run, tests_of, wait_until
+from support import DEADLINE, KVD, TIMED, Cluster, Error, info, retry, retry_until_rejected, run, tests_of, wait_until
 
 OLD = os.environ["KVD_OLD"]
 NEW_WORDS = ("--follower", "linearizable", "--disk-format", "1")
@@ -39,7 +40,7 @@ def exchange(cluster, node, program, leader, crash):
 
     def out_of_reach():
         cluster.write(200, "filler")
-        leader.ask("SNAPSHOT")
+        retry(transient.SNAPSHOT, leader.ask, "SNAPSHOT")
         return leader.raft()["first_log_index"] > had + 10
     wait_until(out_of_reach, what="a compaction")
     begin(node, program)
@@ -166,7 +167,7 @@ def test_level():
         leader, other, last = cluster.nodes
         cluster.make_leader(leader)
         cluster.write(20)
-        wait_until(lambda: "node 3 runs a software version" in leader.ask("RAFT", "LEVEL", 2), what="the refusal")
+        retry_until_rejected("node 3 runs a software version", transient.LEVEL, leader.ask, "RAFT", "LEVEL", 2)
         assert (leader.raft()["level"], leader.raft()["level_waits_for"]) == (1, 3)
         assert "Node 3 runs version 0.1" in overview(leader)
         assert other.ask("RAFT", "LEVEL", 2).startswith("MOVED")
@@ -176,7 +177,8 @@ def test_level():
         assert "levels 1 to 2" in leader.ask("RAFT", "LEVEL", 3)
         last.stop()
         begin(last, KVD)
-        wait_until(lambda: leader.ask("RAFT", "LEVEL", 2) == "OK", what="level 2")
+        # The leader may not have noticed the restart yet.
+        assert retry((*transient.LEVEL, "node 3 runs a software version"), leader.ask, "RAFT", "LEVEL", 2) == "OK"
         cluster.caught_up(last)
         assert last.ask("RAFT", "LEVEL") == 2
         assert [node.ask("ONCE", session, 1, "INCR", "n") for node in cluster.nodes] == [1, 1, 1]
@@ -203,10 +205,8 @@ def test_level():
         shutil.rmtree(last.data)
         last.program = OLD
         last.start("--join", info(leader, "cluster")["cluster_id"])
-        def added():  # an attempt whose outcome was unknown may have done it
-            said = leader.ask("RAFT", "ADD", last.id, "127.0.0.1:%d" % last.peer)
-            return said == "OK" or "is a member already" in said
-        wait_until(added, what="the old program to be added")
+        retry(transient.CHANGE, leader.ask, "RAFT", "ADD", last.id, "127.0.0.1:%d" % last.peer,
+              final=["is a member already"])
         wait_until(lambda: last.raft()["leader_id"] == leader.id, what="heartbeats")
         time.sleep(0.5)  # Gives a faulty leader time to send entries.
         assert last.raft()["last_log_index"] == 0

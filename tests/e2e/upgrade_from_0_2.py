@@ -1,6 +1,7 @@
 """A rolling upgrade from the kvd of 0.2, under load that the linearizability checker validates."""
 
-from support import KVD, Cluster, encode, run, tests_of, wait_until
+import transient
+from support import KVD, Cluster, encode, retry, run, tests_of, wait_until
 from upgrade import OLD, judged_load
 
 NEW_COMMANDS = (("SET", "lock", "me", "NX", "EX", 1000), ("SET", "lock", "you", "IFEQ", "me", "KEEPTTL"),
@@ -16,7 +17,7 @@ def replace_program(cluster, node, program):
 
     def is_compacted():
         cluster.write(200, "filler")
-        leader.ask("SNAPSHOT")
+        retry(transient.SNAPSHOT, leader.ask, "SNAPSHOT")
         return leader.raft()["first_log_index"] > last_index + 10
     wait_until(is_compacted, "a compaction")
     node.program = program
@@ -32,7 +33,9 @@ def test_new_commands_wait_for_the_level():
         for node in cluster.nodes:
             node.program = OLD
         cluster.start()
-        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", "feature level 2 of 0.2")
+        wording_of_0_2 = ("the members are being changed already", "the leader is new", "is not connected, so",
+                          "the node is handing over")
+        assert retry(transient.LEVEL + wording_of_0_2, cluster.ask_leader, "RAFT", "LEVEL", 2) == "OK"
         with cluster.leader().connect() as one:  # Version 0.2 logs this transaction, and its SET fails.
             one.send(encode("MULTI") + encode("SET", "old", "v", "EX", 1000) + encode("EXEC"))
             assert [one.read() for _ in range(3)][2] == ["ERR syntax error"]
@@ -46,7 +49,8 @@ def test_new_commands_wait_for_the_level():
                 if node is first:
                     assert first.ask("RAFT", "LEVEL", 2).startswith("ERR")
                     replace_program(cluster, third, OLD)
-            wait_until(lambda: first.ask("RAFT", "LEVEL", 2) == "OK", "the level to be raised")
+            # The leader may not have noticed the restart yet.
+            assert retry((*transient.LEVEL, "runs a software version"), first.ask, "RAFT", "LEVEL", 2) == "OK"
             assert [first.ask(*command) for command in NEW_COMMANDS] == ["OK", "OK", 1, "OK", 0]
             replace_program(cluster, third, KVD)
             cluster.make_leader(third)

@@ -1,8 +1,9 @@
 """Rolling upgrades from the kvd of 0.3, with one group and with many."""
 
+import transient
 from identity import wipe
 from sharding import KEY, Sharded
-from support import KVD, Cluster, Error, Node, info, run, tests_of, wait_until
+from support import KVD, Cluster, Error, Node, info, retry, run, tests_of, wait_until
 from upgrade import OLD, judged_load
 from upgrade_from_0_2 import replace_program
 
@@ -19,7 +20,7 @@ def test_one_group():
     """0.3 and this version install each other's snapshots under load, and keep expiry times and sessions"""
     with Cluster(3, ("--snapshot-entries", 300, "--trailing", 0, "--segment-bytes", 65536), start=False) as cluster:
         start_old(cluster)
-        wait_until(lambda: cluster.leader().ask("RAFT", "LEVEL", 2) == "OK", "feature level 2")
+        assert retry(transient.LEVEL, cluster.ask_leader, "RAFT", "LEVEL", 2) == "OK"
         assert cluster.leader().ask("SET", "lock", "me", "PXAT", EXPIRES_AT) == "OK"
         session = cluster.leader().ask("ONCE", "BEGIN")
         first, second, third = cluster.nodes
@@ -50,7 +51,7 @@ def add_leftover(was_removed):
         assert founder.ask("RAFT", "ADD", 2, "127.0.0.1:%d" % old.peer) == "OK"
         cluster.caught_up(old)
         if was_removed:
-            wait_until(lambda: founder.ask("RAFT", "REMOVE", 2) == "OK", "the removal")
+            assert retry(transient.REMOVAL, founder.ask, "RAFT", "REMOVE", 2) == "OK"
             wait_until(lambda: len(old.ask("RAFT", "MEMBERS")) == 1, "node 2 to learn of its removal")
         old.kill()
         wipe(founder)
@@ -76,7 +77,7 @@ def compact_log_end(cluster, group):
     def is_compacted():
         cluster.put(KEY[group], "filler")
         for node in cluster.alive():
-            node.ask("RAFT", group, "SNAPSHOT")
+            retry(transient.SNAPSHOT, node.ask, "RAFT", group, "SNAPSHOT")
         return all(group_field(node, group, "first_log_index") > last_index + 1 for node in cluster.alive())
     wait_until(is_compacted, "a compaction of group %d" % group)
 
@@ -102,7 +103,7 @@ def test_many_groups():
             cluster.wait_until_ready()
             for group, key in KEY.items():
                 wait_until(lambda: group_field(node, group, "snapshots_installed") > 0, "a snapshot to be installed")
-                wait_until(lambda: cluster.ask("SET", key, step, "PXAT", EXPIRES_AT) == "OK", "SET " + key)
+                assert retry(transient.IDEMPOTENT, cluster.ask, "SET", key, step, "PXAT", EXPIRES_AT) == "OK"
             for each in cluster.nodes:
                 wait_until(lambda: local_values(each) == {(b"%d" % step, EXPIRES_AT)}, "values on node %d" % each.id)
 

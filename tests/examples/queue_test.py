@@ -5,7 +5,8 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
+
+from replies import ELECTION, EXPIRED, STARTING, poll
 
 
 @contextlib.contextmanager
@@ -25,11 +26,11 @@ def request(member, line):
     return member.stdout.readline().strip()
 
 
-def expect(member, line, wanted, retry_on=None):
-    deadline = time.monotonic() + 120
-    while (reply := request(member, line)) != wanted:
-        assert retry_on and retry_on in reply and time.monotonic() < deadline, f"{line}: {reply}"
-        time.sleep(0.05)
+def expect(member, line, wanted, retry_on=()):
+    for _ in poll(f"'{line}' to return '{wanted}'"):
+        if (reply := request(member, line)) == wanted:
+            return
+        assert reply.startswith(retry_on), f"{line}: {reply}"
 
 
 def main():
@@ -43,7 +44,7 @@ def main():
         with running(addresses, folder) as members:
             assert request(members[0], "take").startswith("usage:")
             for member in members:  # Followers forward requests once the new cluster has enabled deduplication.
-                expect(member, "take 1", "empty", retry_on="leader")
+                expect(member, "take 1", "empty", retry_on=ELECTION + STARTING + EXPIRED)
             expect(members[0], "push resize photo 17", "ok")
             expect(members[1], "push send invoice", "ok")
             expect(members[2], "take 1", "0 resize photo 17")
