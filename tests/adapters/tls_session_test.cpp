@@ -162,7 +162,10 @@ TEST_CASE("a session ticket expires with the certificate that it was issued for"
     std::optional<openssl_connection> first;
     REQUIRE(testing_support::eventually([&] {
         first.emplace(keys);  // validates certificates against the current time
-        return first->with_certificate(issue({.names = "DNS:app", .to = 1}, &here.ca)).handshake();
+        if (first->with_certificate(issue({.names = "DNS:app", .to = 1}, &here.ca)).handshake())
+            return true;
+        REQUIRE(first->ours.failure().cause == tls::fault::ended);
+        return false;
     }));
     while (tls::seconds_now() <= first->ours.peer_not_after())
         std::this_thread::sleep_for(std::chrono::milliseconds(50));

@@ -148,7 +148,7 @@ TEST_CASE("the three forms of execute_once() share one request id, and copy it")
         // A new cluster fails the request unless it enables request ids within an election timeout.
         auto leader = open<exactly_once<counter>>(two.options(1)).value();
         const auto follower = open<exactly_once<counter>>(two.options(2)).value();
-        REQUIRE(loop_cluster::eventually([&] { return bool(leader.raise_level(20s)); }));
+        REQUIRE(retry_on(change_errors, [&] { return leader.raise_level(20s); }));
     }
     auto node = open<exactly_once<counter>>(two.options(1)).value();
     std::string session(any_member::key_bytes_max, 's'), command(40, 'c');
@@ -263,7 +263,9 @@ TEST_CASE("change_members(), replace_member() and transfer() have callback and a
     CHECK(by_coroutine(leader.async_transfer({2}, 20s)).why().code == errc::not_member);
     REQUIRE(leader.promote_learner({2}, 20s));
     CHECK(loop_cluster::eventually([&] {
-        (void)by_callback<void>([&](auto done) { leader.transfer({2}, 20s, done); });
+        const auto transfer = [&](auto done) { leader.transfer({2}, 20s, done); };
+        succeeded(by_callback<void>(transfer).why(),
+                  {errc::timed_out, errc::not_leader, errc::leader_changed, errc::busy});
         return leader.leader() == node_id{2};
     }));
 }
@@ -293,8 +295,8 @@ TEST_CASE("a scheduler after the timeout of async_change_members() does not forc
     configuration next = leader.members(20s).value();
     std::erase_if(next.members, [](const member& each) { return each.id.value == 2; });
     // During its first election timeout, a leader rejects this change with `busy` instead.
-    REQUIRE(loop_cluster::eventually(
-        [&] { return leader.change_members(next, 20s).why().code == errc::invalid_change; }));
+    const auto change = [&] { return leader.change_members(next, 20s); };
+    REQUIRE(retry_on(change_errors, change).why().code == errc::invalid_change);
     // The event loop awaits the call, so the coroutine suspends before the result arrives.
     counting_scheduler scheduler;
     std::promise<result<void>> promise;

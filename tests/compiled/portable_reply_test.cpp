@@ -45,7 +45,7 @@ TEST_CASE("a follower gets the text of an error, and reply_lost instead of a vie
     }
     const u64 leader_id = nodes[0].wait_for_leader(seconds(20)).value().value;
     greeter_node &leader = nodes[leader_id - 1], &follower = nodes[2 - leader_id];
-    REQUIRE(loop_cluster::eventually([&] { return leader.raise_level(seconds(20)).has_value(); }));
+    REQUIRE(retry_on(change_errors, [&] { return leader.raise_level(seconds(20)); }));
     REQUIRE(loop_cluster::eventually([&] { return follower.status().keyed; }));
 
     // Both nodes are in this process, so a pointer to the leader's error text would be valid at the

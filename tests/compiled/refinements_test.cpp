@@ -142,7 +142,7 @@ struct sole_voter {
                 *static_cast<std::string*>(self.with) = as_text(bytes);
             };
             here.propose(request);
-            return !request.wait();
+            return succeeded(request.wait(), {errc::not_started, errc::not_leader});
         }));
         return reply;
     }

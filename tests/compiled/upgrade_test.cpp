@@ -7,12 +7,12 @@
 
 #include <filesystem>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include <raftkit/open.hpp>
 
 #include <support/reserved_port.hpp>
+#include <support/retrying.hpp>
 #include <support/waiting.hpp>
 
 using namespace raftkit;
@@ -65,14 +65,11 @@ TEST_CASE(
     detail::node_handle* const all[] = {&*one, &*two, &*three};
     const auto count = [](const auto& machine) { return machine.count; };
     for (long turn = 1; turn <= 20; ++turn) {
-        // Leadership can move on a busy host. A read shows whether a failed call was executed.
-        for (int tries = 0; tries < 100; ++tries) {
+        REQUIRE(testing_support::retry_on(testing_support::election_errors, [&] {
             const result<node_id> leader = one->wait_for_leader(seconds(20));
             REQUIRE(leader);
-            if (all[leader->value - 1]->call("count", seconds(20))) break;
-            std::this_thread::sleep_for(std::chrono::milliseconds(100));
-            if (one->read(count, seconds(20)).value_or(0) == turn) break;
-        }
+            return all[leader->value - 1]->call("count", seconds(20));
+        }));
         CHECK(one->read(count, seconds(20)).value_or(0) == turn);
         CHECK(two->read(count, seconds(20)).value_or(0) == turn);
         CHECK(three->read(count, seconds(20)).value_or(0) == turn);

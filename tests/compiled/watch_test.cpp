@@ -151,7 +151,9 @@ TEST_CASE("a watch is told which entries a snapshot install has skipped") {
     const index_t missed =
         one.read_local([&](const words&) { return one.status().last; }, timeout).value();
     REQUIRE(eventually([&] {
-        return one.execute("", timeout) && one.snapshot(timeout) && one.status().first > missed;
+        REQUIRE(one.execute("", timeout));
+        REQUIRE(one.snapshot(timeout));
+        return one.status().first > missed;
     }));
 
     collected<std::string> skipped;
@@ -290,7 +292,10 @@ TEST_CASE("timers and new fields start only after the last member is upgraded") 
     }
     {
         auto two = open<leases>(nodes.options(2)).value();
-        REQUIRE(eventually([&] { return bool(one.raise_level(timeout)); }));
+        // The leader rejects the request as invalid until it has noticed that node 2 restarted.
+        REQUIRE(testing_support::retry_on(
+            {errc::invalid_change, errc::busy, errc::change_in_progress, errc::not_leader},
+            [&] { return one.raise_level(timeout); }));
         CHECK(one.execute(grant{"noted", hour, "note"}, timeout));
         CHECK(eventually([&] { return expired() == 2; }));
     }

@@ -143,8 +143,7 @@ TEST_CASE("typed commands, timers, watches, reads and installs work on apply thr
     second_client.get();
     REQUIRE(eventually([&] { return watched == 40; }));
     for (auto& each : group)
-        REQUIRE(eventually(
-            [&] { return each.second.snapshot(hang_timeout).why().code != errc::busy; }));
+        must(retry_on({errc::busy}, [&] { return each.second.snapshot(hang_timeout); }));
 
     watching.cancel();
     watched = 0;
@@ -178,14 +177,15 @@ TEST_CASE("groups apply in parallel, and a group is removed only after its step 
     must(host.remove(1, hang_timeout));
 }
 
-TEST_CASE("one apply of 2.5 seconds causes no election in the 59 other groups of its hosts") {
+// host_scenarios_test.cpp checks in virtual time that no term changes meanwhile.
+TEST_CASE("a blocked apply does not stop the 59 other groups of its hosts") {
     barrier gate;
     hosts site(3);
     site.common.node = hosting::node_defaults();
     site.common.node.apply_off_loop = true;
     site.common.node.close_timeout = {};
     site.common.spread_leaders = false;
-    site.disk.sync = wal_sync::none_unsafe;  // A slow disk would move leaders too.
+    site.disk.sync = wal_sync::none_unsafe;
     site.start_all();
     std::vector<replicas<slow_words>> groups(60);
     for (u64 index = 0; index < groups.size(); ++index) {
@@ -193,31 +193,13 @@ TEST_CASE("one apply of 2.5 seconds causes no election in the 59 other groups of
         for (u64 id = 1; id <= 3; ++id)
             groups[index].put(id, site[id].open(options, slow_words{{}, &gate}));
     }
-    const auto terms_after_writes = [&] {
-        std::vector<term_t> terms;
-        for (auto& group : std::span(groups).subspan(1)) {
-            group.add("word");
-            terms.push_back(
-                std::max({group[1].status().term, group[2].status().term, group[3].status().term}));
-        }
-        return terms;
-    };
-    std::vector<term_t> before = terms_after_writes();
     groups[0].on_leader([&](auto& leader) -> result<void> {
         leader.execute("slow", hang_timeout, &ignore_reply);
         return gate.arrived > 0 ? error{} : error{errc::busy};
     });
     REQUIRE(gate.holds(3));
 
-    // An overloaded test host can cause an election too, so a later period of the same `apply` also
-    // counts. The simulation in host_scenarios_test.cpp allows no election at all.
-    bool kept_leaders = false;
-    for (int period = 0; period < 3 && !kept_leaders; ++period) {
-        sleep_until(monotonic_now() + milliseconds(2500));
-        const std::vector<term_t> after = terms_after_writes();
-        kept_leaders = std::exchange(before, after) == after;
-    }
-    CHECK(kept_leaders);
+    for (auto& group : std::span(groups).subspan(1)) group.add("word");
     CHECK_FALSE(gate.has_expired);
     gate.is_open = true;
     for (u64 id = 1; id <= 3; ++id) site[id].stop();  // Stops the groups in parallel.

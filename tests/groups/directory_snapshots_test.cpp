@@ -70,7 +70,8 @@ struct table_cluster {
         return eventually([&] {
             const auto all = nodes[id].read_local(
                 [](const Machine& state) { return state.contents(); }, hang_timeout);
-            return all && all->starts_with(first) && all->ends_with(last);
+            return succeeded(all.why(), {errc::not_started, errc::restore_failed}) &&
+                   all->starts_with(first) && all->ends_with(last);
         });
     }
     // Stops member 3, adds `table`, and compacts the logs of the others.

@@ -155,8 +155,8 @@ TEST_CASE("a wiped host that founded a group alone stops when it meets the real 
     group.put(1, site.start(1).open<words>(group_options(1).members({1})));
     CHECK(eventually([&] { return group[1].status().phase == node_phase::stopped; }));
     CHECK(group[1].status().stop_cause.code == errc::foreign);
-    CHECK(eventually(
-        [&] { return site[1].open<words>(group_options(1)).why().code == errc::foreign; }));
+    const auto reopen = [&] { return site[1].open<words>(group_options(1)); };
+    CHECK(retry_on({errc::busy}, reopen).why().code == errc::foreign);
 }
 
 TEST_CASE("a wiped host learns which groups want it, and their leaders take it back") {
@@ -185,8 +185,8 @@ TEST_CASE("a wiped host learns which groups want it, and their leaders take it b
         replicas<>& group = each.second;
         CHECK(group.applies(3, "kept"));
         CHECK(eventually([&] {
-            const result<configuration> members = group[3].members(hang_timeout);
-            return members && members->votes({3}) && !members->joint && group[3].status().joined;
+            const configuration members = must(group[3].members(hang_timeout));
+            return members.votes({3}) && !members.joint && group[3].status().joined;
         }));
     }
     const std::string text = log.text();

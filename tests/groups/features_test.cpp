@@ -81,7 +81,8 @@ TEST_CASE("every member executes typed commands exactly once, reads, and sees ti
         result<i64> reply = i64{0};
         CHECK(eventually([&] {
             reply = each.second.execute_once(key, deposit{100}, hang_timeout);
-            return reply.why().code != errc::busy && reply.why().code != errc::outcome_unknown;
+            const error why = reply.why();
+            return (why.code == errc::outcome_unknown ? errc(why.detail) : why.code) != errc::busy;
         }));
         CHECK(must(reply) == 115);
     }
@@ -98,7 +99,8 @@ TEST_CASE("the groups of a host forward more large commands at once than a conne
         for (auto& each : group) {
             // The first request makes the group enable request ids.
             REQUIRE(eventually([&] {
-                return each.second.execute("", hang_timeout) && each.second.status().keyed;
+                return succeeded(each.second.execute("", hang_timeout).why(), election_errors) &&
+                       each.second.status().keyed;
             }));
         }
     }
@@ -142,7 +144,7 @@ TEST_CASE("a witness lets a hosted group survive the loss of one full member") {
     REQUIRE(full.applies(2, "first"));
     site.stop(1);
     full.add("second");
-    CHECK(eventually([&] { return bool(witness.snapshot(hang_timeout)); }));
+    must(retry_on({errc::busy}, [&] { return witness.snapshot(hang_timeout); }));
     CHECK(witness.status().snapshot_bytes == 0);
 }
 

@@ -129,7 +129,7 @@ TEST_CASE("a group that cannot compact rejects commands alone, and does not blam
     must(healthy.execute(large, hang_timeout));
 
     all.blocker.open();
-    CHECK(eventually([&] { return bool(stalled.execute(large, hang_timeout)); }));
+    must(retry_on({errc::busy}, [&] { return stalled.execute(large, hang_timeout); }));
     CHECK(eventually([&] { return all.site.metric(1, "host_unhealthy_groups") == 0; }));
 }
 

@@ -244,7 +244,7 @@ TEST_CASE("a callback may destroy another group's handle, but may not open or re
     };
     CHECK(must(caller[1].read_local(on_loop, hang_timeout)) ==
           std::pair(errc::invalid_option, errc::invalid_option));
-    CHECK(eventually([&] { return bool(host.remove(2, hang_timeout)); }));
+    must(retry_on({errc::busy}, [&] { return host.remove(2, hang_timeout); }));
 }
 
 TEST_CASE("threads open, use, close and remove groups while the host stops") {

@@ -60,11 +60,13 @@ TEST_CASE("a lookup returns every address with its port, or an error that names 
 
 TEST_CASE("the system resolver is used by default") {
     resolver names;
-    REQUIRE(names.ask(1, "name.invalid:7001"));
+    // Only getaddrinfo() accepts this short form of an address, and it needs no name server for it.
+    REQUIRE_FALSE(parse_address("127.1:7001"));
+    REQUIRE(names.ask(1, "127.1:7001"));
     const auto got = wait_for_answers(names);
     REQUIRE(got.size() == 1);
-    CHECK(got[0]->found.empty());
-    CHECK(got[0]->why.code == errc::not_found);
+    REQUIRE(got[0]->found.size() == 1);
+    CHECK(text_of(got[0]->found[0]) == "127.0.0.1:7001");
 }
 
 TEST_CASE("a slow lookup blocks neither ask() nor destruction, and pending lookups are limited") {

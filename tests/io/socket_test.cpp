@@ -64,7 +64,8 @@ TEST_CASE("what is no address is refused with a reason") {
         CHECK(parse_address(bad).why().code == errc::invalid_option);
     }
     CHECK(parse_address("no.such.host:1").why().code == errc::not_found);
-    CHECK(resolve_address("name.invalid:1").why().code == errc::not_found);
+    // DNS cannot encode an empty label, so the resolver fails without sending a query.
+    CHECK(resolve_address("name..invalid:1").why().code == errc::not_found);
     CHECK(resolve_address("name.invalid").why().code == errc::invalid_option);
 }
 

@@ -6,6 +6,7 @@
 #include <node/support/cluster.hpp>
 
 #include <raftkit/policy/compaction/combine.hpp>
+#include <support/retrying.hpp>
 
 using namespace node_tests;
 
@@ -130,7 +131,8 @@ TEST_CASE("a full log has the state saved, lets go what that covers, and takes e
     c.at(1).disk.entries_max = 100;
     for (u32 i = 0; i < 1000; ++i) {
         CAPTURE(i);
-        REQUIRE(c.run_until([&] { return c.set(i % 10, i).code == errc::ok; }));
+        REQUIRE(c.run_until(
+            [&] { return testing_support::succeeded(c.set(i % 10, i), {errc::busy}); }));
     }
     CHECK(c.status(1).snapshots_saved >= 9);
     CHECK(c.status(1).snapshots_saved <= 11);
@@ -150,7 +152,7 @@ TEST_CASE("a full log goes on without what an older snapshot would need, if noth
     c.node(1).snapshot_now(late);
     REQUIRE(c.run_until([&] { return late.done(); }));
     c.at(1).disk.entries_max = 40;
-    CHECK(c.run_until([&] { return c.set(1, 2).code == errc::ok; }));
+    CHECK(c.run_until([&] { return testing_support::succeeded(c.set(1, 2), {errc::busy}); }));
     CHECK(c.status(1).snapshots_saved == 2);
 }
 

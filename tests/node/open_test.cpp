@@ -234,7 +234,9 @@ TEST_CASE("two machines and a witness serve on when one of the machines is gone"
             for (auto* here : {&*one, &*other}) {
                 const auto reply = here->call(word, seconds(20));
                 if (reply) all = *reply;
-                if (reply) return true;
+                if (succeeded(reply.why(),
+                              {errc::not_leader, errc::leader_changed, errc::busy, errc::stopped}))
+                    return true;
             }
             return false;
         }));
@@ -364,7 +366,9 @@ TEST_CASE("a node joins, is promoted, leads, and the first one leaves") {
     CHECK(loop_cluster::eventually([&] {  // busy until it has caught up
         next = *one->members(seconds(20));
         next.members[1].role = member_role::voter;
-        return bool(one->change_members(next, seconds(20)));
+        // The leader outdates `next` when it records the learner's data directory.
+        return succeeded(one->change_members(next, seconds(20)).why(),
+                         {errc::busy, errc::change_in_progress, errc::invalid_change});
     }));
     CHECK(one->change_members(next, seconds(20)).why().code == errc::invalid_change);  // outdated
     REQUIRE(one->transfer({2}, seconds(20)));

@@ -10,16 +10,21 @@
 #include <set>
 #include <string>
 
+#include <raftkit/core/configuration_change.hpp>
 #include <raftkit/groups.hpp>
 
 #include <support/reserved_port.hpp>
+#include <support/retrying.hpp>
 #include <support/waiting.hpp>
 
 namespace group_tests {
 
 using namespace raftkit;
+using testing_support::election_errors;
 using testing_support::eventually;
 using testing_support::hang_timeout;
+using testing_support::retry_on;
+using testing_support::succeeded;
 
 /// A set of words. Its commands are idempotent, so a test may repeat them after an election.
 struct words {
@@ -50,6 +55,23 @@ inline void check_error(error why, errc expected, std::string_view text) {
     CHECK_MESSAGE(message.find(text) != std::string::npos, message);
 }
 
+/// Returns whether an election or a stalled host can make a leader fail a call with `why`.
+inline bool is_caused_by_election(error why) {
+    const auto cause = static_cast<errc>(why.detail);
+    switch (why.code) {
+        case errc::not_leader:
+        case errc::leader_changed:
+        case errc::reply_lost:
+        case errc::change_in_progress:
+        case errc::busy: return true;
+        case errc::outcome_unknown:
+            return cause == errc::not_leader || cause == errc::compacted ||
+                   cause == errc::not_member || cause == errc::invalid_change;
+        case errc::invalid_change: return why.where == std::string_view(core::no_majority_answers);
+        default: return false;
+    }
+}
+
 /// The replicas of one group, by the id of their host.
 template <class Machine = words>
 struct replicas : std::map<u64, replicated<Machine>> {
@@ -58,19 +80,20 @@ struct replicas : std::map<u64, replicated<Machine>> {
         this->insert_or_assign(host, must(std::move(opened)));
     }
 
-    /// Repeats `call(replica)` on the replica that leads, until it succeeds.
+    /// Calls `call(replica)` on the replica that leads. The call must be idempotent, because it is repeated after an election.
     template <class Call>
     void on_leader(Call call) {
         error last;
-        const bool succeeded = eventually([&] {
+        const bool is_done = eventually([&] {
             for (auto& [host, replica] : *this) {
                 if (replica.status().role != role_kind::leader) continue;
                 last = call(replica).why();
                 if (!last) return true;
+                REQUIRE_MESSAGE(is_caused_by_election(last), to_string(last));
             }
             return false;
         });
-        REQUIRE_MESSAGE(succeeded, to_string(last));
+        REQUIRE_MESSAGE(is_done, to_string(last));
     }
     void add(const std::string& word) {
         on_leader([&](auto& leader) { return leader.execute(word, hang_timeout); });
@@ -80,7 +103,7 @@ struct replicas : std::map<u64, replicated<Machine>> {
         const auto contains = [&](const words& state) { return state.contains(word); };
         return eventually([&] {
             const result<bool> found = this->at(host).read_local(contains, hang_timeout);
-            return found && *found;
+            return succeeded(found.why(), {errc::not_started}) && *found;
         });
     }
     u64 cluster() const { return this->begin()->second.status().cluster; }

@@ -21,13 +21,18 @@
 #include <raftkit/transport/tcp_transport.hpp>
 
 #include <support/reserved_port.hpp>
+#include <support/retrying.hpp>
 #include <support/waiting.hpp>
 
 namespace node_tests {
 
 using namespace raftkit;
+using testing_support::change_errors;
+using testing_support::election_errors;
 using testing_support::expiring_timeout;
 using testing_support::hang_timeout;
+using testing_support::retry_on;
+using testing_support::succeeded;
 
 struct directory {
     directory() {
@@ -168,7 +173,7 @@ public:
             wish.command = bytes;
             node(leader()).propose(wish);
             how = wish.wait();
-            return outcome_of(how.code) != outcome::not_done;
+            return std::ranges::find(election_errors, how.code) == election_errors.end();
         });
         return how;
     }
