@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/errors/adapters.hpp>
+#include <raftkit/base/detail/errors/admin.hpp>
 #include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/base/detail/errors/core.hpp>
 #include <raftkit/base/detail/errors/hosts.hpp>
@@ -37,11 +38,11 @@ namespace detail {
 class error_lookup {
 public:
     [[gnu::cold]] explicit error_lookup(const error& why) noexcept {
-        search_all(why, checkpoint_errors, core_errors, host_errors, io_errors, key_file_errors,
-                   membership_errors, node_errors, option_errors, remote_errors, request_errors,
-                   rocksdb_errors, router_errors, s3_errors, serialization_errors, service_errors,
-                   shared_log_errors, snapshot_errors, storage_errors, store_errors, tls_errors,
-                   transport_errors);
+        search_all(why, admin_errors, checkpoint_errors, core_errors, host_errors, io_errors,
+                   key_file_errors, membership_errors, node_errors, option_errors, remote_errors,
+                   request_errors, rocksdb_errors, router_errors, s3_errors, serialization_errors,
+                   service_errors, shared_log_errors, snapshot_errors, storage_errors, store_errors,
+                   tls_errors, transport_errors);
     }
 
     phrase message;

@@ -1,0 +1,161 @@
+#pragma once
+// The admin requests that a node executes. Each handler starts on the event loop and uses the same
+// calls as the node's handle, so the node applies all of its usual checks.
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include <raftkit/core/configuration_change.hpp>
+#include <raftkit/node/detail/requests/confirmed_transfer.hpp>
+#include <raftkit/remote/detail/admin/snapshots.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+inline void describe_replica(const node_status& now, const configuration* members,
+                             std::string& body) {
+    admin_record group("group");
+    group.set("id", now.group).set("cluster", now.cluster).set("history", now.history);
+    group.set("role", name_of(now.role))
+        .set("term", now.term.value)
+        .set("leader", now.leader.value);
+    group.set("last", now.last.value).set("commit", now.commit.value);
+    group.set("applied", now.applied.value).set("snapshot", now.snapshot.value);
+    group.set("snapshot_progress", now.snapshot_work.bytes);
+    group.set("level", now.level).set("commands", now.commands);
+    group.set("readiness", name_of(now.readiness)).set("health", name_of(now.health));
+    if (members == nullptr) return void(body += group.encode());
+    group.set("configuration", members->index.value);
+    body += group.set("changing", u64{members->joint || members->index > now.commit}).encode();
+    for (const member& each : members->members) {
+        constexpr const char* modes[] = {"probing", "replicating", "snapshotting"};
+        admin_record line("member");
+        line.set("id", each.id.value).set("address", each.address);
+        line.set("voter", u64{each.role == member_role::voter});
+        if (each.id == now.self) line.set("responsive", 1).set("match", now.stable.value);
+        for (const core::peer_status& peer : std::span(now.peers, now.peer_count)) {
+            if (peer.id != each.id) continue;
+            line.set("match", peer.match.value).set("lag", peer.lag);
+            line.set("responsive", u64{peer.reachable && peer.active});
+            line.set("wiped", u64{peer.directory_changed})
+                .set("mode", modes[static_cast<u8>(peer.mode)]);
+        }
+        body += line.encode();
+    }
+    for (const member& each : members->away)
+        body += admin_record("pending").set("id", each.id.value).encode();
+}
+
+inline void report_status(host_base& node, const admin_request& request) {
+    const node_status now = node.status();
+    std::string body = admin_record("node").set("id", now.self.value).encode();
+    describe_replica(now, node.members(), body);
+    request.succeed(body);
+}
+
+// Runs a call that changes the configuration, and replies with the resulting role or feature level.
+template <class Call, class... Arguments>
+void change_configuration(host_base& node, const admin_request& request,
+                          const Arguments&... arguments) {
+    auto reply = [request](const result<configuration>& now) {
+        if (!now) return request.fail(errc::outcome_unknown, text_of_error(now.why()));
+        const node_id id{request.fields.number("id")};
+        admin_record body("configuration");
+        body.set("role", now->find(id) == nullptr ? "none" : now->votes(id) ? "voter" : "learner");
+        request.succeed(body.set("level", now->level).set("commands", now->commands).encode());
+    };
+    auto done = [&node, request, reply](const result<void>& changed) mutable {
+        // A node that has removed itself may stop before it could read its configuration.
+        if (changed && request.fields.name == "remove")
+            return request.succeed("configuration role=none\n");
+        if (changed) return run_with_callback<members_call>(node, request.timeout, reply);
+        if (std::string_view(changed.why().where) != core::no_majority_answers)
+            return request.fail(changed.why());
+        request.fail(errc::invalid_change,
+                     "the change would leave no quorum: " + std::to_string(changed.why().detail) +
+                         " more of the remaining voters must respond. raftctl members shows the "
+                         "unresponsive ones; restart or remove one of those first");
+    };
+    run_with_callback<Call>(node, request.timeout, done, arguments...);
+}
+
+template <member_edit Edit>
+void edit_one_member(host_base& node, const admin_request& request) {
+    change_configuration<edit_member_call>(
+        node, request, Edit, node_id{request.fields.number("id")}, request.fields.text("address"));
+}
+
+inline void replace_one_member(host_base& node, const admin_request& request) {
+    const std::string address = request.fields.text("address");
+    if (!node.has_custom_transport && (!may_be_address(address) || address.ends_with(":0")))
+        return request.fail(
+            about({errc::invalid_change, 0, membership_errors.bad_address}, address));
+    change_configuration<replace_member_call>(node, request, node_id{request.fields.number("old")},
+                                              node_id{request.fields.number("id")}, address);
+}
+
+// The request names the level, so that an operator cannot lock out older versions by accident.
+inline void raise_feature_level(host_base& node, const admin_request& request) {
+    const u64 wanted = request.fields.number("level");
+    if (wanted == core::level_newest)
+        return change_configuration<basic_call<operation>>(node, request,
+                                                           operation::kind::raise_level);
+    if (wanted == node.status().level)
+        return change_configuration<basic_call<operation>>(node, request, operation::kind::read);
+    request.fail(errc::invalid_change,
+                 "the feature level cannot be lowered, and this node can "
+                 "raise it only to " +
+                     std::to_string(core::level_newest));
+}
+
+inline void transfer_to_member(host_base& node, const admin_request& request) {
+    const node_id target{request.fields.number("id")};
+    const node_status now = node.status();
+    for (const core::peer_status& peer : std::span(now.peers, now.peer_count)) {
+        // The attempt would block writes for an election timeout.
+        if (peer.id == target && !peer.reachable)
+            return request.fail(errc::busy, "node " + std::to_string(target.value) +
+                                                " is not connected to the leader. Start it first");
+    }
+    auto& transfer = one_shot<leadership_transfer>(
+        monotonic_now() + request.timeout, [&node, request, target](operation&, error why) {
+            if (why) return request.fail(why);
+            request.succeed(std::to_string((target ? target : node.status().leader).value));
+        });
+    transfer.to = target;
+    // If this node is the target, a read confirms that it still leads.
+    target == now.self ? node.submit(transfer, operation::kind::read)
+                       : transfer_and_confirm(node, transfer);
+}
+
+inline void save_snapshot(host_base& node, const admin_request& request) {
+    auto done = [request](const result<snapshot_id>& saved) {
+        if (!saved) return request.fail(saved.why().code, snapshot_failure_text(saved.why()));
+        request.succeed(std::to_string(saved->at.index.value));
+    };
+    run_with_callback<snapshot_call>(node, request.timeout, done);
+}
+
+using admin_handler = void (*)(host_base&, const admin_request&);
+
+// Returns the handler of a request, or null if the request is unknown or has an invalid field.
+inline admin_handler find_admin_handler(const admin_record& fields) {
+    for (const char* key : {"group", "timeout", "id", "old", "level", "stale"}) {
+        if (!admin_record::to_number(fields.text(key, "0"))) return nullptr;
+    }
+    if (fields.name == "status") return &report_status;
+    if (fields.name == "transfer") return &transfer_to_member;
+    if (fields.name == "raise") return &raise_feature_level;
+    if (fields.name == "save") return &save_snapshot;
+    if (fields.name == "open") return &open_for_backup;
+    if (fields.name == "snapshot") return &open_for_export;
+    if (fields.number("id") == 0) return nullptr;
+    if (fields.name == "add") return &edit_one_member<member_edit::add>;
+    if (fields.name == "promote") return &edit_one_member<member_edit::promote>;
+    if (fields.name == "remove") return &edit_one_member<member_edit::remove>;
+    return fields.name == "replace" && fields.number("old") != 0 ? &replace_one_member : nullptr;
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,200 @@
+// serve_admin() with the handles of open() and open_host(). tests/e2e/raftctl.py covers the commands.
+
+#include <raftkit/remote/admin.hpp>
+
+#include <raftkit/remote/admin_client.hpp>
+
+#include <groups/support/hosts.hpp>
+#include <support/table_files.hpp>
+
+namespace {
+
+using namespace group_tests;
+using remote::admin_client;
+using remote::serve_admin;
+using request = remote::admin_protocol::record;
+
+template <class Machine = words>
+replicated<Machine> open_alone(hosts& places, u64 id, Machine state = {},
+                               const std::string& backup = {}) {
+    places.use_long_election_timeouts();
+    open_options options;
+    options.node = places.common.node;
+    options.self(id).data_in(places.directory(id)).member(id, places.address(id));
+    options.storage = &places.disk;
+    options.log = false;
+    options.begin_with = backup;
+    return must(open<Machine>(options, std::move(state)));
+}
+
+struct served_node {
+    served_node() { must(node->execute("first", hang_timeout)); }
+    remote::admin_reply call(std::string_view line) {
+        return client.call(request::parse(line).value(), hang_timeout);
+    }
+    bool has_socket() const {
+        return std::filesystem::is_socket(places.directory(1) + "/node.sock");
+    }
+
+    hosts places{2};
+    std::optional<replicated<words>> node = open_alone(places, 1);
+    std::optional<remote::admin_server> server = must(serve_admin(*node));
+    admin_client client{places.directory(1)};
+};
+
+bool mentions(const remote::admin_reply& reply, std::string_view text) {
+    return reply.text.find(text) != std::string::npos;
+}
+
+// Stands in for a node, so that a test decides when and how each request completes.
+struct scripted_node {
+    node_status status() const { return now; }
+    void submit(operation& next, operation::kind) { pending = &next; }
+    void complete(errc code) {
+        operation& done = *std::exchange(pending, nullptr);
+        done.finish(done, {code}, {});
+    }
+    node_status now;
+    operation* pending = nullptr;
+};
+
+}  // namespace
+
+TEST_CASE("malformed admin lines are rejected") {
+    for (const char* line : {"", " a", "a ", "A", "a b", "a =1", "a b=1 b=2", "a  b=1", "a b=%",
+                             "a b=%4", "a b=%zz", "a b=%-1", "a b=\t", "a b=1\r"})
+        CHECK_MESSAGE(!request::parse(line), line);
+    CHECK(request::parse(std::string(remote::admin_protocol::line_bytes_max - 1, 'a')));
+    CHECK_FALSE(request::parse(std::string(remote::admin_protocol::line_bytes_max, 'a')));
+    CHECK(request::parse("a b=x%20y=")->text("b") == "x y=");
+}
+
+TEST_CASE("an admin request with an invalid number is rejected instead of using a default") {
+    served_node served;
+    for (const char* line : {"transfer id=two", "remove", "remove id=18446744073709551617",
+                             "save group=-1", "replace id=2", "read bytes=1", "shutdown"})
+        CHECK_MESSAGE(mentions(served.call(line), "unknown request"), line);
+    CHECK(served.call("save group=9").code == errc::not_found);
+    CHECK(served.call("replace old=1 id=2 address=nowhere").code == errc::invalid_change);
+    CHECK(served.call("remove id=1").code == errc::invalid_change);
+    CHECK(served.call("save").code == errc::ok);
+}
+
+TEST_CASE("an open snapshot is readable only within its sections, and only while its node exists") {
+    served_node served;
+    REQUIRE(served.call("open").code == errc::ok);
+    CHECK(served.call("read section=0 offset=0 bytes=99999999999").text == "\nfirst\n");
+    for (const char* line : {"read section=4294967296 bytes=1", "read offset=7 bytes=1", "read"})
+        CHECK_MESSAGE(served.call(line).code == errc::invalid_option, line);
+    served.node.reset();
+    CHECK(served.call("read bytes=1").code == errc::stopped);
+    CHECK(served.call("status").code == errc::stopped);
+}
+
+TEST_CASE("the admin server or its node can be destroyed while a request waits") {
+    served_node served;
+    REQUIRE(mentions(served.call("add id=2 address=" + served.places.address(2)), "role=learner"));
+    const auto promote_while = [&](auto& destroyed) {
+        return served.client.call(request("promote").set("id", 2), hang_timeout,
+                                  [&] { return destroyed.reset(), true; });
+    };
+    SUBCASE("the server") {
+        CHECK(promote_while(served.server).code == errc::outcome_unknown);
+        CHECK_FALSE(served.has_socket());
+        CHECK_FALSE(served.call("status").reached);
+    }
+    SUBCASE("the node") { CHECK(promote_while(served.node).code == errc::stopped); }
+}
+
+TEST_CASE("the admin server of a stopped node leaves the socket of the next node alone") {
+    served_node served;
+    served.node->stop();
+    CHECK(serve_admin(*served.node).why().code == errc::stopped);
+    served.node.reset();
+    served.node = open_alone(served.places, 1);
+    const auto next = must(serve_admin(*served.node));
+    served.server.reset();
+    CHECK(served.call("status").code == errc::ok);
+}
+
+TEST_CASE("an admin port without TLS is rejected") {
+    served_node served;
+    check_error(serve_admin(*served.node, {.listen = "127.0.0.1:0"}).why(), errc::invalid_option,
+                "needs TLS");
+    CHECK(served.has_socket());
+}
+
+TEST_CASE("a host's admin server follows groups that open and close, and outlives the host") {
+    hosts places(1);
+    places.use_long_election_timeouts();
+    const auto server = must(serve_admin(places.start(1)));
+    admin_client client(places.directory(1));
+    const auto call = [&](const char* line) {
+        return client.call(request::parse(line).value(), hang_timeout);
+    };
+    CHECK(mentions(call("save group=7"), "group 7 is not open"));
+    {
+        auto group = must(places[1].open<words>(group_options(7).members({1})));
+        must(group.execute("first", hang_timeout));
+        CHECK(mentions(call("status"), "role=leader"));
+        CHECK_FALSE(mentions(call("status group=8"), "group id="));
+        CHECK(call("open group=7").code == errc::ok);
+    }
+    CHECK(call("read bytes=1").code == errc::stopped);
+    CHECK(mentions(call("status"), "readiness=closed"));
+    places.stop(1);
+    CHECK(call("status").code == errc::stopped);
+}
+
+TEST_CASE("an operator's transfer succeeds only once its target leads") {
+    scripted_node node;
+    node.now.self = node.now.leader = {1};
+    std::optional<error> outcome;
+    auto& transfer =
+        detail::one_shot<leadership_transfer>(never, [&](operation&, error why) { outcome = why; });
+    transfer.to = {2};
+    detail::transfer_and_confirm(node, transfer);
+    node.complete(errc::ok);  // The status still shows the old term.
+    node.now.term = {1};
+    node.now.leader = {};
+    node.complete(errc::timed_out);
+    REQUIRE_FALSE(outcome);
+
+    errc expected = errc::ok;
+    SUBCASE("the target wins") { node.now.leader = {2}; }
+    SUBCASE("another voter wins") {
+        node.now.leader = {3};
+        expected = errc::invalid_change;
+    }
+    SUBCASE("no voter wins in time") {
+        transfer.deadline = {};
+        expected = errc::outcome_unknown;
+    }
+    node.complete(errc::timed_out);
+    CHECK(outcome.value().code == expected);
+}
+
+#if defined(RAFTKIT_RAFTCTL)
+TEST_CASE("raftctl's backup of a directory snapshot restores after the node's files are gone") {
+    using tables = testing_support::table_files<posix_files>;
+    hosts places(2);
+    const std::string state = places.directory(1) + "-state",
+                      backup = places.directory(1) + "-backup";
+    const std::string large(300'000, 'a');
+    {
+        auto node = open_alone(places, 1, tables(state));
+        const auto server = must(serve_admin(node));
+        must(node.execute(large, hang_timeout));
+        must(node.snapshot(hang_timeout));
+        must(node.execute("last", hang_timeout));
+        const std::string command =
+            "'" RAFTKIT_RAFTCTL "' -e '" + places.directory(1) + "' backup '" + backup + "'";
+        REQUIRE(std::system(command.c_str()) == 0);
+    }
+    std::filesystem::remove_all(state);
+    std::filesystem::remove_all(places.directory(1));
+    auto restored = open_alone(places, 2, tables(places.directory(2) + "-state"), backup);
+    CHECK(must(restored.read([&](const tables& now) { return now.contents() == large + "last"; },
+                             hang_timeout)));
+}
+#endif
