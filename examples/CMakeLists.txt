@@ -49,11 +49,9 @@ target_link_libraries(shards PRIVATE raftkit::compiled_groups)
 include(serving/options.cmake)
 add_library(serving OBJECT ${serving_options_sources})
 foreach(part IN ITEMS exit_messages clients/client_address clients/client_limit
-        http/http_builtin_parser http/http_head http/http_reader http/http_response http/lingering_sockets
         security/channel security/client_auth security/new_user security/password_checker
         security/periodic_yield security/protection security/users
-        snapshot_socket/data_socket snapshot_socket/snapshot_port
-        status/metrics_port status/overview status/overview_json status/overview_page)
+        snapshot_socket/data_socket snapshot_socket/snapshot_port)
     target_sources(serving PRIVATE serving/${part}.cpp)
 endforeach()
 target_link_libraries(serving PUBLIC raftkit::raftkit crypt)

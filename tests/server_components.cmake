@@ -14,10 +14,9 @@ endfunction()
 raftkit_example_library(raftkit_server_components
     kvd/commands kvd/data_commands kvd/database kvd/expiry_commands kvd/help kvd/keyspace kvd/once_args
     kvd/options kvd/resp kvd/slot_map kvd/snapshot_format load/options
-    serving/clients/client_address serving/status/overview serving/status/overview_json serving/status/overview_page
+    serving/clients/client_address
     serving/security/client_auth serving/security/password_checker serving/security/periodic_yield
-    serving/security/users
-    serving/http/http_builtin_parser serving/http/http_head serving/http/http_reader serving/http/http_response)
+    serving/security/users)
 include("${PROJECT_SOURCE_DIR}/examples/serving/options.cmake")
 target_sources(raftkit_server_components PRIVATE ${serving_options_sources}
     "${CMAKE_CURRENT_LIST_DIR}/kvd/no_session.cpp")

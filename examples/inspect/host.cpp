@@ -9,11 +9,11 @@
 #include <memory>
 
 #include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/remote/text.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 #include <raftkit/storage/wal/wal.hpp>
-#include <serving/status/size_text.hpp>
 
 #include "host_log.hpp"
 #include "log_state.hpp"
@@ -111,7 +111,7 @@ error summarize_host(const request& req) {
     }
     std::printf("groups     %zu stored, %zu removed. Run inspect list for one line per group\n",
                 groups.size(), log->removed_groups().size());
-    std::printf("log        %s of live entries\n", serving::size_text(bytes).c_str());
+    std::printf("log        %s of live entries\n", raftkit::remote::size_text(bytes).c_str());
     if (!has_complained())
         std::printf(
             "damage     none in the log. Run inspect verify to check the snapshots as well\n");

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include <serving/status/size_text.hpp>
+#include <raftkit/remote/text.hpp>
 
 #include "log_state.hpp"
 
@@ -45,7 +45,7 @@ void print_log(posix_files& files, const std::string& directory, const path_list
             ? "no entries after index " + number(log.base.at.index.value)
             : "entries " + number(first.value) + " to " + number(last.value) + ", terms " +
                   number(core::term_at(log, first).value) + " to " + number(log.last.term.value);
-    print_field("log", entries + "; " + serving::size_text(bytes) + " in " +
+    print_field("log", entries + "; " + raftkit::remote::size_text(bytes) + " in " +
                            count_with_noun(count, "file"));
     if (!log.hard.term) return;  // the node never had a term, or lost it along with its log
     print_field("votes",
@@ -69,7 +69,7 @@ void print_snapshots(posix_files& files, const std::string& directory) {
         const auto key = key_id_of(manifest);
         print_field("snapshot", "index " + number(manifest.meta.id.at.index.value) + ", term " +
                                     number(manifest.meta.id.at.term.value) + ", " +
-                                    serving::size_text(manifest.meta.bytes) + ", saved " +
+                                    raftkit::remote::size_text(manifest.meta.bytes) + ", saved " +
                                     time_of(manifest.created_at_unix_ms) +
                                     (key ? ", encrypted with key " + number(*key) : ""));
     }

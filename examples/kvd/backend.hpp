@@ -8,9 +8,9 @@
 #include <vector>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/remote/monitoring/overview.hpp>
+#include <raftkit/remote/monitoring/readiness.hpp>
 #include <serving/security/channel.hpp>
-#include <serving/status/overview.hpp>
-#include <serving/status/readiness.hpp>
 
 #include "options.hpp"
 #include "raft_group.hpp"
@@ -21,6 +21,8 @@ class frontend;
 }  // namespace serving
 
 namespace kvd {
+
+namespace monitoring = raftkit::remote::monitoring;
 
 class server;
 class session;
@@ -42,8 +44,8 @@ public:
     virtual std::vector<raft_group*> groups() = 0;
 
     virtual std::string metrics() = 0;
-    virtual serving::readiness_report readiness() = 0;
-    virtual serving::overview overview(const serving::channel& asks) = 0;
+    virtual monitoring::readiness_report readiness() = 0;
+    virtual monitoring::overview overview(const serving::channel& asks) = 0;
     /// Returns the security status as pairs of name and value.
     virtual std::vector<std::pair<std::string, std::string>> protection() = 0;
     /// Returns the address at which the client `asks` can reach `member`, or "" if it is unknown.

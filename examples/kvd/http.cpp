@@ -2,8 +2,10 @@
 // page. A connection that has sent an HTTP request never returns to the Redis protocol, so a web
 // page cannot send commands in the body of a request.
 
-#include <serving/status/overview_page.hpp>
-#include <serving/status/status_endpoints.hpp>
+#include <raftkit/remote/monitoring/page.hpp>
+#include <raftkit/remote/monitoring/probes.hpp>
+
+#include <serving/status/wording.hpp>
 
 #include "session.hpp"
 
@@ -11,15 +13,13 @@ namespace kvd {
 
 namespace {
 
-namespace http = serving::http;
-
 http::response status_page_response(const server& host, const serving::channel& link,
                                     const http::message_head& request) {
-    const serving::rejection why = serving::check_browser_request(
-        request.sender, request.path() == serving::overview_path, host.values().allowed_hosts);
-    if (why.status != 0) return serving::rejection_response(why);
-    serving::web_response page = serving::overview_response(host.overview(link), request.path());
-    return {200, std::move(page.body), page.type, std::move(page.headers)};
+    const http::rejection why =
+        http::check_browser_request(request.sender, request.path() == monitoring::overview_path,
+                                    host.values().allowed_hosts, serving::allowed_hosts_flag);
+    if (why.status != 0) return http::rejection_response(why);
+    return monitoring::overview_response(host.overview(link), request.path());
 }
 
 http::response endpoint_response(session& client, const http::message_head& request) {
@@ -31,15 +31,16 @@ http::response endpoint_response(session& client, const http::message_head& requ
                     "port for Prometheus that needs no login\n",
                 .headers = "WWW-Authenticate: Basic realm=\"kvd\", charset=\"UTF-8\"\r\n"};
     }
-    const bool is_page = path == serving::overview_path || path == serving::overview_data_path;
+    const bool is_page =
+        path == monitoring::overview_path || path == monitoring::overview_data_path;
     if (!is_page && path != "/readyz" && path != "/metrics") {
         return {404,
                 "not found; the status page is at /overview, and the metrics are at /metrics\n"};
     }
-    if (!serving::is_get_or_head(request)) return serving::wrong_method_response(request);
+    if (!http::is_get_or_head(request)) return http::wrong_method_response(request);
     if (is_page) return status_page_response(client.host(), client.link(), request);
-    if (path == "/readyz") return serving::readiness_response(client.host().readiness());
-    return serving::metrics_response(client.host().metrics());
+    if (path == "/readyz") return monitoring::readiness_response(client.host().readiness());
+    return monitoring::metrics_response(client.host().metrics());
 }
 
 }  // namespace
@@ -50,7 +51,7 @@ bool session::switch_to_http() {
     const std::string_view text(input.data(), input.size());
     if (text.empty() || !http::starts_with_request_line(text, request_parser::inline_bytes_max))
         return false;
-    http_ = std::make_unique<http::reader>(http::make_builtin_parser());
+    http_ = std::make_unique<http::reader<>>(http::builtin_parser{}, serving::tls_port_advice);
     http_->append(text);
     raftkit::server_tools::wipe(input.data(), input.size());
     parser_ = request_parser(0);
@@ -59,10 +60,10 @@ bool session::switch_to_http() {
 
 // Handles the reader's next event. Returns false if more input is needed.
 bool session::take_http_event() {
-    const http::reader::event next = http_->next();
-    if (next == http::reader::event::error) {
-        send_http_response(serving::rejection_response(http_->error()));
-    } else if (next == http::reader::event::head) {
+    const http::event next = http_->next();
+    if (next == http::event::error) {
+        send_http_response(http::rejection_response(http_->error()));
+    } else if (next == http::event::head) {
         const auto respond = [this] {
             send_http_response(endpoint_response(*this, http_->head()));
         };
@@ -74,19 +75,18 @@ bool session::take_http_event() {
             who.log_in_with_header(http_->head().authorization.reveal(), after_password_check))
             respond();
     }
-    return next != http::reader::event::need_more;
+    return next != http::event::need_more;
 }
 
 void session::send_http_response(const http::response& content) {
     // An idle connection without a login would occupy one of the few slots for such connections.
-    const bool keep_alive =
-        serving::allows_next_request(http_->head()) && !who.is_unauthenticated();
+    const bool keep_alive = http::allows_next_request(http_->head()) && !who.is_unauthenticated();
     std::string text;
     http::append_response(text, http_->head(), content, keep_alive);
     answer().raw(text);
     finish_head();
     if (keep_alive) return;
-    if (!http_->is_idle()) link_.linger_bytes = serving::status_linger_bytes;
+    if (!http_->is_idle()) link_.linger_bytes = http::status_linger_bytes;
     close_after_replies();
 }
 

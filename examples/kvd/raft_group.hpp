@@ -9,13 +9,15 @@
 
 #include <raftkit/node/status.hpp>
 #include <raftkit/port/operation.hpp>
-#include <serving/status/cluster_view.hpp>
-#include <serving/status/snapshot_sends.hpp>
+#include <raftkit/remote/monitoring/cluster_view.hpp>
+#include <raftkit/remote/monitoring/snapshot_sends.hpp>
 
 #include "keyspace.hpp"
 #include "slot_map.hpp"
 
 namespace kvd {
+
+namespace monitoring = raftkit::remote::monitoring;
 
 class raft_group {
 public:
@@ -41,7 +43,7 @@ public:
     virtual raftkit::instant latest_until() const = 0;
     virtual raftkit::u64 once_sessions() const = 0;
     virtual raftkit::u64 once_bytes() const = 0;
-    virtual const serving::snapshot_sends& snapshot_sends() const = 0;
+    virtual const monitoring::snapshot_sends& snapshot_sends() const = 0;
 
     const keyspace& data() const { return *data_; }
     /// Executes a command that changes nothing on this replica, at the replicated time.
@@ -85,12 +87,12 @@ public:
     bool removed = false;
 
 protected:
-    raft_group(const keyspace& data, const serving::cluster_view& view)
+    raft_group(const keyspace& data, const monitoring::cluster_view& view)
         : data_(&data), view_(&view) {}
 
 private:
     const keyspace* data_;
-    const serving::cluster_view* view_;
+    const monitoring::cluster_view* view_;
     mutable bool has_agreed_ = false;  // An agreement is permanent, so has_agreed() caches it.
 };
 
@@ -100,7 +102,7 @@ class group_on_node final : public raft_group {
 public:
     explicit group_on_node(Node& node)
         : raft_group(node.machine(),
-                     std::get<serving::cluster_view>(node.policies().observer.observers)),
+                     std::get<monitoring::cluster_view>(node.policies().observer.observers)),
           node_(&node) {}
 
     raftkit::node_status status() const override {
@@ -126,8 +128,8 @@ public:
     raftkit::instant latest_until() const override { return node_->machine().latest_until(); }
     raftkit::u64 once_sessions() const override { return node_->machine().requests().sessions(); }
     raftkit::u64 once_bytes() const override { return node_->machine().requests().bytes(); }
-    const serving::snapshot_sends& snapshot_sends() const override {
-        return std::get<serving::snapshot_sends>(node_->policies().observer.observers);
+    const monitoring::snapshot_sends& snapshot_sends() const override {
+        return std::get<monitoring::snapshot_sends>(node_->policies().observer.observers);
     }
 
 private:

@@ -69,10 +69,10 @@ public:
     std::string removal_text(const raft_group& group) const;
 
     std::string metrics() const { return backend_->metrics(); }
-    serving::overview overview(const serving::channel& asks) const {
+    monitoring::overview overview(const serving::channel& asks) const {
         return backend_->overview(asks);
     }
-    serving::readiness_report readiness() const { return backend_->readiness(); }
+    monitoring::readiness_report readiness() const { return backend_->readiness(); }
     std::vector<std::pair<std::string, std::string>> protection() const {
         return backend_->protection();
     }

@@ -12,9 +12,9 @@
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/port/operation.hpp>
+#include <raftkit/remote/http/reader.hpp>
+#include <raftkit/remote/http/response.hpp>
 #include <serving/clients/client_sockets.hpp>
-#include <serving/http/http_reader.hpp>
-#include <serving/http/http_response.hpp>
 #include <serving/security/channel.hpp>
 #include <serving/security/client_auth.hpp>
 
@@ -25,6 +25,8 @@
 #include "subscriptions.hpp"
 
 namespace kvd {
+
+namespace http = raftkit::remote::http;
 
 inline constexpr const char* loading = "LOADING Redis is loading the dataset in memory";
 std::string unknown_address(const server& here, raftkit::node_id leader);  // what to do about it
@@ -157,7 +159,7 @@ private:
     bool asked_apart() const { return who.is_checking_password() || reloading_ != nullptr; }
     bool switch_to_http();
     bool take_http_event();
-    void send_http_response(const serving::http::response& content);
+    void send_http_response(const http::response& content);
     flow dispatch_data(const command_row& row, words args);
     flow dispatch_once(words args);
     struct once_form {
@@ -247,7 +249,7 @@ private:
     entry_writer entry_;
     once_key last_once_;
     once_sequence once_run_;
-    std::unique_ptr<serving::http::reader> http_;  // Null while the client speaks RESP.
+    std::unique_ptr<http::reader<>> http_;  // Null while the client speaks RESP.
     bool http_deferred_ = false;  // Pipelined requests wait for the next event-loop iteration.
     std::shared_ptr<bool> reloading_;
 };

@@ -10,6 +10,7 @@
 #include <raftkit/node/hosting/components.hpp>
 #include <raftkit/node/typed.hpp>
 #include <raftkit/policy/observe/tee.hpp>
+#include <raftkit/remote/monitoring/health.hpp>
 #include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
@@ -64,13 +65,13 @@ struct group_policies : hosting::policies {
           observer{{group_log_lines{hosting::policies::observer}, {}, {}}} {
         serving::apply_snapshot_options(opts, *this);
         corruption.enabled = opts.repair;
-        std::get<serving::cluster_view>(observer.observers).election_timeout = opts.election_max;
+        std::get<monitoring::cluster_view>(observer.observers).election_timeout = opts.election_max;
     }
 
     serving::snapshot_trigger trigger{};
     raftkit::compaction::trailing compaction{};
     optional_repair corruption{};
-    raftkit::tee<group_log_lines, serving::cluster_view, serving::snapshot_sends> observer;
+    raftkit::tee<group_log_lines, monitoring::cluster_view, monitoring::snapshot_sends> observer;
 };
 
 // One group's node, together with the objects that refer to it.
@@ -86,8 +87,8 @@ struct replica {
           hosted(node),
           group(node) {}
 
-    serving::cluster_view& view() {
-        return std::get<serving::cluster_view>(node.policies().observer.observers);
+    monitoring::cluster_view& view() {
+        return std::get<monitoring::cluster_view>(node.policies().observer.observers);
     }
 
     node_type node;
@@ -165,8 +166,8 @@ public:
         return text + guard.metrics(
                           "group=\"0\",node=\"" + std::to_string(options_->id.value) + '"', link());
     }
-    serving::readiness_report readiness() override { return groups_readiness(*server_); }
-    serving::overview overview(const serving::channel& asks) override;
+    monitoring::readiness_report readiness() override { return groups_readiness(*server_); }
+    monitoring::overview overview(const serving::channel& asks) override;
     std::vector<std::pair<std::string, std::string>> protection() override {
         return guard.status_fields(link());
     }
@@ -347,8 +348,8 @@ int sharded_backend::run() {
     return failed_ != nullptr ? say_group_failed(*failed_, failed_->node.status().stop_cause) : 0;
 }
 
-serving::overview sharded_backend::overview(const serving::channel& asks) {
-    serving::overview page = empty_overview(asks);
+monitoring::overview sharded_backend::overview(const serving::channel& asks) {
+    monitoring::overview page = empty_overview(asks);
     describe_groups(*server_, asks, page);
     page.status.log_bytes = serving::log_file_bytes(server_->values().log_directory());
     std::error_code failed;
@@ -438,7 +439,8 @@ void sharded_backend::check_groups(raftkit::instant now) {
             each.view().is_removed(each.node.members(), status, now) && !each.is_healing;
         if (std::exchange(each.group.removed, removed) != removed && removed)
             calls().warn(server_->removal_text(each.group));
-        if (serving::needs_operator(status.care)) warn_once(serving::autopilot_text(status));
+        if (monitoring::needs_operator(status.care))
+            warn_once(monitoring::autopilot_text(status, serving::autopilot_flags));
     }
     const raftkit::node_status least_ready = least_ready_status(*server_);
     if (options_->join == 0 || least_ready.waits_for_count == 0)

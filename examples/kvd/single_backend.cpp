@@ -26,8 +26,8 @@ public:
     std::vector<raft_group*> groups() override { return {&group_}; }
 
     std::string metrics() override { return host_.metrics(); }
-    serving::readiness_report readiness() override { return host_.readiness(); }
-    serving::overview overview(const serving::channel& asks) override {
+    monitoring::readiness_report readiness() override { return host_.readiness(); }
+    monitoring::overview overview(const serving::channel& asks) override {
         return host_.overview_for(asks);
     }
     std::vector<std::pair<std::string, std::string>> protection() override {

@@ -12,6 +12,10 @@
 #include <raftkit/node/drive/loop.hpp>
 #include <raftkit/policy/observe/prometheus.hpp>
 #include <raftkit/policy/observe/tee.hpp>
+#include <raftkit/remote/monitoring/cluster_view.hpp>
+#include <raftkit/remote/monitoring/health.hpp>
+#include <raftkit/remote/monitoring/readiness.hpp>
+#include <raftkit/remote/monitoring/snapshot_sends.hpp>
 #include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
@@ -25,18 +29,16 @@
 #include "options.hpp"
 #include "snapshot_socket/snapshot_port.hpp"
 #include "snapshot_trigger.hpp"
-#include "status/cluster_view.hpp"
-#include "status/overview.hpp"
-#include "status/readiness.hpp"
 #include "status/server_log.hpp"
-#include "status/snapshot_sends.hpp"
 
 namespace serving {
 
 struct policies : raftkit::default_policies {
     snapshot_trigger trigger{};
     raftkit::compaction::trailing compaction{};
-    raftkit::tee<server_log, raftkit::prometheus, cluster_view, snapshot_sends> observer{};
+    raftkit::tee<server_log, raftkit::prometheus, monitoring::cluster_view,
+                 monitoring::snapshot_sends>
+        observer{};
 };
 
 // The loop serves clients while a thread waits for the disk: reading and answering them takes as
@@ -94,15 +96,15 @@ public:
         return done ? std::string() : to_string(done.why());
     }
     /// Returns the answer for /readyz. Call it on the node's event loop.
-    readiness_report readiness() {
+    monitoring::readiness_report readiness() {
         const raftkit::node_status now = status();
         return {now.ready(), name_of(now.readiness),
-                why_not_ready(now) + first_start_suffix(*options_, now)};
+                monitoring::why_not_ready(now) + first_start_suffix(*options_, now)};
     }
 
-    overview overview_for(const channel& asks);  // for one of the clients
+    monitoring::overview overview_for(const channel& asks);  // for one of the clients
 
-    cluster_view& view() { return std::get<2>(node.policies().observer.observers); }
+    monitoring::cluster_view& view() { return std::get<2>(node.policies().observer.observers); }
 
     std::string peer_address(raftkit::node_id of) const;
     /// Returns the address at which the client `asks` can reach the member `of`, or "" if it is
@@ -234,9 +236,9 @@ std::string host<Node, Server, Session>::client_address(raftkit::node_id of, con
 }
 
 template <class Node, class Server, class Session>
-overview host<Node, Server, Session>::overview_for(const channel& asks) {
+monitoring::overview host<Node, Server, Session>::overview_for(const channel& asks) {
     const auto& [lines, metrics, view, sends] = node.policies().observer.observers;
-    overview made = this->empty_overview(asks);
+    monitoring::overview made = this->empty_overview(asks);
     made.status = status();
     made.free_bytes = metrics.counted.free_bytes.value();
     made.since_leader_changed = view.since_leader_changed();
@@ -245,7 +247,7 @@ overview host<Node, Server, Session>::overview_for(const channel& asks) {
     const raftkit::configuration* const members = node.members();
     for (std::size_t at = 0; members != nullptr && at < members->members.size(); ++at) {
         const raftkit::member& each = members->members[at];
-        overview::member& who = made.members.emplace_back();
+        monitoring::overview::member& who = made.members.emplace_back();
         who.id = each.id;
         who.address = peer_address(each.id);
         who.client_address = client_address(each.id, asks);
@@ -336,8 +338,8 @@ void host<Node, Server, Session>::turn_end() {
         if (small) lines().line("%s", server_->way_on_of(small).c_str());
     }
     const auto care = std::pair(now.care.waits_for, now.care.id);
-    if (std::exchange(care_, care) != care && needs_operator(now.care))
-        lines().line("%s", autopilot_text(now).c_str());
+    if (std::exchange(care_, care) != care && monitoring::needs_operator(now.care))
+        lines().line("%s", monitoring::autopilot_text(now, autopilot_flags).c_str());
     serving = now.phase == raftkit::node_phase::serving;
     leading = now.role == raftkit::role_kind::leader;
     caught_up_after_start = now.caught_up_after_start;

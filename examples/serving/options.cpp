@@ -7,13 +7,13 @@
 #include <utility>
 
 #include <raftkit/io/socket.hpp>
+#include <raftkit/remote/http/browser_rules.hpp>
 #include <raftkit/server_tools.hpp>
 
 #include "config/config_file.hpp"
 #include "config/help_text.hpp"
 #include "config/library_options.hpp"
 #include "config/pasted_text.hpp"
-#include "security/browser_rules.hpp"
 
 namespace serving {
 
@@ -175,7 +175,7 @@ std::string take_names(const std::string& text, std::vector<std::string>& into) 
     for (std::size_t at = 0; at <= text.size();) {
         const std::size_t comma = std::min(text.find(',', at), text.size());
         const std::string one = without_blanks_around(text.substr(at, comma - at));
-        into.push_back(normalize_host_name(one));
+        into.push_back(raftkit::remote::http::normalize_host_name(one));
         if (into.back().empty()) {
             return "expected host names without a port, such as db.example.com, or .example.com to "
                    "include all subdomains, " +

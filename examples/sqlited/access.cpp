@@ -1,6 +1,8 @@
 #include "access.hpp"
 
-#include <serving/status/overview_page.hpp>
+#include <raftkit/remote/monitoring/page.hpp>
+
+#include <serving/status/wording.hpp>
 
 #include "requests.hpp"
 
@@ -33,12 +35,12 @@ std::string unauthenticated_reason(const session& client, const std::string& nod
 // A browser attaches its saved login to requests from any page. If the server uses logins or TLS, a
 // page on the same host is therefore not trusted automatically. Pages that were loaded from another
 // port or without TLS are rejected too.
-serving::rejection check_request_origin(session& client, const request& req,
-                                        const serving::sender_headers& headers) {
+http::rejection check_request_origin(session& client, const request& req,
+                                     const http::sender_headers& headers) {
     const bool is_status_page =
-        req.method == "GET" && (req.path() == "/status" || req.path() == serving::overview_path);
-    serving::rejection rejected =
-        check_browser_request(headers, is_status_page, client.host().names());
+        req.method == "GET" && (req.path() == "/status" || req.path() == monitoring::overview_path);
+    http::rejection rejected = check_browser_request(headers, is_status_page, client.host().names(),
+                                                     serving::allowed_hosts_flag);
     if (rejected.status != 0) return rejected;
     if (client.link().secured() && headers.has_origin && !headers.origin.starts_with("https://")) {
         return {403, "a web page from '" + headers.origin + "' sent this request to 'https://" +
@@ -55,7 +57,7 @@ serving::rejection check_request_origin(session& client, const request& req,
     return {};
 }
 
-serving::rejection check_user_role(session& client, const request& req, int header_count) {
+http::rejection check_user_role(session& client, const request& req, int header_count) {
     const serving::role needed = rules_of(req).needs, granted = client.who.current_role();
     if (granted >= needed) return {};
     const std::string node = "node " + std::to_string(client.host().values().id.value);

@@ -3,22 +3,25 @@
 
 #include <string>
 
-#include <serving/security/browser_rules.hpp>
+#include <raftkit/remote/http/browser_rules.hpp>
+
 #include <serving/security/client_auth.hpp>
 
 #include "session.hpp"
 
 namespace sqlited {
 
+namespace http = raftkit::remote::http;
+
 inline constexpr const char* login_challenge =
     "WWW-Authenticate: Basic realm=\"sqlited\", charset=\"UTF-8\"\r\n"
     "WWW-Authenticate: Bearer realm=\"sqlited\"\r\n";
 
 /// Rejects a request that a browser sends on behalf of a foreign web page.
-serving::rejection check_request_origin(session& client, const request& req,
-                                        const serving::sender_headers& headers);
+http::rejection check_request_origin(session& client, const request& req,
+                                     const http::sender_headers& headers);
 /// Rejects a request with status 401 or 403 if its user lacks the required role. `header_count` is
 /// the number of Authorization headers, which `client.who` must already have checked.
-serving::rejection check_user_role(session& client, const request& req, int header_count);
+http::rejection check_user_role(session& client, const request& req, int header_count);
 
 }  // namespace sqlited

@@ -139,7 +139,7 @@ void leader_link::start_exchange(stage next, serving::secret text) {
     out_ = std::move(text);
     sent_ = 0;
     response_ = {};
-    input_.emplace(serving::http::make_beast_parser(serving::http::message_kind::response));
+    input_.emplace(serving::beast_parser(http::message_kind::response));
     send();
 }
 
@@ -165,9 +165,9 @@ void leader_link::receive() {
 }
 
 void leader_link::read_response() {
-    using event = serving::http::reader::event;
+    using http::event;
     for (event next = input_->next(); next != event::need_more; next = input_->next()) {
-        const serving::http::message_head& head = input_->head();
+        const http::message_head& head = input_->head();
         if (next == event::error)
             return close("the leader's response is not valid HTTP: " + input_->error().reason);
         if (head.status < 200) continue;  // An interim response precedes the final one.
@@ -180,7 +180,7 @@ void leader_link::read_response() {
     if (channel_->at_end_of_stream()) close("the leader closed the connection");
 }
 
-void leader_link::take_head(const serving::http::message_head& head) {
+void leader_link::take_head(const http::message_head& head) {
     response_.status = head.status;
     for (const char* name : {"Location", "WWW-Authenticate"}) {
         for (const std::string_view value : head.values_of(name))

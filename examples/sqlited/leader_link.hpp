@@ -15,11 +15,15 @@
 #include <string>
 #include <vector>
 
-#include <serving/http/http_reader.hpp>
+#include <raftkit/remote/http/reader.hpp>
+
+#include <serving/http/beast_parser.hpp>
 #include <serving/security/certificates.hpp>
 #include <serving/security/users.hpp>
 
 namespace sqlited {
+
+namespace http = raftkit::remote::http;
 
 struct forwarded_response {
     enum class delivery { not_sent, unanswered, answered };
@@ -79,7 +83,7 @@ private:
     void send();
     void receive();
     void read_response();
-    void take_head(const serving::http::message_head& head);
+    void take_head(const http::message_head& head);
     void on_response_complete();
     void close_socket();
     std::string describe_error(const raftkit::error& why) const;
@@ -97,7 +101,7 @@ private:
 
     serving::secret out_;
     std::size_t sent_ = 0;
-    std::optional<serving::http::reader> input_;  // Set while a response is expected.
+    std::optional<http::reader<serving::beast_parser>> input_;  // Set while a response is expected.
     forwarded_response response_;
 };
 

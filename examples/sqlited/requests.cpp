@@ -9,8 +9,8 @@
 
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/remote/monitoring/page.hpp>
 #include <serving/member_changes.hpp>
-#include <serving/status/overview_page.hpp>
 
 #include "admission.hpp"
 #include "error_responses.hpp"
@@ -354,7 +354,7 @@ void nodes(session& from, request&) {
 }
 
 void ready(session& from, request&) {
-    const serving::readiness_report now = from.host().readiness();
+    const monitoring::readiness_report now = from.host().readiness();
     json fields{
         {"ready", now.ready}, {"state", now.state}, {"leader", from.host().status().leader.value}};
     // The reason may name addresses and the cluster's id, and this path needs no login.
@@ -375,8 +375,8 @@ void metrics(session& from, request&) {
 }
 
 void overview(session& from, request& asked) {
-    const serving::web_response made =
-        serving::overview_response(from.host().overview(from.link()), asked.path());
+    const http::response made =
+        monitoring::overview_response(from.host().overview(from.link()), asked.path());
     from.answer(200, made.body, made.type, made.headers);
 }
 
@@ -425,8 +425,8 @@ constexpr route routes[] = {
     {"POST", "/protection/reload", role::admin, reload},
     {"GET", "/readyz", role::none, ready},
     {"GET", "/metrics", role::read, metrics},
-    {"GET", serving::overview_path, role::read, overview},
-    {"GET", serving::overview_data_path, role::read, overview}};
+    {"GET", monitoring::overview_path, role::read, overview},
+    {"GET", monitoring::overview_data_path, role::read, overview}};
 
 // Under --api rqlite, these routes take precedence. A path in both tables has the same rules.
 constexpr route rqlite_routes[] = {

@@ -6,9 +6,10 @@
 #include <optional>
 #include <thread>
 
+#include <raftkit/remote/http/browser_rules.hpp>
+
 #include <serving/host.hpp>
 #include <serving/member_changes.hpp>
-#include <serving/security/browser_rules.hpp>
 
 #include "forwarder.hpp"
 #include "session.hpp"
@@ -38,11 +39,10 @@ std::string full_name_of_this_machine() {
     if (::gethostname(name, sizeof name - 1) != 0) return {};
     addrinfo wanted{}, *found = nullptr;
     wanted.ai_flags = AI_CANONNAME;
-    if (::getaddrinfo(name, nullptr, &wanted, &found) != 0)
-        return serving::normalize_host_name(name);
+    if (::getaddrinfo(name, nullptr, &wanted, &found) != 0) return http::normalize_host_name(name);
     const std::string full = found->ai_canonname != nullptr ? found->ai_canonname : name;
     ::freeaddrinfo(found);
-    return serving::normalize_host_name(full);
+    return http::normalize_host_name(full);
 }
 
 // A difference does not show which of the two databases is wrong.
@@ -347,10 +347,10 @@ void server::run_on(std::size_t reader, std::function<void()> work, after_work t
 
 const database& server::data() const { return host_->node.machine(); }
 raftkit::node_status server::status() const { return host_->status(); }
-serving::readiness_report server::readiness() const { return host_->readiness(); }
+monitoring::readiness_report server::readiness() const { return host_->readiness(); }
 std::string server::metrics() const { return host_->metrics(); }
-serving::overview server::overview(const serving::channel& asks) const {
-    serving::overview page = host_->overview_for(asks);
+monitoring::overview server::overview(const serving::channel& asks) const {
+    monitoring::overview page = host_->overview_for(asks);
     page.status.divergences = divergences_;
     return page;
 }

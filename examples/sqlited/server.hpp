@@ -14,19 +14,21 @@
 #include <string>
 
 #include <raftkit/node/status.hpp>
+#include <raftkit/remote/monitoring/overview.hpp>
+#include <raftkit/remote/monitoring/readiness.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <serving/clients/write_window.hpp>
 #include <serving/security/channel.hpp>
 #include <serving/security/client_auth.hpp>
-#include <serving/status/overview.hpp>
-#include <serving/status/readiness.hpp>
 
 #include "database.hpp"
 #include "host_checksums.hpp"
 #include "options.hpp"
 
 namespace sqlited {
+
+namespace monitoring = raftkit::remote::monitoring;
 
 class forwarder;
 class session;
@@ -78,9 +80,9 @@ public:
     const database& data() const;
     raftkit::node_status status() const;
     /// Returns the answer for /readyz, as the library computes it.
-    serving::readiness_report readiness() const;
+    monitoring::readiness_report readiness() const;
     std::string metrics() const;
-    serving::overview overview(const serving::channel& asks) const;  // for one of its clients
+    monitoring::overview overview(const serving::channel& asks) const;  // for one of its clients
     const raftkit::configuration* members() const;
     // For one of its clients; empty: not known.
     std::string client_address(raftkit::node_id of, const serving::channel& asks) const;

@@ -3,9 +3,10 @@
 #include <array>
 #include <limits>
 
+#include <raftkit/remote/http/response.hpp>
 #include <raftkit/server_tools.hpp>
 #include <serving/clients/client_sockets.hpp>
-#include <serving/http/http_response.hpp>
+#include <serving/status/wording.hpp>
 
 #include "access.hpp"
 #include "requests.hpp"
@@ -59,7 +60,7 @@ session::session(server& of, serving::channel link, raftkit::u64)
       server_(&of),
       link_(std::move(link)),
       handle_(std::make_shared<session*>(this)),
-      input_(serving::http::make_beast_parser(serving::http::message_kind::request)) {
+      input_(serving::beast_parser(http::message_kind::request), serving::tls_port_advice) {
     fd = link_.socket().fd();
     ready = [](raftkit::watcher& self, raftkit::u32 events) noexcept {
         static_cast<session&>(self).on_ready(events);
@@ -121,7 +122,7 @@ bool session::must_flush_first() {
 
 // Handles the reader's next event. Returns false if more input is needed.
 bool session::take_event() {
-    using event = serving::http::reader::event;
+    using http::event;
     const event next = input_.next();
     // A discarded body needs no memory, so it does not count against the limit before a login. A
     // client that sends its whole body before it reads must still get its 401.
@@ -158,14 +159,14 @@ void session::begin_request() {
     asked_.forwarded = !head().values_of(forwarded_header).empty();
     answering_ = true;
     // The origin is checked first, so that a foreign web page cannot try passwords.
-    serving::rejection rejected = check_request_origin(*this, asked_, head().sender);
+    http::rejection rejected = check_request_origin(*this, asked_, head().sender);
     if (rejected.status != 0 ||
         who.log_in_with_header(authorization().reveal(), [this] { admit({}); }))
         admit(std::move(rejected));
 }
 
 // Decides from the head alone whether the body is stored.
-void session::admit(serving::rejection rejected) {
+void session::admit(http::rejection rejected) {
     if (rejected.status == 0) rejected = check_user_role(*this, asked_, head().authorization_count);
     if (rejected.status != 0) {
         reading_ = reading::body_of_answered;
@@ -178,7 +179,7 @@ void session::admit(serving::rejection rejected) {
     reading_ = user ? reading::body : reading::dropped_body;
     if (user && head().content_length > body_bytes_max && !takes_pieces(asked_))
         return reject({413, body_too_large});
-    if (head().expects_continue) out_ += serving::http::continue_response;
+    if (head().expects_continue) out_ += http::continue_response;
     take_more();
 }
 
@@ -193,7 +194,7 @@ void session::run_handler() {
     run_guarded([this] { carry_out(*this, asked_); });
 }
 
-void session::reject(const serving::rejection& why) {
+void session::reject(const http::rejection& why) {
     answer(why.status, error_json(why.reason), "application/json",
            why.status == 401 ? login_challenge : "");
 }
@@ -222,8 +223,7 @@ bool session::append_head(int status, raftkit::u64 bytes, const char* type,
                           std::string_view headers) {
     // A response in the middle of a body ends the connection, because no handler takes the rest.
     closing_ |= !head().keep_alive || reading_ == reading::body;
-    return serving::http::append_response_head(out_, head(), {status, bytes, type, headers},
-                                               !closing_);
+    return http::append_response_head(out_, head(), {status, bytes, type, headers}, !closing_);
 }
 
 void session::answer(int status, std::string_view body, const char* type,

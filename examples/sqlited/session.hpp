@@ -13,13 +13,16 @@
 
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/poller.hpp>
-#include <serving/http/http_reader.hpp>
+#include <raftkit/remote/http/reader.hpp>
+#include <serving/http/beast_parser.hpp>
 #include <serving/security/channel.hpp>
 #include <serving/security/client_auth.hpp>
 
 #include "server.hpp"
 
 namespace sqlited {
+
+namespace http = raftkit::remote::http;
 
 /// A request as its handler sees it. HEAD appears as GET, and the session omits the body.
 struct request {
@@ -99,7 +102,7 @@ public:
         return server_->client_address(member, link_);
     }
     /// Returns the head of the current request, which is valid until the request is answered.
-    const serving::http::message_head& head() const { return input_.head(); }
+    const http::message_head& head() const { return input_.head(); }
     const serving::secret& authorization() const { return head().authorization; }
     void answer(int status, std::string_view body, const char* type = "application/json",
                 const std::string& more_headers = "");
@@ -118,10 +121,10 @@ private:
     bool must_flush_first();
     bool take_event();
     void begin_request();
-    void admit(serving::rejection rejected);
+    void admit(http::rejection rejected);
     void take_body(std::string_view data);
     void run_handler();
-    void reject(const serving::rejection& why);
+    void reject(const http::rejection& why);
     bool append_head(int status, raftkit::u64 bytes, const char* type, std::string_view headers);
     void end_of_answer();
     void fail_request(const std::exception& failure, std::size_t output_before);
@@ -131,7 +134,7 @@ private:
     server* server_;
     serving::channel link_;
     handle handle_;
-    serving::http::reader input_;
+    http::reader<serving::beast_parser> input_;
     request asked_;
     enum class reading { head, body, dropped_body, body_of_answered };
     reading reading_ = reading::head;

@@ -105,7 +105,7 @@ def values_of(name: str, text: str) -> set[str]:
 
 
 def overview_fields() -> Iterator[str]:
-    body = first_match(r"void write_node\((.*)", source("examples/serving/status/overview_json.cpp"))
+    body = first_match(r"void write_node\((.*)", source("include/raftkit/remote/monitoring/json.hpp"))
     path: list[str] = []
     for call, name, array in re.findall(r"""\.(open|close|add|add_string)\((?:"(\w+)")?(, '\[')?""", body):
         if call == "open":

@@ -1,15 +1,14 @@
-// Fuzzes the HTTP layer of the servers. The first byte of an input selects how many bytes arrive at
+// Fuzzes the HTTP reader. The first byte of an input selects how many bytes arrive at
 // a time. The rest is read as requests by both parsers, and as responses.
 #include "fuzz.hpp"
 
-#include <serving/http/http_response.hpp>
-#include <serving/http_messages.hpp>
+#include <raftkit/remote/http/response.hpp>
+
+#include <remote/http_messages.hpp>
 
 namespace {
 
-namespace http = serving::http;
-
-using parser_factory = std::unique_ptr<http::parser> (*)();
+namespace http = raftkit::remote::http;
 
 // Writes a request in one fixed style, with its body in at most one chunk.
 std::string write_request(const http_test::message& request) {
@@ -25,7 +24,7 @@ std::string write_request(const http_test::message& request) {
     return text + size + request.body + "\r\n0\r\n\r\n";
 }
 
-void check_request(parser_factory make_parser, const http_test::message& request) {
+void check_request(auto make_parser, const http_test::message& request) {
     FUZZ_PROPERTY(http::is_standard_method(request.method));
     FUZZ_PROPERTY(request.target.starts_with('/') || request.target == "*");
     for (const auto& [name, value] : request.fields) {
@@ -41,27 +40,25 @@ void check_request(parser_factory make_parser, const http_test::message& request
     FUZZ_PROPERTY(again.messages[0] == request);
 }
 
-http_test::transcript read_in_any_steps(parser_factory make_parser, std::string_view text,
-                                        std::size_t step) {
+http_test::transcript read_in_any_steps(auto make_parser, std::string_view text, std::size_t step) {
     http_test::transcript seen = http_test::read_all(make_parser(), text);
     FUZZ_PROPERTY(seen == http_test::read_all(make_parser(), text, step));
     FUZZ_PROPERTY((seen.error_status == 0) == seen.error_reason.empty());
     return seen;
 }
 
-http_test::transcript read_requests(parser_factory make_parser, std::string_view text,
-                                    std::size_t step) {
+http_test::transcript read_requests(auto make_parser, std::string_view text, std::size_t step) {
     http_test::transcript seen = read_in_any_steps(make_parser, text, step);
     for (const http_test::message& each : seen.messages) check_request(make_parser, each);
     return seen;
 }
 
 #if defined(SERVING_BEAST)
-std::unique_ptr<http::parser> make_request_parser() {
-    return http::make_beast_parser(http::message_kind::request);
+serving::beast_parser make_request_parser() {
+    return serving::beast_parser(http::message_kind::request);
 }
-std::unique_ptr<http::parser> make_response_parser() {
-    return http::make_beast_parser(http::message_kind::response);
+serving::beast_parser make_response_parser() {
+    return serving::beast_parser(http::message_kind::response);
 }
 
 // The parsers must agree up to the first chunked body, which only Beast reads. If a head has
@@ -90,11 +87,11 @@ void check_responses(std::string_view text, std::size_t step) {
 
 void run_http(fuzz::byte_span input) {
     // A longer input could exceed a size limit only after write_request() has rewritten it.
-    if (input.empty() || input.size() > http::reader::head_bytes_max / 2) return;
+    if (input.empty() || input.size() > http::reader<>::head_bytes_max / 2) return;
     const fuzz::exact_copy held(input.subspan(1));
     const std::size_t step = 1 + static_cast<std::size_t>(input[0]) % 64;
     const http_test::transcript builtin =
-        read_requests(http::make_builtin_parser, held.text(), step);
+        read_requests(http_test::make_builtin_parser, held.text(), step);
     // kvd's client port must recognize every valid request as HTTP.
     const bool is_http = http::starts_with_request_line(held.text(), held.text().size());
     FUZZ_PROPERTY(builtin.messages.empty() || is_http);

@@ -30,17 +30,17 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
+#include <raftkit/remote/http/lingering_sockets.hpp>
+#include <raftkit/remote/http/port.hpp>
+#include <raftkit/remote/monitoring/probes.hpp>
+#include <raftkit/remote/monitoring/recent_warnings.hpp>
 #include <raftkit/server_tools.hpp>
 
 #include <serving/exit_messages.hpp>
-#include <serving/http/lingering_sockets.hpp>
 #include <serving/options.hpp>
 #include <serving/security/protection.hpp>
 #include <serving/service_manager.hpp>
 #include <serving/signals.hpp>
-#include <serving/status/metrics_port.hpp>
-#include <serving/status/readiness.hpp>
-#include <serving/status/recent_warnings.hpp>
 
 #include "client_address.hpp"
 #include "client_limit.hpp"
@@ -48,6 +48,8 @@
 #include "client_sockets.hpp"
 
 namespace serving {
+
+namespace http = raftkit::remote::http;
 
 /// Accepts clients and runs their sessions. Use it only on the event loop, except for
 /// ask_to_stop().
@@ -113,7 +115,7 @@ protected:
     /// Opens the ports on `loop`. Returns 0, or else prints the reason and returns the exit code.
     template <class Loop>
     int start(Loop& loop, raftkit::presets::log_lines& lines, std::function<std::string()> metrics,
-              std::function<readiness_report()> readiness);
+              std::function<monitoring::readiness_report()> readiness);
     /// Sends the replies and enforces the limits. Call it at the end of each event-loop iteration.
     void serve_sessions();
     /// Closes all connections. Call it after the event loop has exited.
@@ -132,7 +134,7 @@ protected:
         return bound ? raftkit::text_of(*bound) : options_->client;
     }
     /// Returns a status page with the fields that do not depend on Raft.
-    overview empty_overview(const channel& asks) const;
+    monitoring::overview empty_overview(const channel& asks) const;
 
     Server* server_;
     const char* program_;
@@ -146,8 +148,8 @@ private:
         bool secured = false, listening = false;
     };
 
-    int listen_for_clients(std::function<std::string()> metrics,
-                           std::function<readiness_report()> readiness);
+    int listen_for_clients();
+    http::response metrics_port_response(const http::message_head& request) const;
     void set_listening(client_port& port, bool wanted);
     void accept(client_port& port);
     void start_session(channel client);
@@ -156,12 +158,14 @@ private:
     void evict(raftkit::instant now);
 
     client_memory memory_;
-    recent_warnings warnings_;
+    monitoring::recent_warnings warnings_;
     loop_handle calls_;
     raftkit::presets::log_lines* lines_ = nullptr;
     std::array<client_port, 2> ports_;  // plain, and with TLS
-    metrics_port metrics_;
-    lingering_sockets lingering_{32};
+    http::port<loop_handle> metrics_port_;
+    std::function<std::string()> metrics_;
+    std::function<monitoring::readiness_report()> readiness_;
+    http::lingering_sockets<loop_handle> lingering_{32};
     callback_watcher stop_watcher_;
     raftkit::waker stop_asked_;
     raftkit::instant accept_again_{}, work_until_{}, refusals_logged_at_{}, checked_at_{};
@@ -196,7 +200,7 @@ void frontend<Server, Session>::configure(raftkit::presets::log_lines& lines) {
     lines.program = program_;
     lines.id = options_->id;
     set_level(lines, options_->log);
-    lines.keep = &recent_warnings::append;
+    lines.keep = &monitoring::recent_warnings::append;
     lines.keep_with = &warnings_;
 }
 
@@ -204,9 +208,11 @@ template <class Server, class Session>
 template <class Loop>
 int frontend<Server, Session>::start(Loop& loop, raftkit::presets::log_lines& lines,
                                      std::function<std::string()> metrics,
-                                     std::function<readiness_report()> readiness) {
+                                     std::function<monitoring::readiness_report()> readiness) {
     using raftkit::watcher, raftkit::u32;
     lines_ = &lines;
+    metrics_ = std::move(metrics);
+    readiness_ = std::move(readiness);
     calls_.watch = [&loop](watcher& who, u32 events) { return bool(loop.watch(who, events)); };
     calls_.change = [&loop](watcher& who, u32 events) { (void)loop.change(who, events); };
     calls_.unwatch = [&loop](watcher& who) { loop.unwatch(who); };
@@ -217,8 +223,7 @@ int frontend<Server, Session>::start(Loop& loop, raftkit::presets::log_lines& li
         lines_->keep = keep;
     };
     if (!options_->advice.empty()) calls_.warn(options_->advice);
-    if (const int code = listen_for_clients(std::move(metrics), std::move(readiness)); code != 0)
-        return code;
+    if (const int code = listen_for_clients(); code != 0) return code;
     stop_watcher_.fd = stop_asked_.fd();
     stop_watcher_.callback = [this, &loop](u32) {
         stop_asked_.drain();
@@ -232,8 +237,20 @@ int frontend<Server, Session>::start(Loop& loop, raftkit::presets::log_lines& li
 }
 
 template <class Server, class Session>
-int frontend<Server, Session>::listen_for_clients(std::function<std::string()> metrics,
-                                                  std::function<readiness_report()> readiness) {
+http::response frontend<Server, Session>::metrics_port_response(
+    const http::message_head& request) const {
+    if (request.path() != "/metrics" && request.path() != "/readyz") {
+        return {404,
+                "this port serves only GET /metrics and GET /readyz; use the client port for "
+                "other requests\n"};
+    }
+    if (!is_get_or_head(request)) return wrong_method_response(request);
+    if (request.path() == "/readyz") return monitoring::readiness_response(readiness_());
+    return monitoring::metrics_response(metrics_());
+}
+
+template <class Server, class Session>
+int frontend<Server, Session>::listen_for_clients() {
     const auto failed = [this](const char* option, const std::string& value,
                                const raftkit::error& why) {
         say("%s: %s %s: %s\n", program_, option, value.c_str(), to_string(why).c_str());
@@ -254,9 +271,11 @@ int frontend<Server, Session>::listen_for_clients(std::function<std::string()> m
         set_listening(each, true);
     }
     if (!security.metrics.empty()) {
-        const auto done =
-            metrics_.open(calls_, security.metrics, std::move(metrics), std::move(readiness));
-        if (!done) return failed("--metrics", security.metrics, done.why());
+        auto listener = raftkit::server_tools::listen_at(security.metrics);
+        if (!listener) return failed("--metrics", security.metrics, listener.why());
+        if (!metrics_port_.open(calls_, std::move(*listener), tls_port_advice))
+            return failed("--metrics", security.metrics,
+                          {raftkit::errc::io, errno, "io/poller.add"});
     }
     const auto users_changed = [this] {
         each_session([](Session& each) {
@@ -280,9 +299,10 @@ std::string frontend<Server, Session>::configured_client_address(raftkit::node_i
 }
 
 template <class Server, class Session>
-overview frontend<Server, Session>::empty_overview(const channel& asks) const {
-    overview page;
+monitoring::overview frontend<Server, Session>::empty_overview(const channel& asks) const {
+    monitoring::overview page;
     page.program = program_;
+    page.options = autopilot_flags;
     page.cluster_name = options_->cluster_name;
     page.directory = options_->data;
     page.uptime = raftkit::monotonic_now() - begun_;
@@ -299,7 +319,8 @@ void frontend<Server, Session>::report_to_service_manager(const raftkit::node_st
     if (std::exchange(reported_readiness_, now.readiness) == now.readiness) return;
     const std::string state =
         std::string(reported_started_ ? "" : "READY=1\n") +
-        (now.ready() ? "STATUS=ready" : std::string("STATUS=not ready: ") + why_not_ready(now));
+        (now.ready() ? "STATUS=ready"
+                     : std::string("STATUS=not ready: ") + monitoring::why_not_ready(now));
     if (notify_service_manager(state)) reported_started_ = true;
 }
 
@@ -486,7 +507,8 @@ void frontend<Server, Session>::serve_sessions() {
     const raftkit::instant now = raftkit::monotonic_now();
     guard.auth.slots.evict_expired(now);
     guard.tls.after_iteration();
-    metrics_.after_iteration(now);
+    metrics_port_.after_iteration(
+        now, [this](const http::message_head& request) { return metrics_port_response(request); });
     lingering_.after_iteration(now);
     for (client_port& each : ports_) {
         if (!each.listening && now >= accept_again_ && guard.auth.slots.can_admit(now))

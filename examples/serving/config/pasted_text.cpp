@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include <raftkit/remote/text.hpp>
+
 namespace serving {
 
 using raftkit::u32;
@@ -54,25 +56,6 @@ character_kind kind_of(u32 code) {
     return character_kind::other;
 }
 
-// Decodes the first character of `text`, which must not be empty.
-character decode_first_character(std::string_view text) {
-    const auto byte = [&](std::size_t at) { return static_cast<u8>(text[at]); };
-    const u8 lead = byte(0);
-    if (lead < 0x80) return {text.substr(0, 1), kind_of(lead)};
-    const std::size_t size = lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-    const character invalid{text.substr(0, 1), character_kind::not_utf8};
-    if (lead < 0xc2 || lead > 0xf4 || size > text.size()) return invalid;
-    u32 code = lead & (0xffu >> (size + 1));
-    for (std::size_t k = 1; k < size; ++k) {
-        if ((byte(k) & 0xc0) != 0x80) return invalid;
-        code = code << 6 | (byte(k) & 0x3fu);
-    }
-    constexpr u32 least[] = {0x80, 0x800, 0x10000};
-    const bool surrogate = code >= 0xd800 && code < 0xe000;
-    if (code < least[size - 2] || surrogate || code > 0x10ffff) return invalid;
-    return {text.substr(0, size), kind_of(code)};
-}
-
 bool is_no_break_space(std::string_view bytes) {
     return bytes == "\u00a0" || bytes == "\u2007" || bytes == "\u202f";
 }
@@ -82,7 +65,8 @@ bool is_no_break_space(std::string_view bytes) {
 std::vector<character> split_characters(std::string_view text) {
     std::vector<character> out;
     while (!text.empty()) {
-        out.push_back(decode_first_character(text));
+        const auto [bytes, code, is_valid] = raftkit::remote::first_character(text);
+        out.push_back({bytes, is_valid ? kind_of(code) : character_kind::not_utf8});
         text.remove_prefix(out.back().bytes.size());
     }
     return out;

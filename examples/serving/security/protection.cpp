@@ -249,10 +249,10 @@ std::vector<std::pair<std::string, std::string>> protection::status_fields(
     return all;
 }
 
-void protection::describe(const peer_connections& transport, overview& into) const {
+void protection::describe(const peer_connections& transport, monitoring::overview& into) const {
     const protection_options& security = options_->protection;
     const tls_status tls_state = tls.status(transport);
-    overview::security_summary& summary = into.protection;
+    monitoring::overview::security_summary& summary = into.protection;
     const auto secured = std::ranges::count(tls_state.peers, true, &tls_status::peer::secured);
     summary.peers = security.tls_cluster == "no"           ? "plain TCP"
                     : security.cluster_secret_file.empty() ? "TLS with certificates"

@@ -13,7 +13,7 @@
 #include <raftkit/server_tools.hpp>
 
 #include <serving/background_worker.hpp>
-#include <serving/status/overview.hpp>
+#include <serving/status/wording.hpp>
 
 #include "certificates.hpp"
 #include "client_auth.hpp"
@@ -42,7 +42,7 @@ public:
     /// Returns the security status as pairs of name and value, for an operator.
     std::vector<std::pair<std::string, std::string>> status_fields(
         const peer_connections& transport) const;
-    void describe(const peer_connections& transport, overview& into) const;
+    void describe(const peer_connections& transport, monitoring::overview& into) const;
 
     auth_state auth;
     certificates tls;

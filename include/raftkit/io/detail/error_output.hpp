@@ -27,12 +27,16 @@ inline bool write_error_output(std::string_view line) noexcept {
     return ::write(STDERR_FILENO, line.data(), line.size()) >= 0;
 }
 
+inline std::tm utc_fields(std::time_t time) noexcept {
+    std::tm fields{};
+    (void)::gmtime_r(&time, &fields);
+    return fields;
+}
+
 // Formats a Unix time as ISO 8601 in UTC: 2026-01-31T12:00:00.000Z.
 inline std::array<char, 32> utc_text(i64 unix_ms) noexcept {
-    const std::time_t seconds = static_cast<std::time_t>(unix_ms / 1000);
-    std::tm at{};
+    const std::tm at = utc_fields(static_cast<std::time_t>(unix_ms / 1000));
     std::array<char, 32> text{};
-    (void)::gmtime_r(&seconds, &at);
     const std::size_t size = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &at);
     std::snprintf(text.data() + size, text.size() - size, ".%03dZ",
                   static_cast<int>(unix_ms % 1000));

@@ -1,75 +1,43 @@
+#pragma once
 // The JSON form of the status page. tests/docs/observability_test.py reads the field names from the
-// functions that follow `json_writer`.
+// functions from write_node() on.
 
 #include <cstdio>
+#include <string>
+#include <vector>
 
-#include <raftkit/base/error_text.hpp>
-#include <raftkit/config.hpp>
-#include <raftkit/server_tools.hpp>
+#include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/remote/monitoring/health.hpp>
+#include <raftkit/remote/text.hpp>
 
-#include <serving/config/pasted_text.hpp>
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::monitoring {
 
-#include "overview.hpp"
+namespace detail {
 
-namespace serving {
-
-using raftkit::u64;
-
-namespace {
-
-std::string json_number(u64 value) { return std::to_string(value); }
-std::string json_number_or_null(u64 value) {
-    return value == raftkit::unmeasured ? "null" : json_number(value);
+inline std::string json_number(u64 value) { return std::to_string(value); }
+inline std::string json_number_or_null(u64 value) {
+    return value == unmeasured ? "null" : json_number(value);
 }
-std::string json_id_or_null(raftkit::node_id id) { return id ? json_number(id.value) : "null"; }
-const char* json_bool(bool value) { return value ? "true" : "false"; }
-std::string json_ids(const std::vector<raftkit::node_id>& ids) {
+inline std::string json_id_or_null(node_id id) { return id ? json_number(id.value) : "null"; }
+inline const char* json_bool(bool value) { return value ? "true" : "false"; }
+inline std::string json_ids(const std::vector<node_id>& ids) {
     std::string text;
-    for (const raftkit::node_id each : ids)
-        text += (text.empty() ? "" : ",") + json_number(each.value);
+    for (const node_id each : ids) text += (text.empty() ? "" : ",") + json_number(each.value);
     return "[" + text + "]";
 }
 
-class json_writer {
-public:
-    json_writer& open(const char* name = nullptr, char bracket = '{') {
-        begin(name);
-        text += bracket;
-        return *this;
-    }
-    json_writer& close(char bracket = '}') {
-        text += bracket;
-        return *this;
-    }
-    // `literal` is a JSON literal, such as a number, true or null.
-    json_writer& add(const char* name, const std::string& literal) {
-        begin(name);
-        text += literal;
-        return *this;
-    }
-    json_writer& add_string(const char* name, std::string_view value) {
-        return add(name, '"' + json_text(value) + '"');
-    }
-    std::string text;
-
-private:
-    void begin(const char* name) {
-        if (!text.empty() && text.back() != '{' && text.back() != '[') text += ',';
-        if (name != nullptr) text += '"' + std::string(name) + "\":";
-    }
-};
-
-void write_node(json_writer& out, const overview& view) {
-    const raftkit::node_status& now = view.status;
+inline void write_node(json_writer& out, const overview& view) {
+    const node_status& now = view.status;
     out.open("node").add("id", json_number(now.self.value));
-    if (view.groups.empty()) {
+    if (!view.is_host) {
         out.add_string("role", name_of(now.role)).add_string("phase", name_of(now.phase));
         out.add("term", json_number(now.term.value)).add("leader", json_id_or_null(now.leader));
         out.add("first_log_index", json_number(now.first.value));
         out.add("last_log_index", json_number(now.last.value));
         out.add("commit_index", json_number(now.commit.value));
         out.add("applied_index", json_number(now.applied.value));
-        const bool is_leader = now.role == raftkit::role_kind::leader;
+        const bool is_leader = now.role == role_kind::leader;
         out.add("spare_voters", is_leader ? json_number(now.spare_voters) : "null");
         out.add("level", json_number(now.level)).add("keyed_requests", json_bool(now.keyed));
         out.add("voters_away", json_number(now.voters_away));
@@ -80,14 +48,14 @@ void write_node(json_writer& out, const overview& view) {
     out.close();
 }
 
-void write_members(json_writer& out, const overview& view) {
+inline void write_members(json_writer& out, const overview& view) {
     out.open("members", '[');
     for (const overview::member& each : view.members) {
         out.open().add("id", json_number(each.id.value));
-        if (view.groups.empty())
+        if (!view.is_host)
             out.add_string("role", role_of(view, each)).add("voter", json_bool(each.voter));
         out.add("silent", json_bool(each.unresponsive));
-        if (view.groups.empty()) {
+        if (!view.is_host) {
             out.add("match_index", json_number_or_null(each.match));
             out.add("lag", json_number_or_null(each.lag));
         } else {
@@ -100,23 +68,25 @@ void write_members(json_writer& out, const overview& view) {
     out.close(']');
 }
 
-void write_groups(json_writer& out, const overview& view) {
+inline void write_groups(json_writer& out, const overview& view) {
     out.open("groups", '[');
     for (const overview::group& each : view.groups) {
-        out.open().add("number", json_number(each.number)).add_string("slots", each.slots);
+        out.open().add("number", json_number(each.number));
+        if (view.has_slots) out.add_string("slots", each.slot_range);
         out.add("leader", json_id_or_null(each.leader)).add("term", json_number(each.term));
         out.add("commit_index", json_number(each.commit));
-        out.add("applied_index", json_number(each.applied)).add("keys", json_number(each.keys));
+        out.add("applied_index", json_number(each.applied));
+        if (view.has_slots) out.add("keys", json_number(each.keys));
         out.add("voters", json_ids(each.voters)).add("learners", json_ids(each.learners));
         out.add_string("readiness", name_of(each.readiness)).close();
     }
     out.close(']');
 }
 
-void write_snapshots(json_writer& out, const overview& view) {
-    const raftkit::node_status& now = view.status;
+inline void write_snapshots(json_writer& out, const overview& view) {
+    const node_status& now = view.status;
     out.open("snapshots");
-    if (view.groups.empty()) out.add("index", json_number(now.newest_snapshot.at.index.value));
+    if (!view.is_host) out.add("index", json_number(now.newest_snapshot.at.index.value));
     out.add("bytes", json_number(now.snapshot_bytes)).add("kept", json_number(now.snapshots_kept));
     out.open("under_way", '[');
     for (const overview::transfer& each : view.transfers) {
@@ -130,7 +100,7 @@ void write_snapshots(json_writer& out, const overview& view) {
     out.close(']').close();
 }
 
-void write_protection(json_writer& out, const overview::security_summary& security) {
+inline void write_protection(json_writer& out, const overview::security_summary& security) {
     out.open("protection");
     out.add_string("peers", security.peers).add_string("clients", security.clients);
     out.open("certificates", '[');
@@ -141,49 +111,32 @@ void write_protection(json_writer& out, const overview::security_summary& securi
     out.close(']').close();
 }
 
-}  // namespace
+}  // namespace detail
 
-std::string json_text(std::string_view text) {
-    std::string out;
-    for (const character& each : split_characters(text)) {
-        const auto byte = static_cast<unsigned char>(each.bytes[0]);
-        if (each.kind == character_kind::not_utf8) {
-            out += "\\ufffd";
-            // '<' is escaped too, so that the JSON can be embedded in HTML.
-        } else if (byte < 0x20 || byte == 0x7f || byte == '<') {
-            char code[8];
-            std::snprintf(code, sizeof code, "\\u%04x", byte);
-            out += code;
-        } else {
-            if (byte == '"' || byte == '\\') out += '\\';
-            out += each.bytes;
-        }
-    }
-    return out;
-}
-
-std::string overview_json(const overview& view) {
-    const raftkit::node_status& now = view.status;
+/// Returns the body of /overview.json.
+inline std::string overview_json(const overview& view) {
+    const node_status& now = view.status;
     const health_report report = assess_health(view);
     char cluster[20];
     std::snprintf(cluster, sizeof cluster, "%016llx", static_cast<unsigned long long>(now.cluster));
     json_writer out;
     out.open();
     out.add_string("state", name_of(report.severity)).add_string("summary", report.text);
-    out.add_string("time", raftkit::server_tools::utc_text(view.unix_ms).data());
+    out.add_string("time", raftkit::detail::utc_text(view.unix_ms).data());
     out.add_string("program", view.program).add_string("version", RAFTKIT_VERSION_STRING);
     out.open("cluster").add_string("name", view.cluster_name).add_string("id", cluster).close();
-    write_node(out, view);
-    write_members(out, view);
-    if (!view.groups.empty()) write_groups(out, view);
-    write_snapshots(out, view);
+    detail::write_node(out, view);
+    detail::write_members(out, view);
+    if (view.is_host) detail::write_groups(out, view);
+    detail::write_snapshots(out, view);
     out.open("disk").add_string("directory", view.directory);
-    out.add("free_bytes", json_number_or_null(view.free_bytes));
-    out.add("log_bytes", json_number(now.log_bytes)).close();
-    write_protection(out, view.protection);
+    out.add("free_bytes", detail::json_number_or_null(view.free_bytes));
+    out.add("log_bytes", detail::json_number(now.log_bytes)).close();
+    detail::write_protection(out, view.protection);
     out.open("warnings", '[');
     for (const std::string& each : view.warnings) out.add_string(nullptr, each);
     return out.close(']').close().text + "\n";
 }
 
-}  // namespace serving
+}  // namespace remote::monitoring
+RAFTKIT_NAMESPACE_END

@@ -1,21 +1,78 @@
-#include "http_head.hpp"
+#pragma once
+// The meaning of an HTTP message's start line and headers, according to RFC 9110 and RFC 9112.
 
+#include <algorithm>
 #include <charconv>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
-namespace serving::http {
+#include <raftkit/io/detail/secret.hpp>
+#include <raftkit/remote/http/browser_rules.hpp>
+#include <raftkit/remote/http/syntax.hpp>
 
-namespace {
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::http {
+
+/// The validated head of a request or a response.
+struct message_head {
+    std::string method;  ///< Empty in a response.
+    /// The path and query of a request, without the scheme and host of an absolute URL.
+    std::string target;
+    int status = 0;  ///< 0 in a request.
+    bool is_http_1_0 = false;
+    /// Whether another message may follow on the connection.
+    bool keep_alive = false;
+    /// Whether the client waits for "100 Continue" before it sends the body.
+    bool expects_continue = false;
+    bool is_chunked = false;
+    std::uint64_t content_length = 0;  ///< 0 if the body is chunked.
+
+    /// The names and values of all headers except Authorization.
+    std::vector<std::pair<std::string, std::string>> fields;
+    /// The value of the Authorization header. It is empty if the request has several.
+    raftkit::detail::secret authorization;
+    int authorization_count = 0;
+    sender_headers sender;
+
+    std::string_view path() const { return std::string_view(target).substr(0, target.find('?')); }
+    bool has_body() const { return is_chunked || content_length != 0; }
+    /// Returns the values of the headers called `name`, whose letter case does not matter.
+    std::vector<std::string_view> values_of(std::string_view name) const;
+};
+
+/// The reason for rejecting headers that do not determine the length of the body.
+inline constexpr const char* invalid_framing =
+    "the length of the body is ambiguous: send either one Content-Length with a decimal number, or "
+    "Transfer-Encoding: chunked (HTTP/1.1 only)";
+
+/// Returns whether RFC 9110 or RFC 5789 defines `method`.
+bool is_standard_method(std::string_view method);
+
+/// Returns whether the request is a GET or HEAD of a status endpoint. Health checks are often
+/// written by hand, so such a request may omit Host and end its lines with LF alone. It must then
+/// have no body and is the last on its connection, so a proxy cannot disagree about what follows.
+bool is_status_request(std::string_view method, std::string_view target);
+
+/// Validates a parsed head, and stores its meaning in `into`. After a rejection, the connection
+/// must be closed, because the start of the next message is unknown.
+rejection interpret_head(message_kind kind, const head_syntax& syntax, message_head& into);
+
+namespace detail {
 
 // This is enough for a name and the longest password in base64.
-constexpr std::size_t authorization_bytes_max = 2048;
+inline constexpr std::size_t authorization_bytes_max = 2048;
 
-bool equals_ignoring_case(std::string_view one, std::string_view other) {
+inline bool equals_ignoring_case(std::string_view one, std::string_view other) {
     const auto fold = [](char each) { return each >= 'A' && each <= 'Z' ? each | 0x20 : each; };
     return std::ranges::equal(one, other, {}, fold, fold);
 }
 
 // Returns the non-empty elements of the comma-separated lists in all headers called `name`.
-std::vector<std::string_view> list_elements(const message_head& head, std::string_view name) {
+inline std::vector<std::string_view> list_elements(const message_head& head,
+                                                   std::string_view name) {
     std::vector<std::string_view> elements;
     for (std::string_view value : head.values_of(name)) {
         while (!value.empty()) {
@@ -26,17 +83,18 @@ std::vector<std::string_view> list_elements(const message_head& head, std::strin
     return elements;
 }
 
-std::size_t count_elements(const std::vector<std::string_view>& list, std::string_view wanted) {
+inline std::size_t count_elements(const std::vector<std::string_view>& list,
+                                  std::string_view wanted) {
     return static_cast<std::size_t>(std::ranges::count_if(
         list, [&](std::string_view each) { return equals_ignoring_case(each, wanted); }));
 }
 
-void copy_fields(const head_syntax& syntax, message_head& head) {
+inline void copy_fields(const head_syntax& syntax, message_head& head) {
     head.fields.reserve(syntax.fields.size());
     for (const auto& [name, value] : syntax.fields) {
         if (equals_ignoring_case(name, "Authorization")) {
             const std::size_t kept = ++head.authorization_count == 1 ? authorization_bytes_max : 0;
-            head.authorization = raftkit::server_tools::secret(value.substr(0, kept));
+            head.authorization = raftkit::detail::secret(value.substr(0, kept));
         } else {
             head.fields.emplace_back(name, value);
             head.sender.record_header(name, value.substr(0, header_value_bytes_max));
@@ -46,7 +104,7 @@ void copy_fields(const head_syntax& syntax, message_head& head) {
 
 // RFC 9112, section 9.3. Proxy-Connection has no effect, but Beast validates it, and both parsers
 // must accept the same messages.
-rejection interpret_connection(message_head& head) {
+inline rejection interpret_connection(message_head& head) {
     const std::vector<std::string_view> options = list_elements(head, "Connection");
     if (!std::ranges::all_of(options, is_token) ||
         !std::ranges::all_of(list_elements(head, "Proxy-Connection"), is_token))
@@ -58,7 +116,7 @@ rejection interpret_connection(message_head& head) {
 
 // RFC 9112, sections 6.1 and 6.3. Wherever the RFC offers a choice, the message is rejected,
 // because a proxy in front of this server might choose differently.
-rejection interpret_framing(message_head& head) {
+inline rejection interpret_framing(message_head& head) {
     const std::vector<std::string_view> lengths = head.values_of("Content-Length");
     const std::vector<std::string_view> encodings = head.values_of("Transfer-Encoding");
     if (encodings.empty()) {
@@ -80,7 +138,7 @@ rejection interpret_framing(message_head& head) {
 }
 
 // Checks for a host with an optional port (RFC 3986, section 3.2). The host may be empty.
-bool is_valid_authority(std::string_view text) {
+inline bool is_valid_authority(std::string_view text) {
     const bool bracketed = text.starts_with('[');
     if (bracketed && text.find(']') == std::string_view::npos) return false;
     const std::string_view host =
@@ -94,7 +152,7 @@ bool is_valid_authority(std::string_view text) {
 }
 
 // RFC 9112, section 3.2.
-rejection interpret_host(std::string_view target, message_head& head) {
+inline rejection interpret_host(std::string_view target, message_head& head) {
     const std::vector<std::string_view> hosts = head.values_of("Host");
     if (hosts.empty() && !head.is_http_1_0) {
         if (head.has_body() || !is_status_request(head.method, target))
@@ -109,7 +167,7 @@ rejection interpret_host(std::string_view target, message_head& head) {
 
 // RFC 9112, section 3.2. Characters such as quotes are accepted although a URL must escape them,
 // because curl and browsers send them unescaped in a query.
-rejection interpret_target(std::string_view target, message_head& head) {
+inline rejection interpret_target(std::string_view target, message_head& head) {
     if (target.find('#') != std::string_view::npos)
         return {400, "the URL contains '#': remove the fragment, or write the character as %23"};
     if (target.starts_with('/') || (target == "*" && head.method == "OPTIONS")) {
@@ -134,7 +192,7 @@ rejection interpret_target(std::string_view target, message_head& head) {
 }
 
 // RFC 9110, section 10.1.1.
-rejection interpret_expectation(message_head& head) {
+inline rejection interpret_expectation(message_head& head) {
     const std::vector<std::string_view> expectations = list_elements(head, "Expect");
     if (count_elements(expectations, "100-continue") != expectations.size())
         return {417, "the only supported expectation is 100-continue: remove the Expect header"};
@@ -142,7 +200,7 @@ rejection interpret_expectation(message_head& head) {
     return {};
 }
 
-rejection interpret_request(const head_syntax& syntax, message_head& head) {
+inline rejection interpret_request(const head_syntax& syntax, message_head& head) {
     head.method = syntax.method;
     if (rejection why = interpret_host(syntax.target, head); why.status != 0) return why;
     if (head.method == "CONNECT")
@@ -154,7 +212,7 @@ rejection interpret_request(const head_syntax& syntax, message_head& head) {
 }
 
 // A body that ends when the connection closes is rejected, because it might be truncated.
-rejection interpret_response(const head_syntax& syntax, message_head& head) {
+inline rejection interpret_response(const head_syntax& syntax, message_head& head) {
     head.status = syntax.status;
     if (head.status / 100 == 1 || head.status == 204 || head.status == 304) {
         head.is_chunked = false;
@@ -165,36 +223,37 @@ rejection interpret_response(const head_syntax& syntax, message_head& head) {
     return {};
 }
 
-}  // namespace
+}  // namespace detail
 
-std::vector<std::string_view> message_head::values_of(std::string_view name) const {
+inline std::vector<std::string_view> message_head::values_of(std::string_view name) const {
     std::vector<std::string_view> values;
     for (const auto& [each_name, value] : fields) {
-        if (equals_ignoring_case(each_name, name)) values.emplace_back(value);
+        if (detail::equals_ignoring_case(each_name, name)) values.emplace_back(value);
     }
     return values;
 }
 
-bool is_standard_method(std::string_view method) {
+inline bool is_standard_method(std::string_view method) {
     constexpr std::string_view methods[] = {"GET",     "HEAD",    "POST",  "PUT",  "DELETE",
                                             "CONNECT", "OPTIONS", "TRACE", "PATCH"};
     return std::ranges::find(methods, method) != std::end(methods);
 }
 
-bool is_status_request(std::string_view method, std::string_view target) {
+inline bool is_status_request(std::string_view method, std::string_view target) {
     constexpr std::string_view paths[] = {"/readyz", "/metrics",  "/status",
                                           "/nodes",  "/overview", "/overview.json"};
     return (method == "GET" || method == "HEAD") &&
            std::ranges::find(paths, take_until(target, "?")) != std::end(paths);
 }
 
-rejection interpret_head(message_kind kind, const head_syntax& syntax, message_head& into) {
+inline rejection interpret_head(message_kind kind, const head_syntax& syntax, message_head& into) {
     into.is_http_1_0 = syntax.is_http_1_0;
-    copy_fields(syntax, into);
-    if (rejection why = interpret_connection(into); why.status != 0) return why;
-    if (rejection why = interpret_framing(into); why.status != 0) return why;
-    return kind == message_kind::request ? interpret_request(syntax, into)
-                                         : interpret_response(syntax, into);
+    detail::copy_fields(syntax, into);
+    if (rejection why = detail::interpret_connection(into); why.status != 0) return why;
+    if (rejection why = detail::interpret_framing(into); why.status != 0) return why;
+    return kind == message_kind::request ? detail::interpret_request(syntax, into)
+                                         : detail::interpret_response(syntax, into);
 }
 
-}  // namespace serving::http
+}  // namespace remote::http
+RAFTKIT_NAMESPACE_END

@@ -5,19 +5,20 @@
 
 #include <raftkit/node/status.hpp>
 
-namespace serving {
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::monitoring {
 
 /// A server's answer to a readiness probe.
 struct readiness_report {
     bool ready = false;
-    const char* state = "";  ///< The name of the `raftkit::node_readiness::state`.
+    const char* state = "";  ///< The name of the `node_readiness::state`.
     std::string text;        ///< Why the node is not ready; empty if it is ready.
 };
 
 /// Returns why a node with the readiness `catching_up` is behind, as a clause.
-inline const char* why_behind(raftkit::node_health::state health) {
-    using enum raftkit::node_health::state;
-    switch (health) {
+inline const char* why_behind(node_health::state cause) {
+    using enum node_health::state;
+    switch (cause) {
         case ok: return "it is catching up with the leader";
         case slow_log: return "writes to its log do not complete; check its disk";
         case slow_apply: return "it is stuck applying a command; check for a slow command or disk";
@@ -30,8 +31,8 @@ inline const char* why_behind(raftkit::node_health::state health) {
 }
 
 /// Returns why the node is not ready, as a clause; empty if it is ready.
-inline const char* why_not_ready(const raftkit::node_status& now) {
-    using enum raftkit::node_readiness::state;
+inline const char* why_not_ready(const node_status& now) {
+    using enum node_readiness::state;
     switch (now.readiness) {
         case ready: return "";
         case starting: return "it is loading its snapshot or replaying its log";
@@ -47,4 +48,5 @@ inline const char* why_not_ready(const raftkit::node_status& now) {
     return "";
 }
 
-}  // namespace serving
+}  // namespace remote::monitoring
+RAFTKIT_NAMESPACE_END

@@ -1,4 +1,4 @@
-// Boost.Beast's HTTP parser behind `http::parser`. No other file of the servers includes Boost.
+// No other file of the servers includes Boost.
 //
 // Beast 1.74 accepts the following input. `http::reader` rejects or neutralizes all of it.
 //
@@ -14,15 +14,17 @@
 // time. The reader avoids that because it passes only complete chunk headers.
 
 #include <limits>
-#include <optional>
 #include <utility>  // Boost 1.74 uses this header without including it
+#include <variant>
 
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
 
-#include "http_syntax.hpp"
+#include "beast_parser.hpp"
 
-namespace serving::http {
+namespace serving {
+
+using http::head_syntax, http::syntax_error;
 
 namespace {
 
@@ -83,41 +85,46 @@ private:
     void on_finish_impl(error_code&) override {}
 };
 
-template <bool IsRequest>
-class beast_parser final : public parser {
-public:
-    message_kind kind() const override {
-        return IsRequest ? message_kind::request : message_kind::response;
-    }
-
-    syntax_error parse_head(std::string_view text, head_syntax& into) override {
-        using beast::http::error;
-        message_.emplace().head = &into;
-        const beast::error_code failure = message_->parse(text);
-        message_->head = nullptr;
-        if (!failure) return syntax_error::none;
-        if (failure == error::bad_field || failure == error::bad_value) return syntax_error::field;
-        if (failure == error::bad_content_length || failure == error::bad_transfer_encoding)
-            return syntax_error::framing;
-        return syntax_error::start_line;
-    }
-
-    syntax_error parse_chunk_header(std::string_view text, std::uint64_t& size) override {
-        if (message_->parse(text)) return syntax_error::chunk;
-        size = message_->chunk_size;
-        return syntax_error::none;
-    }
-    void skip_chunk_data(std::string_view data) override { message_->parse(data); }
-
-private:
-    std::optional<beast_message<IsRequest>> message_;
-};
-
 }  // namespace
 
-std::unique_ptr<parser> make_beast_parser(message_kind kind) {
-    if (kind == message_kind::request) return std::make_unique<beast_parser<true>>();
-    return std::make_unique<beast_parser<false>>();
+struct beast_parser::state {
+    std::variant<beast_message<true>, beast_message<false>> message;
+
+    beast::error_code parse(std::string_view text, head_syntax* head = nullptr) {
+        const auto parse_with = [&](auto& current) {
+            current.head = head;
+            return current.parse(text);
+        };
+        return std::visit(parse_with, message);
+    }
+};
+
+beast_parser::beast_parser(http::message_kind kind)
+    : kind_(kind), state_(std::make_unique<state>()) {}
+beast_parser::beast_parser(beast_parser&&) noexcept = default;
+beast_parser::~beast_parser() = default;
+
+syntax_error beast_parser::parse_head(std::string_view text, head_syntax& into) {
+    using beast::http::error;
+    if (kind_ == http::message_kind::request) {
+        state_->message.emplace<beast_message<true>>();
+    } else {
+        state_->message.emplace<beast_message<false>>();
+    }
+    const beast::error_code failure = state_->parse(text, &into);
+    if (!failure) return syntax_error::none;
+    if (failure == error::bad_field || failure == error::bad_value) return syntax_error::field;
+    if (failure == error::bad_content_length || failure == error::bad_transfer_encoding)
+        return syntax_error::framing;
+    return syntax_error::start_line;
 }
 
-}  // namespace serving::http
+syntax_error beast_parser::parse_chunk_header(std::string_view text, std::uint64_t& size) {
+    if (state_->parse(text)) return syntax_error::chunk;
+    size = std::visit([](const auto& current) { return current.chunk_size; }, state_->message);
+    return syntax_error::none;
+}
+
+void beast_parser::skip_chunk_data(std::string_view data) { state_->parse(data); }
+
+}  // namespace serving

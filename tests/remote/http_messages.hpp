@@ -6,9 +6,15 @@
 #include <utility>
 #include <vector>
 
-#include <serving/http/http_reader.hpp>
+#include <raftkit/remote/http/reader.hpp>
+
+#if defined(SERVING_BEAST)
+#include <serving/http/beast_parser.hpp>
+#endif
 
 namespace http_test {
+
+namespace http = raftkit::remote::http;
 
 struct message {
     std::string method, target;
@@ -28,7 +34,7 @@ struct transcript {
     bool operator==(const transcript&) const = default;
 };
 
-inline message message_from(const serving::http::message_head& head) {
+inline message message_from(const http::message_head& head) {
     return {head.method,
             head.target,
             head.status,
@@ -41,11 +47,14 @@ inline message message_from(const serving::http::message_head& head) {
             false};
 }
 
+inline http::builtin_parser make_builtin_parser() { return {}; }
+
 /// Passes `text` to a new reader, `step` bytes at a time.
-inline transcript read_all(std::unique_ptr<serving::http::parser> parser, std::string_view text,
-                           std::size_t step = std::string_view::npos) {
-    using event = serving::http::reader::event;
-    serving::http::reader input(std::move(parser));
+template <class Parser>
+transcript read_all(Parser parser, std::string_view text,
+                    std::size_t step = std::string_view::npos) {
+    using http::event;
+    http::reader<Parser> input(std::move(parser));
     transcript seen;
     while (!text.empty()) {
         const std::string_view part = text.substr(0, step);

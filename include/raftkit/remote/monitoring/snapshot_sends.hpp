@@ -6,32 +6,34 @@
 
 #include <raftkit/concepts/observer.hpp>
 
-namespace serving {
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::monitoring {
 
 class snapshot_sends {
 public:
-    void on(const raftkit::snapshot_progress& event) noexcept {
-        if (event.use != raftkit::bulk_use::send) return;
-        forget(event.peer);
-        latest_.push_back(event);
+    void on(const snapshot_progress& report) noexcept {
+        if (report.use != bulk_use::send) return;
+        forget(report.peer);
+        latest_.push_back(report);
     }
-    void on(const raftkit::snapshot_shipped& event) noexcept { forget(event.to); }
-    void on(const raftkit::snapshot_failed& event) noexcept {
-        if (event.use == raftkit::bulk_use::send) forget(event.peer);
+    void on(const snapshot_shipped& report) noexcept { forget(report.to); }
+    void on(const snapshot_failed& report) noexcept {
+        if (report.use == bulk_use::send) forget(report.peer);
     }
 
     /// Returns the latest report for `peer`, or null if there is none yet.
-    const raftkit::snapshot_progress* find(raftkit::node_id peer) const {
+    const snapshot_progress* find(node_id peer) const {
         const auto at = std::find_if(latest_.begin(), latest_.end(),
                                      [peer](const auto& each) { return each.peer == peer; });
         return at != latest_.end() ? &*at : nullptr;
     }
 
 private:
-    void forget(raftkit::node_id peer) {
+    void forget(node_id peer) {
         std::erase_if(latest_, [peer](const auto& each) { return each.peer == peer; });
     }
-    std::vector<raftkit::snapshot_progress> latest_;
+    std::vector<snapshot_progress> latest_;
 };
 
-}  // namespace serving
+}  // namespace remote::monitoring
+RAFTKIT_NAMESPACE_END

@@ -1,12 +1,14 @@
 #pragma once
-// Keeps the most recent warnings of the node's log for the status page. Use it only on the event
-// loop.
+// Keeps the most recent warnings of the node's log for the status page. Not thread-safe.
 
 #include <deque>
 #include <string>
 #include <string_view>
 
-namespace serving {
+#include <raftkit/config.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::monitoring {
 
 class recent_warnings {
 public:
@@ -24,4 +26,5 @@ private:
     std::deque<std::string> all_;
 };
 
-}  // namespace serving
+}  // namespace remote::monitoring
+RAFTKIT_NAMESPACE_END

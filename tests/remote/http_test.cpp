@@ -2,13 +2,13 @@
 
 #include <doctest/doctest.h>
 
-#include <serving/http/http_response.hpp>
+#include <raftkit/remote/http/response.hpp>
 
 #include "http_messages.hpp"
 
 namespace {
 
-namespace http = serving::http;
+namespace http = raftkit::remote::http;
 using http_test::transcript;
 
 const std::string get = "GET / HTTP/1.1\r\nHost: a\r\n";
@@ -27,12 +27,12 @@ const std::string chunked = post + "Transfer-Encoding: chunked\r\n\r\n";
 
 transcript read_with_beast(const std::string& text,
                            http::message_kind kind = http::message_kind::request) {
-    return read_with([kind] { return http::make_beast_parser(kind); }, text);
+    return read_with([kind] { return serving::beast_parser(kind); }, text);
 }
 #endif
 
 transcript read_requests(const std::string& text) {
-    transcript seen = read_with(http::make_builtin_parser, text);
+    transcript seen = read_with(http_test::make_builtin_parser, text);
 #if defined(SERVING_BEAST)
     transcript with_beast = read_with_beast(text);
     with_beast.error_reason = seen.error_reason;  // Beast finds some mistakes in an earlier step.
@@ -130,9 +130,9 @@ TEST_CASE("a health check may omit Host or CR, and is then the last request of i
 }
 
 TEST_CASE("the host of an absolute URL replaces the Host header") {
-    http::reader input(http::make_builtin_parser());
+    http::reader<> input;
     input.append("GET HTTP://b:1?c=d HTTP/1.1\r\nHost: a\r\n\r\n");
-    REQUIRE(input.next() == http::reader::event::head);
+    REQUIRE(input.next() == http::event::head);
     CHECK(input.head().target == "/?c=d");
     CHECK(input.head().path() == "/");
     CHECK(input.head().sender.host == "b:1");
@@ -153,18 +153,18 @@ TEST_CASE("only an HTTP/1.1 request with a body waits for 100 Continue") {
 }
 
 TEST_CASE("the size of an HTTP head and the number of its headers are limited") {
-    const std::string filler(http::reader::head_bytes_max - get.size() - 7, 'x');
+    const std::string filler(http::reader<>::head_bytes_max - get.size() - 7, 'x');
     CHECK(read_request(get + "A: " + filler + "\r\n\r\n").is_complete);
     std::string many = get;
-    for (std::size_t k = 1; k < http::reader::fields_max; ++k) many += "A: b\r\n";
+    for (std::size_t k = 1; k < http::reader<>::fields_max; ++k) many += "A: b\r\n";
     CHECK(read_request(many + "\r\n").is_complete);
     check_rejected(431, {get + "A: x" + filler + "\r\n", many + "A: b\r\n"});
-    check_rejected(414, {"GET /" + std::string(http::reader::head_bytes_max, 'x')});
+    check_rejected(414, {"GET /" + std::string(http::reader<>::head_bytes_max, 'x')});
 }
 
 TEST_CASE("the built-in HTTP parser rejects a chunked body") {
     const std::string text = post + "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n";
-    CHECK(read_with(http::make_builtin_parser, text).error_status == 411);
+    CHECK(read_with(http_test::make_builtin_parser, text).error_status == 411);
 }
 
 #if defined(SERVING_BEAST)
@@ -183,7 +183,7 @@ TEST_CASE("a malformed chunked body never completes its request") {
     for (const std::string& body : std::initializer_list<std::string>{
              "1\r\nabc0\r\n", "1\r\na0\r\n", "1\na\r\n0\r\n", "1\r\na\n0\r\n", "\r\n", "x\r\n",
              "0x1\r\na\r\n0\r\n", "10000000000000000\r\n", "1;a=\"\n\"\r\na\r\n0\r\n", "0\r\nA\r\n",
-             "1;" + std::string(http::reader::chunk_line_bytes_max, 'a') + "\r\na\r\n0\r\n"}) {
+             "1;" + std::string(http::reader<>::chunk_line_bytes_max, 'a') + "\r\na\r\n0\r\n"}) {
         CAPTURE(body.substr(0, 40));
         const transcript seen = read_with_beast(chunked + body + "\r\n");
         CHECK(seen.error_status == 400);

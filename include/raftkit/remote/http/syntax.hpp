@@ -1,5 +1,5 @@
 #pragma once
-// The interface between the HTTP layer and a parser of HTTP's syntax.
+// The elements of HTTP's syntax, and a parser that needs no library.
 //
 // A parser only splits text into its elements. `http::reader` applies the limits and the remaining
 // rules of RFC 9112, so a message means the same with either parser. The reader passes only
@@ -7,11 +7,13 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <memory>
 #include <string_view>
 #include <vector>
 
-namespace serving::http {
+#include <raftkit/config.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::http {
 
 enum class message_kind { request, response };
 
@@ -27,24 +29,6 @@ struct head_syntax {
 };
 
 enum class syntax_error { none, start_line, field, framing, chunk, chunks_unsupported };
-
-class parser {
-public:
-    virtual ~parser() = default;
-    virtual message_kind kind() const = 0;
-    /// Starts a new message. `text` is its head, including the final empty line.
-    virtual syntax_error parse_head(std::string_view text, head_syntax& into) = 0;
-    /// Parses the text between the data of two chunks: the CRLF after the previous chunk if there
-    /// is one, the line with the size, and the trailer section if the size is 0.
-    virtual syntax_error parse_chunk_header(std::string_view text, std::uint64_t& size) = 0;
-    /// Advances over some or all of the current chunk's data.
-    virtual void skip_chunk_data(std::string_view data) = 0;
-};
-
-/// Returns a parser of requests that needs no library and does not support chunked bodies.
-std::unique_ptr<parser> make_builtin_parser();
-/// Returns Boost.Beast's parser. The program must link http_beast_parser.cpp.
-std::unique_ptr<parser> make_beast_parser(message_kind kind);
 
 inline bool is_digit(char each) { return each >= '0' && each <= '9'; }
 
@@ -74,4 +58,38 @@ inline std::string_view take_until(std::string_view& text, std::string_view sepa
     return first;
 }
 
-}  // namespace serving::http
+/// Parses requests, and rejects chunked bodies. A custom parser has the same member functions.
+class builtin_parser {
+public:
+    message_kind kind() const { return message_kind::request; }
+
+    /// Starts a new message. `text` is its head, including the final empty line.
+    syntax_error parse_head(std::string_view text, head_syntax& into) {
+        std::string_view line = take_until(text, "\r\n");
+        into.method = take_until(line, " ");
+        into.target = take_until(line, " ");
+        into.is_http_1_0 = line == "HTTP/1.0";
+        if (!is_token(into.method) || into.target.empty() ||
+            into.target.find('\t') != std::string_view::npos ||
+            (!into.is_http_1_0 && line != "HTTP/1.1"))
+            return syntax_error::start_line;
+        while (!(line = take_until(text, "\r\n")).empty()) {
+            const std::size_t colon = line.find(':');
+            if (colon == std::string_view::npos || !is_token(line.substr(0, colon)))
+                return syntax_error::field;
+            into.fields.push_back({line.substr(0, colon), trim_whitespace(line.substr(colon + 1))});
+        }
+        return syntax_error::none;
+    }
+
+    /// Parses the text between the data of two chunks: the CRLF after the previous chunk if there
+    /// is one, the line with the size, and the trailer section if the size is 0.
+    syntax_error parse_chunk_header(std::string_view /*text*/, std::uint64_t& /*size*/) {
+        return syntax_error::chunks_unsupported;
+    }
+    /// Advances over some or all of the current chunk's data.
+    void skip_chunk_data(std::string_view) {}
+};
+
+}  // namespace remote::http
+RAFTKIT_NAMESPACE_END

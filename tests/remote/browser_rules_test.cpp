@@ -1,14 +1,14 @@
 // Checks that cross-origin browser requests, and only those, are rejected. This file has the unit
 // tests, and tests/e2e/sqlited.py tests the same rules over HTTP.
 
-#include <serving/security/browser_rules.hpp>
-
 #include <doctest/doctest.h>
 
 #include <initializer_list>
 #include <utility>
 
-using namespace serving;
+#include <raftkit/remote/http/browser_rules.hpp>
+
+using namespace raftkit::remote::http;
 
 namespace {
 

@@ -1,18 +1,15 @@
 // Tests of a node's status overview in HTML and JSON, including the escaping of untrusted text.
 
-#include <serving/status/overview.hpp>
-
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include <serving/status/cluster_view.hpp>
-#include <serving/status/overview_page.hpp>
-#include <serving/status/recent_warnings.hpp>
-#include <serving/status/server_log.hpp>
-#include <support/stderr_capture.hpp>
+#include <raftkit/remote/monitoring/cluster_view.hpp>
+#include <raftkit/remote/monitoring/overview.hpp>
+#include <raftkit/remote/monitoring/page.hpp>
+#include <raftkit/remote/monitoring/recent_warnings.hpp>
 
-using namespace serving;
+using namespace raftkit::remote::monitoring;
 
 namespace {
 
@@ -183,7 +180,7 @@ TEST_CASE("names, addresses, paths and log lines are escaped in JSON and in HTML
 }
 
 TEST_CASE("the content security policy allows only the page's own script") {
-    const web_response one = overview_response(healthy_overview(), overview_path);
+    const auto one = overview_response(healthy_overview(), overview_path);
     const std::string found = one.headers.substr(one.headers.find("script-src 'nonce-") + 18);
     const std::string nonce = found.substr(0, found.find('\''));
     CHECK(has(one.body, "<script nonce=\"" + nonce + "\">"));
@@ -191,25 +188,6 @@ TEST_CASE("the content security policy allows only the page's own script") {
     CHECK(overview_response(healthy_overview(), overview_path).headers != one.headers);
     CHECK(overview_response(healthy_overview(), overview_data_path).type ==
           std::string("application/json"));
-}
-
-TEST_CASE("a long snapshot transfer is logged every ten seconds and when it completes") {
-    const testing_support::stderr_capture errors;
-    server_log log;
-    raftkit::snapshot_progress now{raftkit::bulk_use::send, {{{9}, {1}}, 1}, {3}, 0, 100, {}};
-    for (int second = 1; second <= 31; ++second) {
-        now.took = raftkit::seconds(second);
-        for (const raftkit::u64 peer : {2u, 3u}) {
-            now.peer = {peer};
-            now.bytes = second == 31 ? 100 : static_cast<raftkit::u64>(second);
-            log.on(now);
-        }
-    }
-    std::string seconds;
-    const std::string said = testing_support::new_log_lines(errors);
-    for (std::size_t at = 0; (at = said.find("seconds=", at)) != said.npos; ++at)
-        seconds += said.substr(at + 8, 2) + " ";
-    CHECK(seconds == "10 10 20 20 30 30 31 31 ");
 }
 
 TEST_CASE("only the most recent problem lines are kept") {
@@ -302,10 +280,11 @@ TEST_CASE("a pre-candidate is shown as a candidate in its own row of the page") 
 TEST_CASE(
     "with several groups, the page counts each node's leaders and names the groups in trouble") {
     overview view = healthy_overview();
+    view.is_host = view.has_slots = true;
     for (raftkit::u64 number = 1; number <= 12; ++number) {
         overview::group& each = view.groups.emplace_back();
         each.number = number;
-        each.slots = "0-" + std::to_string(number);
+        each.slot_range = "0-" + std::to_string(number);
         each.leader = {number <= 7 ? 1U : 2U};
         each.voters = {{1}, {2}};
     }

@@ -1,33 +1,56 @@
-#include "overview.hpp"
+#pragma once
+// Assesses an overview, and writes the summary at the top of the status page.
 
 #include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include <raftkit/base/error_text.hpp>
-#include <raftkit/server_tools.hpp>
+#include <raftkit/remote/monitoring/overview.hpp>
+#include <raftkit/remote/monitoring/readiness.hpp>
+#include <raftkit/remote/text.hpp>
 
-#include "readiness.hpp"
-#include "size_text.hpp"
+RAFTKIT_NAMESPACE_BEGIN
+namespace remote::monitoring {
 
-namespace serving {
+enum class health : u8 { ok, warning, problem };
+constexpr const char* name_of(health severity) {
+    return severity == health::ok ? "ok" : severity == health::warning ? "warning" : "problem";
+}
+struct health_report {
+    health severity = health::ok;
+    std::string text;  ///< Sentences that describe the problems and their consequences.
 
-using raftkit::node_phase;
-using raftkit::u64;
+    void add(health level, const std::string& sentences) {
+        severity = std::max(severity, level);
+        text += sentences;
+    }
+};
+/// Assesses the health of the node and its cluster.
+health_report assess_health(const overview& view);
 
-namespace {
+/// Describes what the autopilot (automatic membership management) is waiting for, or returns "" if
+/// it is not waiting.
+std::string autopilot_text(const node_status& now, const option_names& options);
+bool needs_operator(const member_care::status& autopilot);
+
+namespace detail {
 
 // Returns a text such as "Node 1" or "Nodes 1, 2 and 3". A long list ends with "and 5 more".
-std::string list_text(const std::string& noun, const std::vector<u64>& ids, std::size_t shown_max) {
+inline std::string list_text(const std::string& noun, const std::vector<u64>& ids,
+                             std::size_t shown_max) {
     std::string text = noun + (ids.size() == 1 ? " " : "s ");
     for (std::size_t at = 0; at < std::min(ids.size(), shown_max); ++at)
         text += (at == 0 ? "" : at + 1 == ids.size() ? " and " : ", ") + std::to_string(ids[at]);
     if (ids.size() > shown_max) text += " and " + std::to_string(ids.size() - shown_max) + " more";
     return text;
 }
-std::string node_list_text(const std::vector<u64>& ids) {
-    return list_text("Node", ids, raftkit::peers_max);
+inline std::string node_list_text(const std::vector<u64>& ids) {
+    return list_text("Node", ids, peers_max);
 }
 
-std::string unresponsive_text(const std::vector<u64>& ids) {
+inline std::string unresponsive_text(const std::vector<u64>& ids) {
     return node_list_text(ids) + (ids.size() == 1
                                       ? " is not responding. Check that it is running. "
                                       : " are not responding. Check that they are running. ");
@@ -35,16 +58,16 @@ std::string unresponsive_text(const std::vector<u64>& ids) {
 
 // Uses the same threshold as the Prometheus alert in alerts.yml: the disk must have free space for
 // two snapshots and the log, plus 1 GB.
-bool disk_is_nearly_full(const overview& view) {
-    return view.free_bytes != raftkit::unmeasured &&
+inline bool disk_is_nearly_full(const overview& view) {
+    return view.free_bytes != unmeasured &&
            view.free_bytes < 2 * view.status.snapshot_bytes + view.status.log_bytes + 1'000'000'000;
 }
 
-std::string startup_text(const raftkit::node_status& now) {
+inline std::string startup_text(const node_status& now) {
     if (now.phase == node_phase::needs_install)
         return "This node has no data yet and is waiting for a snapshot from the leader. ";
     std::string text = "This node is starting (" + std::string(name_of(now.phase)) + "). ";
-    const raftkit::recovery_progress& progress = now.recovery;
+    const recovery_progress& progress = now.recovery;
     if (progress.entries_total != 0) {
         text += "Log entries applied: " + std::to_string(progress.entries) + " of " +
                 std::to_string(progress.entries_total) + ". ";
@@ -55,10 +78,10 @@ std::string startup_text(const raftkit::node_status& now) {
 // Describes which members a new cluster is waiting for before it can bootstrap. A member that was
 // started with a different initial configuration is reported separately, because it does respond
 // and waiting for it would not help.
-std::string bootstrap_wait_text(const overview& view) {
-    const raftkit::node_status& now = view.status;
+inline std::string bootstrap_wait_text(const overview& view) {
+    const node_status& now = view.status;
     std::vector<u64> missing;
-    for (raftkit::u32 at = 0; at < now.waits_for_count; ++at) {
+    for (u32 at = 0; at < now.waits_for_count; ++at) {
         if (now.waits_for[at] != now.differs) missing.push_back(now.waits_for[at].value);
     }
     std::string text =
@@ -72,12 +95,12 @@ std::string bootstrap_wait_text(const overview& view) {
                "If the cluster already exists, its members may be rejecting this node: see the "
                "warnings below. ";
     }
-    return text + raftkit::server_tools::other_cluster_text(now, view.join) + ". ";
+    return text + raftkit::detail::other_cluster_text(now, view.join) + ". ";
 }
 
 // Describes why the node cannot take part in the cluster at all. Returns "" if it can take part.
-std::string isolation_text(const overview& view) {
-    const raftkit::node_status& now = view.status;
+inline std::string isolation_text(const overview& view) {
+    const node_status& now = view.status;
     if (now.waits_for_count != 0 && !now.leader) return bootstrap_wait_text(view);
     if (now.awaits_founding && !now.leader) {
         return "This node is waiting for the command to bootstrap a cluster. If the cluster is "
@@ -90,8 +113,8 @@ std::string isolation_text(const overview& view) {
                " was removed from the cluster and receives no updates. See its log for the next "
                "steps. ";
     }
-    if (now.care.waits_for == raftkit::member_care::wait::taken_back) return {};
-    if (now.readiness == raftkit::node_readiness::state::not_added)
+    if (now.care.waits_for == member_care::wait::taken_back) return {};
+    if (now.readiness == node_readiness::state::not_added)
         return "This node is waiting to be added to the cluster: " + view.join.add + ". ";
     if (now.leader) return {};
     return "This node has had no leader for " +
@@ -100,17 +123,17 @@ std::string isolation_text(const overview& view) {
 }
 
 // Describes how many more voter failures the cluster can tolerate. Only a leader knows this.
-std::string fault_tolerance_text(const raftkit::node_status& now) {
+inline std::string fault_tolerance_text(const node_status& now) {
     if (now.spare_voters == 0) return "If one more voter fails, writes will stop. ";
     return "The cluster can tolerate " + std::to_string(now.spare_voters) +
            (now.spare_voters == 1 ? " more voter failure. " : " more voter failures. ");
 }
 
 // Names the members that still run version 0.1. Only a leader knows them.
-std::string old_version_text(const raftkit::node_status& now) {
+inline std::string old_version_text(const node_status& now) {
     std::string ids;
     u64 count = 0;
-    for (raftkit::u32 at = 0; at < now.peer_count; ++at) {
+    for (u32 at = 0; at < now.peer_count; ++at) {
         if (now.peers[at].speaks == 1)
             ids += (count++ == 0 ? "" : ", ") + std::to_string(now.peers[at].id.value);
     }
@@ -122,7 +145,7 @@ std::string old_version_text(const raftkit::node_status& now) {
                           : ", so the feature level stays at 1 until all members are upgraded. ");
 }
 
-void add_host_warnings(const overview& view, health_report& report) {
+inline void add_host_warnings(const overview& view, health_report& report) {
     if (disk_is_nearly_full(view)) {
         report.add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
                                         " free, which may not be enough for the next snapshots. ");
@@ -132,8 +155,8 @@ void add_host_warnings(const overview& view, health_report& report) {
 }
 
 // Assesses a server with several groups.
-health_report assess_groups(const overview& view) {
-    using state = raftkit::node_readiness::state;
+inline health_report assess_groups(const overview& view) {
+    using state = node_readiness::state;
     std::vector<u64> leaderless, not_ready, diverged, unresponsive;
     for (const overview::group& each : view.groups) {
         const bool is_member = each.readiness != state::not_member;
@@ -147,7 +170,7 @@ health_report assess_groups(const overview& view) {
     const auto groups = [](const std::vector<u64>& numbers) {
         return list_text("group", numbers, 8);
     };
-    const raftkit::node_status& now = view.status;
+    const node_status& now = view.status;
     const bool first_start =
         now.waits_for_count != 0 || now.awaits_founding || now.readiness == state::not_added;
     health_report report;
@@ -155,7 +178,8 @@ health_report assess_groups(const overview& view) {
         report.add(health::problem, waits);
     } else if (!leaderless.empty()) {
         report.add(health::problem, "This node knows no leader of " + groups(leaderless) +
-                                        ", so it cannot serve or redirect writes to those slots. ");
+                                        ", so it cannot serve or redirect writes to " +
+                                        (view.has_slots ? "those slots. " : "them. "));
     } else if (!not_ready.empty()) {
         report.add(health::warning, "This node is not ready in " + groups(not_ready) + ": " +
                                         why_not_ready(now) + ". ");
@@ -180,70 +204,20 @@ health_report assess_groups(const overview& view) {
     return report;
 }
 
-}  // namespace
+}  // namespace detail
 
-u64 overview::groups_led_by(raftkit::node_id id) const {
-    return static_cast<u64>(std::ranges::count(groups, id, &group::leader));
-}
-
-u64 overview::groups_with_member(raftkit::node_id id) const {
-    return static_cast<u64>(std::ranges::count_if(groups, [id](const group& each) {
-        return std::ranges::count(each.voters, id) + std::ranges::count(each.learners, id) != 0;
-    }));
-}
-
-const overview::member* overview::find(raftkit::node_id id) const {
-    const auto at = std::find_if(members.begin(), members.end(),
-                                 [id](const member& each) { return each.id == id; });
-    return at != members.end() ? &*at : nullptr;
-}
-
-void overview::add_progress(const snapshot_sends& sends) {
-    for (member& each : members) {
-        if (each.id != status.self) continue;
-        each.match = status.last.value;
-        if (status.role == raftkit::role_kind::leader) each.lag = 0;
-    }
-    const raftkit::snapshot_activity& local_work = status.snapshot_work;
-    if (local_work.phase != raftkit::snapshot_phase::idle) {
-        const char* const what = local_work.phase == raftkit::snapshot_phase::waiting  ? "wait"
-                                 : local_work.phase == raftkit::snapshot_phase::saving ? "save"
-                                 : local_work.phase == raftkit::snapshot_phase::receiving
-                                     ? "receive"
-                                     : "restore";
-        transfers.push_back({what, local_work.source, local_work.id.at.index.value,
-                             local_work.bytes, local_work.bytes_total});
-    }
-    for (raftkit::u32 at = 0; at < status.peer_count; ++at) {
-        const raftkit::core::peer_status& peer = status.peers[at];
-        const auto known = std::find_if(members.begin(), members.end(),
-                                        [&](const member& each) { return each.id == peer.id; });
-        if (known != members.end()) {
-            known->match = peer.match.value;
-            known->lag = peer.lag;
-        }
-        if (peer.mode != raftkit::core::peer_mode::snapshotting) continue;
-        if (const raftkit::snapshot_progress* progress = sends.find(peer.id)) {
-            transfers.push_back({"send", peer.id, progress->id.at.index.value, progress->bytes,
-                                 progress->bytes_total, progress->waits});
-        } else {  // no progress report yet; assume that the newest snapshot is being sent
-            transfers.push_back(
-                {"send", peer.id, status.newest_snapshot.at.index.value, 0, status.snapshot_bytes});
-        }
-    }
-}
-
-std::string autopilot_text(const raftkit::node_status& now) {
-    using enum raftkit::member_care::wait;
-    const std::string node = node_list_text({now.care.id.value});
+inline std::string autopilot_text(const node_status& now, const option_names& options) {
+    using enum member_care::wait;
+    const std::string node = detail::node_list_text({now.care.id.value});
     const std::string wiped = node + " has a wiped data directory and is asking to rejoin";
     switch (now.care.waits_for) {
         case nothing: return {};
         case majority:
             return "Automatic membership changes are paused until a quorum of voters responds.";
         case option:
-            return wiped +
-                   ", but the leader runs without --heal yes. Restart the leader with --heal yes, "
+            return wiped + ", but the leader runs without " + options.takes_back +
+                   ". Restart the leader with " + options.takes_back +
+                   ", "
                    "or remove the wiped node and add it again after the removal has succeeded.";
         case level:
             return wiped +
@@ -260,7 +234,8 @@ std::string autopilot_text(const raftkit::node_status& now) {
         case stand_by:
             return node +
                    " is unreachable, and no standby learner can replace it. Add a learner that "
-                   "runs with --stand-by yes.";
+                   "runs with " +
+                   options.stands_by + ".";
         case taken_back:
             return "This node has a wiped data directory and is waiting to be re-added. The "
                    "leader's status page shows the progress.";
@@ -268,24 +243,24 @@ std::string autopilot_text(const raftkit::node_status& now) {
     return {};
 }
 
-bool needs_operator(const raftkit::member_care::status& autopilot) {
-    using enum raftkit::member_care::wait;
+inline bool needs_operator(const member_care::status& autopilot) {
+    using enum member_care::wait;
     return autopilot.waits_for == option || autopilot.waits_for == level ||
            autopilot.waits_for == stand_by;
 }
 
-health_report assess_health(const overview& view) {
-    if (!view.groups.empty()) return assess_groups(view);
+inline health_report assess_health(const overview& view) {
+    if (view.is_host) return detail::assess_groups(view);
     health_report report;
-    const raftkit::node_status& now = view.status;
-    const bool is_leader = now.role == raftkit::role_kind::leader;
+    const node_status& now = view.status;
+    const bool is_leader = now.role == role_kind::leader;
     std::vector<u64> unresponsive, receiving;
     std::string waiting;
     bool installs = false;
     // The autopilot (automatic membership management) has its own message about the member that it
     // is handling, so that member is not also listed as unresponsive. The exception is a member
     // that should be catching up, because it might never respond.
-    const bool explained = now.care.waits_for != raftkit::member_care::wait::catching_up;
+    const bool explained = now.care.waits_for != member_care::wait::catching_up;
     for (const overview::member& each : view.members) {
         if (each.unresponsive && !(explained && each.id == now.care.id))
             unresponsive.push_back(each.id.value);
@@ -294,14 +269,14 @@ health_report assess_health(const overview& view) {
         const std::string_view what = each.activity;
         const overview::member* const peer = view.find(each.peer);
         if (each.wait_reason) {
-            waiting += node_list_text({each.peer.value}) +
+            waiting += detail::node_list_text({each.peer.value}) +
                        " is waiting for a snapshot: " + to_string(each.wait_reason) + ". ";
         } else if (what == "send" && peer != nullptr && !peer->unresponsive) {
             receiving.push_back(each.peer.value);
         }
         installs |= what == "receive" || what == "restore";
     }
-    if (const std::string isolated = isolation_text(view); !isolated.empty()) {
+    if (const std::string isolated = detail::isolation_text(view); !isolated.empty()) {
         report.add(health::problem, isolated);
     } else if (!now.ready() && now.phase == node_phase::serving) {
         report.add(health::warning,
@@ -312,10 +287,10 @@ health_report assess_health(const overview& view) {
                    "This node's state differs from the leader's. See this node's log for the next "
                    "steps. ");
     }
-    if (now.phase != node_phase::serving) report.add(health::warning, startup_text(now));
+    if (now.phase != node_phase::serving) report.add(health::warning, detail::startup_text(now));
     if (!unresponsive.empty() && now.waits_for_count == 0)
-        report.add(health::warning, unresponsive_text(unresponsive));
-    if (const std::string autopilot = autopilot_text(now); !autopilot.empty())
+        report.add(health::warning, detail::unresponsive_text(unresponsive));
+    if (const std::string autopilot = autopilot_text(now, view.options); !autopilot.empty())
         report.add(health::warning, autopilot + " ");
     if (now.voters_away != 0 && now.ready() && !is_leader) {
         report.add(
@@ -325,7 +300,7 @@ health_report assess_health(const overview& view) {
     }
     if (!receiving.empty()) {
         report.add(health::warning,
-                   node_list_text(receiving) +
+                   detail::node_list_text(receiving) +
                        (receiving.size() == 1 ? " is receiving a snapshot and stores"
                                               : " are receiving a snapshot and store") +
                        " no new entries until the transfer completes. ");
@@ -336,11 +311,11 @@ health_report assess_health(const overview& view) {
                    "This node is installing a snapshot. Its data is stale until the installation "
                    "completes. ");
     }
-    const std::string old_versions = old_version_text(now);
+    const std::string old_versions = detail::old_version_text(now);
     if (now.level > 1 && !old_versions.empty()) report.add(health::warning, old_versions);
     if (report.severity != health::ok && is_leader)
-        report.add(health::warning, fault_tolerance_text(now));
-    add_host_warnings(view, report);
+        report.add(health::warning, detail::fault_tolerance_text(now));
+    detail::add_host_warnings(view, report);
     if (report.severity == health::ok) {
         report.text =
             view.members.size() < 2
@@ -359,9 +334,5 @@ health_report assess_health(const overview& view) {
     return report;
 }
 
-const char* role_of(const overview& view, const overview::member& node) {
-    if (node.id == view.status.leader) return "leader";
-    return node.voter ? "follower" : "learner";
-}
-
-}  // namespace serving
+}  // namespace remote::monitoring
+RAFTKIT_NAMESPACE_END
