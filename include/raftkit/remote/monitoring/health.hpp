@@ -179,10 +179,17 @@ inline health_report assess_groups(const overview& view) {
     } else if (!leaderless.empty()) {
         report.add(health::problem, "This node knows no leader of " + groups(leaderless) +
                                         ", so it cannot serve or redirect writes to " +
-                                        (view.has_slots ? "those slots. " : "them. "));
+                                        (view.has_slots           ? "those slots. "
+                                         : leaderless.size() == 1 ? "it. "
+                                                                  : "them. "));
     } else if (!not_ready.empty()) {
         report.add(health::warning, "This node is not ready in " + groups(not_ready) + ": " +
                                         why_not_ready(now) + ". ");
+    }
+    if (view.groups.empty()) report.add(health::warning, "No group is open on this node. ");
+    if (!view.failed_groups.empty()) {
+        report.add(health::problem, "An error has closed " + groups(view.failed_groups) +
+                                        " on this node. See the warnings below. ");
     }
     if (!diverged.empty()) {
         report.add(health::problem, "This node's state differs from the leader's in " +
@@ -200,6 +207,7 @@ inline health_report assess_groups(const overview& view) {
                        std::to_string(view.groups_led_by(now.self)) + " of " +
                        std::to_string(view.groups.size()) + ". ";
     }
+    report.text += view.advice;
     report.text.pop_back();
     return report;
 }
@@ -250,6 +258,12 @@ inline bool needs_operator(const member_care::status& autopilot) {
 }
 
 inline health_report assess_health(const overview& view) {
+    if (view.stopped) {
+        const error cause = view.status.stop_cause;
+        const bool failed = cause && cause.code != errc::stopped;
+        return {health::problem, failed ? "This node has failed: " + to_string(cause) + "."
+                                        : "The application has stopped this node."};
+    }
     if (view.is_host) return detail::assess_groups(view);
     health_report report;
     const node_status& now = view.status;
@@ -330,6 +344,7 @@ inline health_report assess_health(const overview& view) {
         report.text +=
             "Version 0.1 cannot open this node's data directory until the log has been compacted. ";
     }
+    report.text += view.advice;
     report.text.pop_back();
     return report;
 }

@@ -132,7 +132,7 @@ inline std::string overview_json(const overview& view) {
     out.open("disk").add_string("directory", view.directory);
     out.add("free_bytes", detail::json_number_or_null(view.free_bytes));
     out.add("log_bytes", detail::json_number(now.log_bytes)).close();
-    detail::write_protection(out, view.protection);
+    if (!view.protection.peers.empty()) detail::write_protection(out, view.protection);
     out.open("warnings", '[');
     for (const std::string& each : view.warnings) out.add_string(nullptr, each);
     return out.close(']').close().text + "\n";

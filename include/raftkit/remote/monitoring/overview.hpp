@@ -70,12 +70,18 @@ struct overview {
         std::vector<std::string> open_ports;  ///< One sentence for each unprotected port.
                                               /// Problems that will soon lock out peers or clients.
         std::vector<std::string> urgent_warnings;
-    } protection;
+    } protection;                      ///< Omitted if `peers` is empty.
     raftkit::detail::join_steps join;  ///< Instructions for adding this node to a cluster.
     std::vector<group> groups;         ///< The open groups of a host.
     option_names options;
-    bool is_host = false;    ///< Whether the page describes `groups` instead of one node.
-    bool has_slots = false;  ///< Whether the groups have hash slots and keys.
+    bool is_host = false;              ///< Whether the page describes `groups` instead of one node.
+    bool has_slots = false;            ///< Whether the groups have hash slots and keys.
+    bool has_client_addresses = true;  ///< Whether the page has a column for them.
+    bool stopped = false;              ///< Whether the page has outlived the node or the host.
+    std::vector<u64> failed_groups;    ///< The groups that an error has closed.
+    std::string advice;  ///< Sentences that follow the summary, each ending with ". ".
+    /// The limit on the page's rows of groups and of transfers. The JSON form has no limit.
+    std::size_t rows_max = ~std::size_t{0};
 
     /// Returns the number of `groups` whose leader is `id`.
     u64 groups_led_by(node_id id) const;

@@ -56,6 +56,7 @@ inline std::string link_to(const overview& view, const overview::member& member)
 }
 
 // Returns the heading and the start of a table. A column whose name begins with '#' holds numbers.
+// A column with an empty name is omitted.
 inline std::string table_start(const std::string& id, const char* title,
                                std::initializer_list<std::string> columns) {
     std::string text = "<h2 id=\"" + id + "\">" + title +
@@ -63,6 +64,7 @@ inline std::string table_start(const std::string& id, const char* title,
                        "aria-labelledby=\"" +
                        id + "\"><table>\n<thead><tr>";
     for (const std::string& each : columns) {
+        if (each.empty()) continue;
         text += each[0] == '#' ? "<th scope=\"col\" class=\"number\">" + each.substr(1)
                                : "<th scope=\"col\">" + each;
         text += "</th>";
@@ -70,16 +72,34 @@ inline std::string table_start(const std::string& id, const char* title,
     return text + "</tr></thead>\n<tbody>\n";
 }
 
-inline std::string address_cells(const overview::member& member) {
-    return "<td data-name=\"Peer address\">" + escape_html(member.address) +
-           "</td><td data-name=\"Client address\">" +
-           (member.client_address.empty() ? "–" : escape_html(member.client_address)) + "</td>";
+// Returns a cell that a narrow screen shows on a line of its own, after `name`.
+inline std::string named_cell(const char* name, const std::string& html, const char* kind = "") {
+    return "<td" + std::string(kind) + " data-name=\"" + name + "\">" +
+           (html.empty() ? "–" : html) + "</td>";
+}
+inline std::string number_cell(const char* name, u64 value) {
+    return named_cell(name, number_or_dash(value), " class=\"number\"");
+}
+
+inline std::string address_cells(const overview& view, const overview::member& node) {
+    return named_cell("Peer address", escape_html(node.address)) +
+           (view.has_client_addresses
+                ? named_cell("Client address", escape_html(node.client_address))
+                : "");
+}
+
+// Ends a table that shows at most `rows_max` of its `rows`.
+inline std::string table_end(const overview& view, std::size_t rows, const char* what) {
+    std::string text = "</tbody></table></div>\n";
+    if (rows <= view.rows_max) return text;
+    return text + "<p class=\"quiet\">Showing " + number(view.rows_max) + " of " + number(rows) +
+           what + ". <a href=\"?all\">Show all</a></p>\n";
 }
 
 inline std::string members_section(const overview& view) {
-    std::string text = table_start(
-        "members", "Members",
-        {"Node", "State", "Role", "#Lag", "#Match index", "Peer address", "Client address"});
+    std::string text = table_start("members", "Members",
+                                   {"Node", "State", "Role", "#Lag", "#Match index", "Peer address",
+                                    view.has_client_addresses ? "Client address" : ""});
     for (const overview::member& each : view.members) {
         // A pre-candidate is shown as "candidate", because the longer word is too wide for a phone.
         const bool campaigning = view.status.role == role_kind::candidate ||
@@ -90,7 +110,7 @@ inline std::string members_section(const overview& view) {
                 (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td>" + role +
                 "</td><td class=\"number\">" + number_or_dash(each.lag) +
                 "</td><td class=\"number\" data-name=\"Match index\">" +
-                number_or_dash(each.match) + "</td>" + address_cells(each) + "</tr>\n";
+                number_or_dash(each.match) + "</td>" + address_cells(view, each) + "</tr>\n";
     }
     text += "</tbody></table></div>\n";
     const overview::member* leader = view.find(view.status.leader);
@@ -105,38 +125,52 @@ inline std::string members_section(const overview& view) {
 
 // Lists the nodes of a cluster with several groups.
 inline std::string nodes_section(const overview& view) {
-    std::string text =
-        table_start("members", "Nodes",
-                    {"Node", "State", "#Groups", "#Leads", "Peer address", "Client address"});
+    std::string text = table_start("members", "Nodes",
+                                   {"Node", "State", "#Groups", "#Leads", "Peer address",
+                                    view.has_client_addresses ? "Client address" : ""});
     for (const overview::member& each : view.members) {
         text += "<tr><td>" + link_to(view, each) + "</td><td>" +
                 (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td class=\"number\">" +
                 number(view.groups_with_member(each.id)) + "</td><td class=\"number\">" +
-                number(view.groups_led_by(each.id)) + "</td>" + address_cells(each) + "</tr>\n";
+                number(view.groups_led_by(each.id)) + "</td>" + address_cells(view, each) +
+                "</tr>\n";
     }
     return text + "</tbody></table></div>\n";
 }
 
+inline std::string group_row(const overview& view, const overview::group& row) {
+    std::string state = name_of(row.readiness), members;
+    std::ranges::replace(state, '_', ' ');
+    for (const node_id id : row.voters) members += ", " + number(id.value);
+    for (const node_id id : row.learners) members += ", " + number(id.value) + " (learner)";
+    const bool ready = row.readiness == node_readiness::state::ready;
+    std::string text = "<tr><td>" + number(row.number) + "</td>";
+    if (view.has_slots) text += "<td>" + escape_html(row.slot_range) + "</td>";
+    text += "<td>" + (row.leader ? "node " + number(row.leader.value) : "<b>none</b>") + "</td>";
+    text += "<td>" + (ready ? state : "<b>" + state + "</b>") + "</td>";
+    // A narrow screen has four columns.
+    text += view.has_slots ? number_cell("Keys", row.keys) + number_cell("Term", row.term)
+                           : "<td class=\"number\">" + number(row.term) + "</td>";
+    return text + number_cell("Applied index", row.applied) +
+           named_cell("Members", members.erase(0, 2)) + "</tr>\n";
+}
+
 inline std::string groups_section(const overview& view) {
-    std::string text = table_start(
-        "groups", "Groups",
-        {"Group", "Slots", "Leader", "Replica", "#Keys", "#Term", "#Applied index", "Members"});
-    for (const overview::group& each : view.groups) {
-        std::string state = name_of(each.readiness), members;
-        std::ranges::replace(state, '_', ' ');
-        for (const node_id id : each.voters) members += ", " + number(id.value);
-        for (const node_id id : each.learners) members += ", " + number(id.value) + " (learner)";
-        const bool ready = each.readiness == node_readiness::state::ready;
-        text += "<tr><td>" + number(each.number) + "</td><td>" + escape_html(each.slot_range) +
-                "</td><td>" + (each.leader ? "node " + number(each.leader.value) : "<b>none</b>") +
-                "</td><td>" + (ready ? state : "<b>" + state + "</b>") +
-                "</td><td class=\"number\" data-name=\"Keys\">" + number(each.keys) +
-                "</td><td class=\"number\" data-name=\"Term\">" + number(each.term) +
-                "</td><td class=\"number\" data-name=\"Applied index\">" + number(each.applied) +
-                "</td><td data-name=\"Members\">" + (members.empty() ? "–" : members.substr(2)) +
-                "</td></tr>\n";
+    std::string text =
+        table_start("groups", "Groups",
+                    {"Group", view.has_slots ? "Slots" : "", "Leader", "Replica",
+                     view.has_slots ? "#Keys" : "", "#Term", "#Applied index", "Members"});
+    const bool fits = view.groups.size() <= view.rows_max;
+    std::size_t shown = 0;
+    for (const bool first_pass : {true, false}) {
+        for (const overview::group& each : view.groups) {
+            const bool has_problem =
+                each.readiness != node_readiness::state::ready || !each.leader || each.diverged;
+            if ((fits || has_problem) == first_pass && shown++ < view.rows_max)
+                text += group_row(view, each);
+        }
     }
-    return text + "</tbody></table></div>\n";
+    return text + table_end(view, view.groups.size(), " groups, those with problems first");
 }
 
 inline std::string node_section(const overview& view) {
@@ -146,7 +180,8 @@ inline std::string node_section(const overview& view) {
     char id[20];
     std::snprintf(id, sizeof id, "%llx", static_cast<unsigned long long>(now.cluster));
     const std::string cluster = definition_item("Cluster id", id);
-    if (view.is_host) return "<h2>This node</h2>\n<dl>\n" + uptime + cluster + "</dl>\n";
+    if (view.is_host)
+        return "<h2>This node</h2>\n<dl>\n" + uptime + (view.has_slots ? cluster : "") + "</dl>\n";
     return "<h2>This node</h2>\n<dl>\n" + definition_item("Role", name_of(now.role)) +
            definition_item("Term", number(now.term.value)) +
            definition_item("Leader", now.leader ? "node " + number(now.leader.value) : "unknown") +
@@ -178,7 +213,8 @@ inline std::string snapshots_section(const overview& view) {
         return "<h2 id=\"snapshots\">Snapshots in progress</h2>\n<p class=\"quiet\">None.</p>\n";
     std::string text =
         table_start("snapshots", "Snapshots in progress", {"Activity", "Progress", "#Index"});
-    for (const overview::transfer& each : view.transfers) {
+    for (std::size_t row = 0; row < std::min(view.transfers.size(), view.rows_max); ++row) {
+        const overview::transfer& each = view.transfers[row];
         const std::string activity =
             (each.group != 0 ? "group " + number(each.group) + ": " : "") + activity_text(each);
         std::string done = size_text(each.bytes);
@@ -190,11 +226,10 @@ inline std::string snapshots_section(const overview& view) {
                    activity + "\"></progress> " + number(percent) + " % of " +
                    size_text(each.bytes_total);
         }
-        text += "<tr><td>" + activity + "</td><td>" + done +
-                "</td><td class=\"number\" data-name=\"Index\">" + number(each.index) +
-                "</td></tr>\n";
+        text += "<tr><td>" + activity + "</td><td>" + done + "</td>" +
+                number_cell("Index", each.index) + "</tr>\n";
     }
-    return text + "</tbody></table></div>\n";
+    return text + table_end(view, view.transfers.size(), " snapshots");
 }
 
 inline std::string disk_section(const overview& view) {
@@ -215,6 +250,7 @@ inline std::string disk_section(const overview& view) {
 
 inline std::string security_section(const overview& view) {
     const overview::security_summary& security = view.protection;
+    if (security.peers.empty()) return {};
     std::string text = "<h2>Security</h2>\n<dl>\n" +
                        definition_item("Peer connections", escape_html(security.peers)) +
                        definition_item("Client connections", escape_html(security.clients));
@@ -254,7 +290,7 @@ inline std::string overview_page(const overview& view, const std::string& nonce)
         escape_html(view.program) + " node " + detail::number(view.status.self.value);
     std::string time = raftkit::detail::utc_text(view.unix_ms).data();
     time = time.substr(0, 10) + " " + time.substr(11, 8) + " UTC";
-    const bool named = view.cluster_name != view.program;
+    const bool named = !view.cluster_name.empty() && view.cluster_name != view.program;
     const std::string cluster = named ? ", cluster " + escape_html(view.cluster_name) : "";
     std::string text = "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n";
     text += "<title>" + detail::upper(state) + ": " + node + cluster + "</title>\n";
@@ -270,8 +306,9 @@ inline std::string overview_page(const overview& view, const std::string& nonce)
             "</span></h1><span class=\"quiet\">as of <time>" + time + "</time></span></header>\n";
     text += "<p class=\"state " + state + "\" role=\"status\"><b>" + state + "</b>" +
             escape_html(report.text) + "</p>\n";
-    text += !view.is_host ? detail::members_section(view)
-                          : detail::nodes_section(view) + detail::groups_section(view);
+    if (!view.stopped)
+        text += !view.is_host ? detail::members_section(view)
+                              : detail::nodes_section(view) + detail::groups_section(view);
     text += detail::snapshots_section(view) + detail::node_section(view) +
             detail::disk_section(view) + detail::security_section(view) +
             detail::warnings_section(view);

@@ -21,6 +21,7 @@ public:
         if (report.use == bulk_use::send) forget(report.peer);
     }
 
+    bool empty() const noexcept { return latest_.empty(); }
     /// Returns the latest report for `peer`, or null if there is none yet.
     const snapshot_progress* find(node_id peer) const {
         const auto at = std::find_if(latest_.begin(), latest_.end(),

@@ -88,7 +88,8 @@ const take = (old, now) => {
 const look = async () => {
   try {
     const stop = new AbortController(), late = setTimeout(() => stop.abort(), 5000);
-    const answer = await fetch(location.pathname, { cache: 'no-store', signal: stop.signal });
+    const path = location.pathname + location.search;
+    const answer = await fetch(path, { cache: 'no-store', signal: stop.signal });
     const text = await answer.text();
     clearTimeout(late);
     if (!answer.ok) throw new Error(text);
