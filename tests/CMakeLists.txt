@@ -165,7 +165,7 @@ else()
     endif()
     raftkit_test_program(remote "remote;threads" ${files})
     target_link_libraries(raftkit_remote_tests PRIVATE
-        raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
+        raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:serving_beast> $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
 
     # Some kept snapshots are compressed; without the library their test is left out.
     if(RAFTKIT_ZSTD)

@@ -29,8 +29,9 @@ public:
     /// The limit on the line with a chunk's size and extensions.
     static constexpr std::size_t chunk_line_bytes_max = 4096;
 
+    reader() = default;
     /// `tls_advice` ends the error for a client that starts a TLS handshake.
-    explicit reader(Parser syntax = {}, const char* tls_advice = "")
+    explicit reader(Parser syntax, const char* tls_advice = "")
         : parser_(std::move(syntax)), tls_advice_(tls_advice) {}
     reader(reader&&) = delete;
     ~reader();
@@ -87,7 +88,7 @@ private:
     std::string_view unread() const { return {buffer_.data() + start_, buffer_.size() - start_}; }
 
     Parser parser_;
-    const char* tls_advice_;
+    const char* tls_advice_ = "";
     state state_ = state::start_line;
     std::vector<char> buffer_;
     std::size_t start_ = 0;                     // of the unread input in `buffer_`
