@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include <raftkit/server_tools.hpp>
+#include <raftkit/remote/announcement.hpp>
 
 namespace serving {
 
@@ -86,18 +86,7 @@ std::string client_address_announcement(const options& opts, const std::string& 
 
 std::string announced_client_address(std::string_view announcement, bool tls,
                                      const std::string& peer_address) {
-    const std::string fields = " " + std::string(announcement) + " ";
-    const std::string_view key = tls ? " tls=" : " plain=";
-    const std::size_t key_at = fields.find(key);
-    if (key_at == std::string::npos) return {};
-    const std::size_t begin = key_at + key.size();
-    std::string address = fields.substr(begin, fields.find(' ', begin) - begin);
-    // The address is copied into replies and HTTP headers.
-    if (!raftkit::server_tools::may_be_address(address)) return {};
-    const auto parsed = raftkit::parse_address(address);
-    if (!parsed || !is_wildcard(*parsed)) return address;
-    if (!raftkit::server_tools::may_be_address(peer_address)) return {};
-    return split_host_and_port(peer_address).host + split_host_and_port(address).port;
+    return raftkit::remote::announced_address(announcement, tls ? "tls" : "plain", peer_address);
 }
 
 std::string host_of_address(const std::string& address) {

@@ -13,6 +13,7 @@
 #include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/handle/exit_halt.hpp>
 #include <raftkit/node/detail/handle/stop_timeout.hpp>
+#include <raftkit/transport/shared/router.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -78,6 +79,12 @@ RAFTKIT_INLINE const host_calls& hosted_group::table() noexcept {
         },
         [](host_base& self, const node_options& next) noexcept {
             return static_cast<hosted_group&>(self).reconfigure(next);
+        },
+        [](host_base& self, const std::string& metadata) {
+            (void)static_cast<hosted_group&>(self).loop_->network().announce_metadata(metadata);
+        },
+        [](host_base& self, node_id id) {
+            return static_cast<hosted_group&>(self).loop_->network().metadata_of(id);
         }};
     return calls;
 }

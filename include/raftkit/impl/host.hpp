@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <concepts>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include <raftkit/base/detail/owned.hpp>
@@ -35,6 +37,12 @@ error create_data_directory(Files files, const std::string& path) {
     if (const error why = files.make_directory(path).why()) return why;
     return identity_store<Files>(files, path, 0).make_name_durable().why();
 }
+
+template <class Transport>
+concept carries_metadata = requires(Transport& network) {
+    network.announce_metadata(std::string());
+    { network.metadata_of(node_id{}) } -> std::same_as<std::string>;
+};
 
 // `Node` is a raftkit::node in header-only mode, and an owning_node in precompiled mode.
 template <class Node, class Loop = drive::loop<Node>>
@@ -118,8 +126,20 @@ private:
         if (accepted) of(base).stop_timeout_.store(stop_timeout_of(next));
         return accepted;
     }
-    static constexpr host_calls table{&stop,    &destroy, &reject_if_stopped, &status,
-                                      &members, &on_loop, &reconfigure};
+    static void announce_metadata(host_base& base, [[maybe_unused]] const std::string& metadata) {
+        if constexpr (auto& network = of(base).node_.transport();
+                      carries_metadata<decltype(network)>)
+            (void)network.announce_metadata(metadata);
+    }
+    static std::string metadata_of(host_base& base, [[maybe_unused]] node_id id) {
+        if constexpr (auto& network = of(base).node_.transport();
+                      carries_metadata<decltype(network)>)
+            return network.metadata_of(id);
+        return {};
+    }
+    static constexpr host_calls table{&stop,        &destroy,           &reject_if_stopped,
+                                      &status,      &members,           &on_loop,
+                                      &reconfigure, &announce_metadata, &metadata_of};
 
     std::atomic<duration> stop_timeout_;
     std::string directory_;

@@ -73,7 +73,8 @@ public:
     /// Call it on the event loop. Fails with `too_large` above 1024 bytes.
     result<void> announce_metadata(std::string_view metadata);
     /// Returns the metadata that `peer` last announced, even if it has disconnected since. The
-    /// result is empty if the peer has announced none. Call it on the event loop.
+    /// result is empty if the peer has announced none. `peer` may be this node. Call it on the
+    /// event loop.
     std::string metadata_of(node_id peer) const;
     // End of a turn: small frames of one connection leave together. A host that calls it once must
     // go on to.

@@ -126,12 +126,18 @@ private:
     // Dials the next address of the host, or fails with `why` if none is left.
     void dial_next(error why) {
         release_socket();
+        dialled_at_ = monotonic_now();
         while (next_candidate_ < candidates_.size()) {
             result<tcp_socket> dialled = connect_tcp(candidates_[next_candidate_++]);
             if (dialled) return attach(*std::move(dialled), phase::connecting);
             why = dialled.why();
         }
         fail(why);
+    }
+    void skip_silent_address(instant now) {
+        if (phase_ == phase::connecting && next_candidate_ < candidates_.size() &&
+            now >= dialled_at_ + milliseconds(500))
+            dial_next({});
     }
 
     static void on_ready(watcher& source, u32 events) noexcept {
@@ -205,7 +211,7 @@ private:
     const stream_calls* tls_ = nullptr;
     std::shared_ptr<void> stream_;
     byte_queue input_, output_;
-    instant stalled_since_ = never;
+    instant stalled_since_ = never, dialled_at_{};
     error failure_;
     std::string address_;  // Empty unless the connection was dialled.
     std::vector<socket_address> candidates_;

@@ -201,6 +201,7 @@ private:
         connection* largest = nullptr;
         for (auto& [id, each] : connections_) {
             if (each.is_closed()) continue;
+            each.skip_silent_address(now);
             if (each.has_unsent()) each.stalled_since_ = earliest(each.stalled_since_, now);
             if (now >= earliest(each.deadline, each.stalled_since_ + limits_.send_timeout)) {
                 const error why{errc::timed_out, 0, remote_errors.silent};

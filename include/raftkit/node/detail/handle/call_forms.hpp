@@ -10,6 +10,7 @@
 #include <concepts>
 #include <utility>
 
+#include <raftkit/base/detail/awaited_temporary.hpp>
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/io/detail/completion_flag.hpp>
@@ -141,17 +142,6 @@ auto make_awaitable(host_base& host, duration timeout, Scheduler* scheduler,
         "raftkit: async_execute() and the other async_ functions need #include "
         "<raftkit/coroutine.hpp>");
     return awaited(host, timeout, scheduler, std::move(arguments)...);
-}
-
-// `Argument` is the type that a forwarding reference has deduced.
-template <class Argument>
-constexpr void check_awaited_temporary() noexcept {
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-    static_assert(
-        std::is_reference_v<Argument> || std::is_trivially_destructible_v<Argument>,
-        "raftkit: g++ 12 destroys a temporary struct or capturing lambda twice in a "
-        "co_await expression, so store this argument in a variable and pass the variable");
-#endif
 }
 
 }  // namespace detail

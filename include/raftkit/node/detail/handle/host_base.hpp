@@ -2,6 +2,7 @@
 // The interface through which the handle that open() returns reaches its node.
 
 #include <atomic>
+#include <string>
 
 #include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/node/options.hpp>
@@ -26,6 +27,9 @@ struct host_calls {
     const configuration* (*members)(host_base&) noexcept;  // Call this only on the event loop.
     bool (*on_loop)(host_base&) noexcept;
     result<void> (*reconfigure)(host_base&, const node_options& next) noexcept;
+    // The transport's functions, which do nothing if it lacks them. Call them on the event loop.
+    void (*announce_metadata)(host_base&, const std::string& metadata);
+    std::string (*metadata_of)(host_base&, node_id);
 };
 
 // The type-independent base of `host` (impl/host.hpp), the object that owns a node and its event

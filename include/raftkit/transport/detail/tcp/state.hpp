@@ -53,6 +53,7 @@ public:
     void send_note(const core::note_envelope& mail) noexcept;
     result<void> announce_metadata(std::string_view metadata);
     std::string metadata_of(node_id id) const {
+        if (id == self_.self) return own_metadata_;
         const tcp_peer* peer = peers_.find(id);
         return peer != nullptr ? peer->metadata : std::string();
     }

@@ -1,0 +1,409 @@
+#pragma once
+// The client's retry logic. It does no I/O and reads no clock: `Network` is a connection_set, or a
+// simulation of one.
+//
+// Each group has a route, which sends calls only to a confirmed leader. After a temporary failure,
+// one search finds the leader for all waiting calls, which are then sent in their original order.
+//
+//   searching: locate ─▶ redirect, or next server; client::caller paces these ─▶ located ─▶ sending
+//       ▲                                                                                     │
+//       └───────────────────────── temporary failure, or lost connection ─────────────────────┘
+//
+// Invariants: a call waits for at most one attempt. A command that may have been executed is
+// sent again only with its request id, and fails only with `outcome_unknown` or with the verdict of
+// the deduplication table.
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <raftkit/base/ring.hpp>
+#include <raftkit/remote/detail/server_list.hpp>
+#include <raftkit/session/caller.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail::command_protocol {
+
+struct client_call {
+    /// Called exactly once. It must not call the router.
+    void (*finish)(client_call&, error, byte_span reply) noexcept = nullptr;
+    u64 group = 0;
+    instant deadline{};
+    std::string body;
+    error invalid;  // If set, the call fails with this error instead of being sent.
+    bool is_query = false;
+
+    // The remaining members belong to the router.
+    bool may_have_executed = false;
+    u64 server = 0;  // The receiver of the attempt in flight, or 0.
+    u64 number = 0;  // The number in the request id, or 0 if the call has none.
+    instant until{};
+};
+
+template <class Network>
+class call_router {
+public:
+    /// Requires: `addresses` is not empty, and the session in `greeting` is random.
+    call_router(Network& network, const std::vector<std::string>& addresses, const hello& greeting,
+                const remote::client_options& options)
+        : servers_(network, greeting, options),
+          random_(greeting.session_low),
+          calls_left_(options.calls_max) {
+        for (const std::string& each : addresses) servers_.add(each, {});
+    }
+
+    void submit(client_call& call) {
+        if (calls_left_ == 0) call.invalid = {errc::busy, 0, remote_errors.too_many_calls};
+        if (call.invalid) return call.finish(call, call.invalid, {});
+        --calls_left_;
+        route& path = routes_[call.group];
+        path.calls.push_back(&call);
+        path.expiry = earliest(path.expiry, call.deadline);
+    }
+
+    /// Handles a connection that wait() has reported.
+    void on_change(auto& link, instant now) {
+        now_ = now;
+        known_server* const server = servers_.find_if(
+            [&](const known_server& each) { return each.connection_id == link.id(); });
+        if (server == nullptr) return;
+        std::string_view rest = link.input();
+        if (rest.size() != server->partial_bytes) server->silence = {};
+        error why;
+        while (!why) {
+            const result<frame> next = first_frame(rest, reply_bytes_max);
+            if (next && next->start == nullptr) break;
+            why = next ? on_frame(*server, *next) : next.why();
+            if (next) rest.remove_prefix(next->head.frame_bytes());
+        }
+        server->partial_bytes = rest.size();
+        link.consume(link.input().size() - rest.size());
+        if (why && server->is_ready) why = {errc::io, 0, remote_errors.disconnected};
+        if (why && why.detail == 0) why = about(why, server->address);
+        if (why) link.close(why);
+        if (link.is_closed()) on_closed(*server, why ? why : link.failure());
+    }
+
+    /// Sends what can be sent, and fails the expired calls. Returns when to call it again.
+    instant advance(instant now) {
+        now_ = now;
+        if (now >= next_tick_) {
+            next_tick_ = now + servers_.tick_period;
+            servers_.tick();
+        }
+        instant due = next_tick_;
+        for (auto& [group, path] : routes_) {
+            if (now >= path.expiry) expire(path);
+            path.next_unsent = std::max(path.next_unsent, path.calls.first());
+            if (path.has_leader && now >= path.awaited_since + stall_timeout) {
+                path.is_stalled = true;
+                retarget(path, timed_out);
+            }
+            if (path.next_unsent != path.calls.end() || (path.is_stalled && path.in_flight != 0)) {
+                // Other clients may have advanced the log's time beyond the `until` of this route.
+                if (path.until.ns != 0 && now >= path.until_at + path.window / 4)
+                    path.has_leader = false;
+                due = earliest(due, path.has_leader ? send_calls(path) : search(group, path));
+            }
+            due = earliest(due, path.expiry);
+        }
+        return due;
+    }
+
+    void fail_all(error why) {
+        for (auto& each : routes_) fail_all(each.second, why);
+    }
+
+private:
+    static constexpr u64 in_flight_max = 4096, unsent_bytes_max = 4U << 20;
+    static constexpr duration locate_timeout = locate_hold_max + milliseconds(300);
+    // A server keeps sending heartbeats if its node hangs or is cut off from the other members.
+    // After this time without a reply, the route therefore checks whether another member leads.
+    static constexpr duration stall_timeout = seconds(1);
+    static constexpr error timed_out{errc::timed_out, 0, remote_errors.timed_out};
+
+    struct route {
+        ring<client_call*> calls{1};  // By tag. A completed call leaves a null.
+        ring<bool> unanswered{1};     // By the number in the request id.
+        u64 next_unsent = 1, in_flight = 0, numbered_in_flight = 0;
+        instant expiry = never;  // No call has an earlier deadline.
+        // The table rejects the successors of a rejected request, so a retry waits for them.
+        bool is_draining = false;
+        instant awaited_since = never;  // Since when a reply to any attempt is outstanding.
+        bool is_stalled = false;
+
+        u64 target = 1, rotation = 1;  // The server in use, and the last one tried without a hint.
+        bool has_leader = false, is_locating = false;
+        instant search_at{};  // When to send the next `locate`, or to give up on the last one.
+        std::optional<client::caller> back_off;
+        node_id unreachable;
+        error obstacle;  // The best explanation for a call that expires before it is sent.
+        instant obstacle_at{};
+
+        u64 cluster = 0, history = 0;
+        instant until{}, until_at{};  // `until` is 0 if the group takes no request ids.
+        duration window{};
+    };
+
+    // ---- finding the leader
+
+    instant search(u64 group, route& path) {
+        if (path.is_locating && now_ >= path.search_at) {
+            const known_server& slow = servers_.at_or_after(path.target);
+            path.unreachable = slow.node;
+            retarget(path, about({errc::timed_out, 0, remote_errors.silent}, slow.address));
+        }
+        if (now_ < path.search_at) return path.search_at;
+        known_server& server = servers_.at_or_after(path.target);
+        append(servers_.connect(server).output(), locate{group, path.unreachable});
+        path.target = server.id;
+        path.is_locating = true;
+        return path.search_at = now_ + locate_timeout;
+    }
+    // Chooses the next server and the pause, after the target has failed with `why`. A step to
+    // another server counts as a redirect, so the pause grows only once per round of all servers.
+    void retarget(route& path, error why) {
+        record_obstacle(path, why);
+        if (!path.back_off) {
+            std::vector<node_id> ids{{servers_.at_or_after(path.target).id}};
+            for (u64 id = 0; (id = servers_.at_or_after(ids.back().value + 1).id) != ids[0].value;)
+                ids.push_back({id});
+            path.back_off.emplace(std::move(ids), never, true, random_.next());
+        }
+        if (why.code != errc::busy) {
+            const known_server* next =
+                servers_.of_node({why.code == errc::not_leader ? why.detail : 0});
+            if (next == nullptr) {
+                next = &servers_.at_or_after(path.rotation + 1);
+                if (next->id == path.target) next = &servers_.at_or_after(next->id + 1);
+                path.rotation = next->id;
+            }
+            why.code = errc::not_leader;
+            why.detail = next->id;
+        }
+        const client::next step = path.back_off->answered(why, now_);
+        path.target = step.member.value;
+        path.search_at = step.at;
+        path.has_leader = path.is_locating = false;
+    }
+    // For a few seconds, a refusal outranks a member's answer, which outranks an absent server.
+    void record_obstacle(route& path, error why) const {
+        const auto rank = [](error each) {
+            if (is_refusal(each)) return 3;
+            if (each.code == errc::not_member) return 1;
+            return each.code == errc::not_leader || each.code == errc::busy ? 2 : 0;
+        };
+        if (outcome_of(why.code) != outcome::not_done) return;
+        if (rank(why) < rank(path.obstacle) && now_ < path.obstacle_at + seconds(3)) return;
+        if (why.code == errc::not_leader && why.detail != 0)
+            why.where = remote_errors.leader_unreachable;
+        path.obstacle = why;
+        path.obstacle_at = now_;
+    }
+    // An answer counts even if the search has moved on, or else a distant leader is never found.
+    void on_located(route& path, const known_server& server, const located& leader) {
+        if (path.has_leader || leader.cluster == 0) return;
+        if (path.cluster != 0 && leader.cluster != path.cluster)
+            return retarget(path,
+                            about({errc::foreign, 0, remote_errors.other_cluster}, server.address));
+        path.cluster = leader.cluster;
+        // A cluster that was restored has forgotten requests, and its log has another time.
+        if (leader.history != 0 && std::exchange(path.history, leader.history) != leader.history) {
+            for_each_call(path, [&](u64 tag, const client_call& call) {
+                if (call.number != 0) fail(path, tag, {errc::foreign, 0, remote_errors.restored});
+            });
+        }
+        if (std::exchange(path.is_stalled, false)) {
+            for_each_call(path, [&](u64 tag, const client_call& call) {
+                if (call.server != 0 && call.server != server.id)
+                    on_attempt_failed(path, tag, unknown_after({errc::leader_changed}));
+            });
+        }
+        path.awaited_since = path.in_flight != 0 ? now_ : never;
+        path.target = server.id;
+        path.has_leader = true;
+        path.is_locating = false;
+        path.search_at = {};
+        path.unreachable = {};
+        if (path.obstacle.code != errc::busy) path.obstacle = {};
+        path.until = leader.until;
+        path.until_at = now_;
+        path.window = leader.window;
+    }
+
+    // ---- attempts
+
+    instant send_calls(route& path) {
+        if (path.is_draining && path.numbered_in_flight != 0) return never;
+        path.is_draining = false;
+        known_server& server = servers_.at_or_after(path.target);
+        auto& link = servers_.connect(server);
+        for (u64& tag = path.next_unsent; tag != path.calls.end(); ++tag) {
+            client_call* const call = call_at(path, tag);
+            if (call == nullptr || call->server != 0) continue;
+            if (path.in_flight >= in_flight_max || link.is_closed()) return never;
+            if (link.unsent_bytes() >= unsent_bytes_max) return now_ + milliseconds(1);
+            if (call->body.size() <= server.request_bytes_max) {
+                append(link.output(), begin_attempt(path, tag, *call));
+            } else {
+                fail(path, tag,
+                     {errc::too_large, 0, remote_errors.request_too_large,
+                      server.request_bytes_max});
+            }
+        }
+        return never;
+    }
+    request begin_attempt(route& path, u64 tag, client_call& call) const {
+        if (path.until.ns == 0 && !call.may_have_executed) {
+            release_number(path, call);
+        } else if (call.number == 0 && !call.is_query) {
+            call.number = path.unanswered.end();
+            call.until = path.until;
+            path.unanswered.push_back(true);
+        }
+        call.server = path.target;
+        path.awaited_since = earliest(path.awaited_since, now_);
+        ++path.in_flight;
+        path.numbered_in_flight += call.number != 0;
+        const duration timeout = std::min(call.deadline - now_, milliseconds(timeout_ms_max));
+        const auto timeout_ms = static_cast<u32>((timeout.ns + 999'999) / 1'000'000);
+        return {call.group, tag,        call.number,   path.unanswered.first(),
+                call.until, timeout_ms, call.is_query, view_of(call.body)};
+    }
+    static void end_attempt(route& path, client_call& call) noexcept {
+        if (std::exchange(call.server, 0) == 0) return;
+        --path.in_flight;
+        path.numbered_in_flight -= call.number != 0;
+    }
+    static bool is_repeatable(const client_call& call) noexcept {
+        return call.is_query || call.number != 0;
+    }
+
+    error on_frame(known_server& server, const frame& received) {
+        if (reply answer; server.is_ready && received.read(answer)) {
+            if (const auto found = routes_.find(answer.group); found != routes_.end())
+                on_reply(found->second, server, answer);
+        } else if (located leader; server.is_ready && received.read(leader)) {
+            if (const auto found = routes_.find(leader.group); found != routes_.end())
+                on_located(found->second, server, leader);
+        } else {
+            return servers_.on_frame(server, received);
+        }
+        return {};
+    }
+    void on_reply(route& path, const known_server& server, const reply& answer) {
+        const bool from_target = path.target == server.id;
+        const client_call* const call = call_at(path, answer.tag);
+        const bool ends_locate = answer.tag == 0 && from_target && path.is_locating;
+        if (!ends_locate && (call == nullptr || call->server != server.id)) return;
+        if (!ends_locate) path.awaited_since = path.in_flight > 1 ? now_ : never;
+        if (answer.code == errc::ok && !ends_locate) {
+            if (from_target && path.has_leader) {
+                path.back_off.reset();
+                path.obstacle = {};
+                path.until = {static_cast<i64>(answer.value)};
+                path.until_at = now_;
+            }
+            return complete(path, answer.tag, {}, answer.body.bytes());
+        }
+        const error why{answer.code, 0, intern_text(as_text(answer.body.bytes())), answer.value};
+        if (ends_locate ||
+            (on_attempt_failed(path, answer.tag, why) && from_target && path.has_leader))
+            retarget(path, why);
+    }
+    // Completes the call or queues it again. Returns true if the failure is temporary.
+    bool on_attempt_failed(route& path, u64 tag, error why) {
+        client_call& call = *path.calls[tag];
+        end_attempt(path, call);
+        const bool is_temporary = !client::caller({{1}}, never, true, 0).answered(why, now_).ended;
+        const bool is_unknown = why.code == errc::outcome_unknown;
+        if (why.code == errc::reply_lost || why.code == errc::stale_session ||
+            (is_unknown && !(is_temporary && is_repeatable(call)))) {
+            complete(path, tag, why, {});
+        } else if (!is_temporary) {
+            fail(path, tag, why);
+        } else {
+            call.may_have_executed |= is_unknown && !call.is_query;
+            path.next_unsent = std::min(path.next_unsent, tag);
+            path.is_draining |= call.number != 0;
+        }
+        return is_temporary;
+    }
+    void on_closed(known_server& server, error why) {
+        servers_.on_closed(server, why);
+        const bool all_refuse =
+            !servers_.find_if([](const known_server& each) { return !is_refusal(each.failure); });
+        for (auto& each : routes_) {
+            route& path = each.second;
+            for_each_call(path, [&](u64 tag, const client_call& call) {
+                if (call.server == server.id) on_attempt_failed(path, tag, unknown_after(why));
+            });
+            if (all_refuse) fail_all(path, why);
+            if (path.target != server.id || !(path.has_leader || path.is_locating)) continue;
+            // If only the connection was lost, the same server is still the leader.
+            if (std::exchange(path.has_leader, false) && why.code == errc::io && !path.back_off) {
+                record_obstacle(path, why);
+                continue;
+            }
+            if (server.node) path.unreachable = server.node;
+            retarget(path, why);
+        }
+    }
+
+    // ---- completion
+
+    static client_call* call_at(route& path, u64 tag) noexcept {
+        return path.calls.contains(tag) ? path.calls[tag] : nullptr;
+    }
+    static void for_each_call(route& path, const auto& visit) {
+        for (u64 tag = path.calls.first(); tag != path.calls.end(); ++tag) {
+            if (client_call* const call = call_at(path, tag)) visit(tag, *call);
+        }
+    }
+    void expire(route& path) {
+        path.expiry = never;
+        for_each_call(path, [&](u64 tag, const client_call& call) {
+            if (call.deadline > now_) {
+                path.expiry = earliest(path.expiry, call.deadline);
+            } else {
+                const bool is_blocked =
+                    call.server == 0 && !call.may_have_executed && path.obstacle;
+                fail(path, tag, is_blocked ? path.obstacle : timed_out);
+            }
+        });
+    }
+    static error unknown_after(error cause) noexcept {
+        return {errc::outcome_unknown, 0, remote_errors.no_reply, u64(cause.code)};
+    }
+    void fail_all(route& path, error why) {
+        for_each_call(path, [&](u64 tag, const client_call&) { fail(path, tag, why); });
+    }
+    void fail(route& path, u64 tag, error why) {
+        const client_call& call = *path.calls[tag];
+        const bool in_doubt = call.may_have_executed || (call.server != 0 && !call.is_query);
+        complete(path, tag, in_doubt ? unknown_after(why) : why, {});
+    }
+    static void release_number(route& path, client_call& call) noexcept {
+        if (call.number != 0) path.unanswered[std::exchange(call.number, 0)] = false;
+        while (!path.unanswered.empty() && !path.unanswered.front()) path.unanswered.pop_front();
+    }
+    void complete(route& path, u64 tag, error why, byte_span bytes) {
+        client_call& call = *std::exchange(path.calls[tag], nullptr);
+        while (!path.calls.empty() && path.calls.front() == nullptr) path.calls.pop_front();
+        end_attempt(path, call);
+        release_number(path, call);
+        ++calls_left_;
+        call.finish(call, why, bytes);
+    }
+
+    server_list<Network> servers_;
+    std::map<u64, route> routes_;  // By group.
+    prng random_;
+    u64 calls_left_;
+    instant now_{}, next_tick_{};
+};
+
+}  // namespace detail::command_protocol
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,318 @@
+#pragma once
+// The server's side of the command protocol. It does no I/O and reads no clock: `Network` is a
+// connection_set, or a simulation of one.
+//
+//   on_change ─▶ served_call ─▶ the node's mailbox ─▶ served_port::completed ─▶ advance ─▶ reply
+//
+// Invariant: a call that the dispatcher rejects has not been submitted to a node.
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <raftkit/remote/command_options.hpp>
+#include <raftkit/remote/detail/served_call.hpp>
+#include <raftkit/remote/service.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail::command_protocol {
+
+template <class Network>
+class dispatcher {
+public:
+    dispatcher(Network& network, service_id service, remote::command_options options)
+        : network_(network), service_(service), options_(std::move(options)) {
+        port_->key = std::string(service.name) + (options_.tls ? "+tls" : "+plain");
+        port_->address = options_.advertise;
+    }
+    ~dispatcher() {
+        for (const served_call* each : port_->completed.take(true)) delete each;
+    }
+    served_port& port() const noexcept { return *port_; }
+
+    /// Starts to serve the group of `node`. Thread-safe.
+    void add(host_base& node, const service_calls& calls) const {
+        submit_refresh(std::make_shared<served_group>(node, calls, port_));
+    }
+
+    /// Handles a connection that wait() has reported.
+    void on_change(auto& link, instant now) {
+        now_ = now;
+        if (link.is_closed()) {
+            // A full backlog makes the node skip the client's queries and drop its large replies.
+            if (auto gone = clients_.extract(link.id())) gone.mapped()->unsent_bytes = ~u32{0};
+            return;
+        }
+        if (!clients_.contains(link.id()) && !greet(link)) return;
+        const std::shared_ptr<served_client>& sender = clients_[link.id()];
+        sender->unsent_bytes = link.unsent_bytes();
+        const auto is_full = [&] {
+            return sender->calls >= client_calls_max || sender->call_bytes >= client_bytes_max ||
+                   link.unsent_bytes() >= unsent_bytes_max;
+        };
+        std::string_view rest = link.input();
+        while (!is_full()) {
+            const result<frame> next = first_frame(rest, options_.request_bytes_max);
+            if (next && next->start == nullptr) break;
+            if (!next || !accept(*next, sender)) return link.close(malformed);
+            rest.remove_prefix(next->head.frame_bytes());
+        }
+        link.consume(link.input().size() - rest.size());
+        link.pause_reading(is_full());
+    }
+
+    /// Submits the accepted calls and answers the completed ones. Returns when to call it again.
+    instant advance(instant now) {
+        now_ = now;
+        release_held();
+        submit_accepted();
+        for (served_call* each : port_->completed.take()) {
+            call_ptr call(each);
+            call->task == purpose::refresh ? on_refreshed(*call) : respond(std::move(call));
+        }
+        if (std::exchange(members_changed_, false)) publish_directory();
+        if (clients_.empty() && held_.empty()) return never;
+        if (now >= next_tick_) tick();
+        return held_.empty() ? next_tick_ : now + milliseconds(1);
+    }
+
+private:
+    using purpose = served_call::purpose;
+    using call_ptr = std::unique_ptr<served_call>;
+    static constexpr u64 client_calls_max = 16'384, client_bytes_max = 32U << 20;
+    static constexpr u64 unsent_bytes_max = 1U << 20, call_overhead_bytes = 1024;
+    static constexpr std::size_t spare_calls_max = 4096, refreshes_per_tick = 16;
+    static constexpr error not_served{errc::not_member, 0, remote_errors.no_group};
+
+    // Returns true once the client is admitted.
+    bool greet(auto& link) {
+        const result<frame> first = first_frame(link.input(), service_name_bytes_max);
+        if (first && first->start == nullptr) return false;
+        hello greeting;
+        errc code = errc::ok;
+        if (!first || !first->read(greeting) || as_text(greeting.name.bytes()) != service_.name ||
+            greeting.service_version != service_.version)
+            code = errc::incompatible;
+        const auto is_peer = [&](const std::string& name) { return link.has_name(name); };
+        if (!options_.clients.empty() && std::ranges::none_of(options_.clients, is_peer))
+            code = errc::unauthentic;
+        append(link.output(),
+               welcome{service_.version, options_.request_bytes_max, code, view_of(service_.name)});
+        if (code != errc::ok) {
+            link.close_after_sending();
+            return false;
+        }
+        link.consume(first->head.frame_bytes());
+        link.deadline = never;
+        link.output() += directory_frame_;
+        served_client& added = *(clients_[link.id()] = std::make_shared<served_client>());
+        added.connection_id = link.id();
+        store_le(added.session, greeting.session_low);
+        store_le(added.session + 8, greeting.session_high);
+        return true;
+    }
+
+    // Returns false if the frame is invalid.
+    bool accept(const frame& received, const std::shared_ptr<served_client>& sender) {
+        request asked;
+        locate search;
+        const bool locates = received.read(search);
+        if (!locates && (!received.read(asked) || asked.tag == 0)) return false;
+        if (spare_.empty()) spare_.push_back(std::make_unique<served_call>());
+        call_ptr call = std::move(spare_.back());
+        spare_.pop_back();
+        call->task = locates ? purpose::locate : asked.is_query ? purpose::query : purpose::command;
+        call->sender = sender;
+        call->group_id = locates ? search.group : asked.group;
+        call->tag = asked.tag;
+        call->unreachable = search.unreachable;
+        call->bytes = as_text(asked.body.bytes());
+        call->command = as_bytes(call->bytes);
+        call->key = {as_text(sender->session), asked.number, asked.answered, asked.until, true};
+        call->deadline =
+            now_ +
+            (locates ? locate_hold_max : milliseconds(std::min(asked.timeout_ms, timeout_ms_max)));
+        call->counted_bytes = call_overhead_bytes + asked.body.size;
+        ++sender->calls;
+        sender->call_bytes += call->counted_bytes;
+        call_bytes_ += call->counted_bytes;
+        call->failure = admit(*call);
+        if (call->failure) {
+            respond(std::move(call));
+        } else {
+            (locates ? held_ : accepted_).push_back(std::move(call));
+        }
+        return true;
+    }
+    error admit(served_call& call) {
+        const auto found = groups_.find(call.group_id);
+        if (found == groups_.end()) return not_served;
+        if (call_bytes_ > options_.buffered_bytes_max)
+            return {errc::busy, 0, remote_errors.overloaded};
+        served_group& group = *(call.group = found->second);
+        if (call.task != purpose::command) return {};
+        if (call.key.number != 0 && group.calls.request_window.ns == 0)
+            return {errc::incompatible, 0, remote_errors.no_request_ids};
+        // With exactly_once, a follower would forward the command, and the client would stay here.
+        update_status(group);
+        if (group.leader && group.leader != self_)
+            return {errc::not_leader, 0, request_errors.request, group.leader.value};
+        return group.calls.check_command(call.command);
+    }
+    void update_status(served_group& group) {
+        if (std::exchange(group.status_at, now_) == now_) return;
+        group.leader = {};
+        group.is_member = false;
+        group.link.with([&](host_base& node) {
+            using node_readiness::state;
+            const node_status status = node.status();
+            group.leader = status.leader;
+            group.is_member = !status.removed && status.readiness != state::not_added &&
+                              status.readiness != state::not_member;
+        });
+    }
+
+    // Holding a `locate` during an election tells the client of the new leader at once, however
+    // long its back-off would be.
+    void release_held() {
+        for (call_ptr& call : held_) {
+            served_group& group = *call->group;
+            update_status(group);
+            const bool has_news =
+                group.leader == self_ || (group.leader && group.leader != call->unreachable);
+            if (!has_news && group.is_member && now_ < call->deadline) continue;
+            call->deadline = now_ + seconds(10);
+            accepted_.push_back(std::move(call));
+        }
+        std::erase(held_, nullptr);
+    }
+    // Submitting the calls together lets the node append them as one batch. A `locate` is a read,
+    // so it succeeds only on a confirmed leader whose log time is current.
+    void submit_accepted() {
+        using kind = operation::kind;
+        for (auto next = accepted_.begin(); next != accepted_.end();) {
+            const served_group* const group = (*next)->group.get();
+            const bool is_running = group->link.with([&](host_base& node) {
+                for (; next != accepted_.end() && (*next)->group.get() == group; ++next) {
+                    served_call& call = *next->release();
+                    const kind write = call.key.number != 0 ? kind::propose_keyed : kind::propose;
+                    node.submit(call, call.task == purpose::command ? write : kind::read);
+                }
+            });
+            if (is_running) continue;
+            (*next)->failure = not_served;
+            respond(std::move(*next++));
+        }
+        accepted_.clear();
+    }
+
+    void respond(call_ptr call) {
+        served_client& sender = *call->sender;
+        if (auto* const link = network_.find(sender.connection_id); link && !link->is_closed()) {
+            append_response(link->output(), *call);
+            sender.unsent_bytes.store(link->unsent_bytes(), std::memory_order_relaxed);
+        }
+        if (!call->failure && call->bytes.size() > served_call::small_bytes_max)
+            sender.held_bytes -= call->bytes.size();
+        --sender.calls;
+        sender.call_bytes -= call->counted_bytes;
+        call_bytes_ -= call->counted_bytes;
+        if (call->failure.code == errc::not_leader && !addresses_.contains(call->failure.detail))
+            refresh(call->group);
+        if (spare_.size() < spare_calls_max &&
+            call->bytes.capacity() <= served_call::small_bytes_max)
+            spare_.push_back(std::move(call));
+    }
+    static void append_response(std::string& output, const served_call& call) {
+        if (const error& why = call.failure) {
+            append(output,
+                   reply{call.group_id, call.tag, number_in(why), why.code, view_of(why.where)});
+        } else if (call.task == purpose::locate) {
+            const node_status status = status_of(*call.group);
+            append(output, located{call.group_id, status.cluster, status.history, call.until,
+                                   call.group->calls.request_window});
+        } else {
+            append(output, reply{call.group_id, call.tag, static_cast<u64>(call.until.ns), errc::ok,
+                                 view_of(call.bytes)});
+        }
+    }
+    static node_status status_of(const served_group& group) {
+        node_status status;
+        group.link.with([&](host_base& node) { status = node.status(); });
+        return status;
+    }
+
+    void tick() {
+        next_tick_ = now_ + heartbeat_period;
+        for (const auto& each : clients_) {
+            auto& link = *network_.find(each.first);
+            if (link.unsent_bytes() == 0) append(link.output(), heartbeat{});
+        }
+        for (std::size_t left = std::min(groups_.size(), refreshes_per_tick); left > 0; --left) {
+            auto next = groups_.upper_bound(last_refreshed_);
+            if (next == groups_.end()) next = groups_.begin();
+            last_refreshed_ = next->first;
+            if (!refresh(next->second)) groups_.erase(next);
+        }
+    }
+    // Returns false if the group has stopped.
+    static bool refresh(const std::shared_ptr<served_group>& group) {
+        if (group->is_refreshing) return true;
+        return group->is_refreshing = submit_refresh(group);
+    }
+    static bool submit_refresh(const std::shared_ptr<served_group>& group) {
+        return group->link.with([&](host_base& node) {
+            auto* const call = new served_call;
+            call->task = purpose::refresh;
+            call->group = group;
+            node.submit(*call, operation::kind::job);
+        });
+    }
+    void on_refreshed(const served_call& call) {
+        served_group& group = *call.group;
+        group.is_refreshing = false;
+        if (call.failure) return;
+        if (!std::exchange(group.is_registered, true)) {
+            const node_status status = status_of(group);
+            if (!status.self) return;  // The node has stopped.
+            self_ = status.self;
+            groups_[status.group] = call.group;
+        } else if (group.refreshed == group.members) {
+            return;
+        }
+        group.members = group.refreshed;
+        for (const auto& [id, address] : group.members) addresses_[id] = address;
+        members_changed_ = true;
+    }
+    void publish_directory() {
+        std::erase_if(addresses_, [&](const auto& entry) {
+            return std::ranges::none_of(groups_, [&](const auto& each) {
+                return each.second->members.contains(entry.first);
+            });
+        });
+        std::string encoded, latest;
+        serialize_into<void>(encoded, addresses_, 0);
+        append(latest, directory{self_, view_of(encoded)});
+        if (std::exchange(directory_frame_, latest) == latest) return;
+        for (const auto& each : clients_) network_.find(each.first)->output() += latest;
+    }
+
+    Network& network_;
+    const service_id service_;
+    const remote::command_options options_;
+    const std::shared_ptr<served_port> port_ = std::make_shared<served_port>();
+    std::map<u64, std::shared_ptr<served_group>> groups_;
+    std::map<u64, std::shared_ptr<served_client>> clients_;  // By the id of the connection.
+    std::vector<call_ptr> accepted_, held_, spare_;
+    address_map addresses_;
+    std::string directory_frame_;
+    node_id self_;
+    instant now_{}, next_tick_{};
+    u64 call_bytes_ = 0, last_refreshed_ = 0;
+    bool members_changed_ = false;
+};
+
+}  // namespace detail::command_protocol
+RAFTKIT_NAMESPACE_END

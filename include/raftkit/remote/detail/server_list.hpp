@@ -1,0 +1,173 @@
+#pragma once
+// The servers that a client knows, and its connections to them. The application's addresses stay
+// in the list, and the others follow the directories that the connected servers send. The list does
+// no I/O and reads no clock: `Network` is a connection_set, or a simulation of one.
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include <raftkit/remote/command_options.hpp>
+#include <raftkit/remote/detail/command_protocol.hpp>
+#include <raftkit/remote/service.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail::command_protocol {
+
+struct known_server {
+    u64 id = 0;  // The key in the list, which is unrelated to `node`.
+    std::string address;
+    node_id node;
+    bool is_seed = false, is_ready = false;
+    u64 connection_id = 0;
+    u32 request_bytes_max = 0;
+    duration silence{};
+    std::size_t partial_bytes = 0;  // The size of the incomplete frame in the input.
+    error failure{};  // Why the last connection has closed, unless a new one is ready.
+    address_map listed{};
+};
+
+/// Returns whether a retry would fail with `why` too, until an operator changes something.
+inline bool is_refusal(error why) noexcept {
+    return why.code == errc::incompatible || why.code == errc::unauthentic ||
+           why.code == errc::corrupt || why.code == errc::foreign;
+}
+
+template <class Network>
+class server_list {
+public:
+    static constexpr duration tick_period = milliseconds(250);
+
+    server_list(Network& network, const hello& greeting, remote::client_options options)
+        : network_(network), greeting_(greeting), options_(std::move(options)) {}
+
+    /// Adds one of the application's addresses if `node` is 0, and otherwise an announced one.
+    void add(const std::string& address, node_id node) {
+        if (all_.size() >= directory_size_max ||
+            find_if([&](const known_server& each) { return each.address == address; }))
+            return;
+        ++last_id_;
+        all_[last_id_] = {last_id_, address, node, !node};
+    }
+    known_server* find_if(const auto& matches) {
+        for (auto& each : all_) {
+            if (matches(each.second)) return &each.second;
+        }
+        return nullptr;
+    }
+    /// Returns the server `id`, or the next one in a circle if it does not exist.
+    known_server& at_or_after(u64 id) {
+        const auto found = all_.lower_bound(id);
+        return (found != all_.end() ? found : all_.begin())->second;
+    }
+    /// Returns the most promising server that is known as the member `node`, or null.
+    known_server* of_node(node_id node) {
+        const auto rank = [](const known_server& each) { return each.is_ready + !each.failure; };
+        known_server* best = nullptr;
+        for (auto& [id, each] : all_) {
+            if (node && each.node == node && (!best || rank(each) > rank(*best))) best = &each;
+        }
+        return best;
+    }
+
+    /// Returns the connection to `server`, and dials it if there is none.
+    auto& connect(known_server& server) {
+        if (server.connection_id != 0) return *network_.find(server.connection_id);
+        auto& link = network_.dial(server.address, options_.tls);
+        link.deadline = never;
+        append(link.output(), greeting_);
+        server.connection_id = link.id();
+        server.silence = {};
+        return link;
+    }
+
+    /// Handles a frame that belongs to no group. Returns the reason to disconnect, if there is one.
+    error on_frame(known_server& server, const frame& received) {
+        if (welcome answer; !server.is_ready) {
+            if (!received.read(answer)) return malformed;
+            if (answer.code != errc::ok) return explain_rejection(server, answer);
+            server.is_ready = true;
+            server.failure = {};
+            server.request_bytes_max = answer.request_bytes_max;
+            return {};
+        }
+        if (heartbeat beat; received.read(beat)) return {};
+        directory members;
+        if (!received.read(members) || members.addresses.size > 1U << 20 ||
+            !typed::binary::decode(members.addresses.bytes(), server.listed))
+            return malformed;
+        server.node = members.self;
+        add_listed(server);
+        return {};
+    }
+    static void on_closed(known_server& server, error why) {
+        server.is_ready = false;
+        server.connection_id = server.partial_bytes = 0;
+        server.failure = why;
+        server.listed.clear();
+    }
+
+    /// Call it once per `tick_period`. Silence is counted in ticks, so that a pause of the client's
+    /// own process is not blamed on the servers.
+    void tick() {
+        for (auto& [id, each] : all_) {
+            each.silence = each.silence + tick_period;
+            if (each.connection_id != 0 && each.silence > options_.silence_timeout)
+                connect(each).close(
+                    about({errc::timed_out, 0, remote_errors.silent}, each.address));
+        }
+        if (ticks_++ % 4 != 0) return;
+        std::erase_if(all_, [this](const auto& each) { return is_obsolete(each.second); });
+        // With a connection to every server, an idle client follows membership changes, and a
+        // failover needs no handshake.
+        for (auto& [id, each] : all_) {
+            add_listed(each);
+            connect(each);
+        }
+    }
+
+private:
+    bool is_connected_to(node_id node) {
+        const known_server* const best = of_node(node);
+        return best != nullptr && best->is_ready;
+    }
+    void add_listed(const known_server& source) {
+        for (const auto& [node, address] : source.listed) {
+            if (node != 0 && !is_connected_to({node}) && may_be_address(address))
+                add(address, {node});
+        }
+    }
+    bool is_obsolete(const known_server& server) {
+        if (server.is_seed || server.connection_id != 0) return false;
+        if (is_connected_to(server.node)) return true;
+        // A server that lists only itself may have restarted and not yet heard from the others.
+        return find_if([](const known_server& each) { return each.listed.size() > 1; }) &&
+               !find_if([&](const known_server& each) {
+                   const auto found = each.listed.find(server.node.value);
+                   return found != each.listed.end() && found->second == server.address;
+               });
+    }
+    error explain_rejection(const known_server& server, const welcome& answer) const {
+        if (answer.code == errc::unauthentic)
+            return {errc::unauthentic, 0, remote_errors.not_listed};
+        const auto describe = [](const auto& side) {
+            std::string name(as_text(side.name.bytes()).substr(0, service_name_bytes_max));
+            std::ranges::replace_if(
+                name, [](char each) { return each < ' '; }, '?');
+            return '"' + name + "\" version " + std::to_string(side.service_version);
+        };
+        return about({errc::incompatible, 0, remote_errors.other_service},
+                     server.address + " serves " + describe(answer) + ", but this client uses " +
+                         describe(greeting_));
+    }
+
+    Network& network_;
+    const hello greeting_;
+    const remote::client_options options_;
+    std::map<u64, known_server> all_;
+    u64 last_id_ = 0, ticks_ = 0;
+};
+
+}  // namespace detail::command_protocol
+RAFTKIT_NAMESPACE_END

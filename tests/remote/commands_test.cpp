@@ -1,0 +1,205 @@
+// Command servers and clients with real nodes, threads and sockets.
+#include "remote/support/served_ledgers.hpp"
+
+#include <doctest/doctest.h>
+
+#include <atomic>
+#include <coroutine>
+#include <optional>
+#include <string>
+
+using namespace remote_support;
+
+namespace {
+
+struct detached {
+    struct promise_type {
+        static detached get_return_object() { return {}; }
+        static std::suspend_never initial_suspend() { return {}; }
+        static std::suspend_never final_suspend() noexcept { return {}; }
+        static void return_void() {}
+        static void unhandled_exception() {}
+    };
+};
+
+// The coroutine owns the client, which is therefore destroyed on its own thread.
+detached push_and_count(remote::client<ledger_service> owned, std::atomic<u64>& count) {
+    (void)co_await owned.async_execute(push{7}, hang_timeout);
+    const result<u64> answer = co_await owned.async_execute(length{}, hang_timeout);
+    count = answer ? *answer : 0;
+}
+
+struct other_application : ledger_service {
+    static constexpr std::string_view service_name = "orders";
+};
+struct other_version : ledger_service {
+    static constexpr u32 service_version = 2;
+};
+struct wider_push {
+    std::string first, second, third;
+};
+struct mistyped_length {
+    using reply = std::vector<std::string>;
+};
+// Has the ledger's name, but other requests and no validation.
+struct mismatched_service {
+    static constexpr std::string_view service_name = "ledger";
+    using command_set =
+        typed::commands<typed::id<1, push>, typed::id<2, wider_push>, typed::id<4, wipe>>;
+    using query_set = remote::queries<typed::id<1, mistyped_length>, typed::id<9, length>>;
+};
+
+}  // namespace
+
+TEST_CASE_TEMPLATE("a client calls a node in all three forms", Machine, ledger,
+                   exactly_once<ledger>) {
+    for (const bool apply_off_loop : {false, true}) {
+        served_ledgers<Machine> cluster(1, apply_off_loop);
+        std::atomic<u64> in_order = 0, count = 0;
+        const auto caller = cluster.connect();
+        CHECK(must(caller.execute(push{1}, hang_timeout)) == 1);
+        for (u64 value = 2; value <= 5000; ++value) {
+            caller.execute(push{value}, hang_timeout, [&in_order, value](result<u64> position) {
+                in_order += position && *position == value;
+            });
+        }
+        REQUIRE(eventually([&] { return in_order == 4999; }));
+        push_and_count(cluster.connect(), count);
+        REQUIRE(eventually([&] { return count == 5001; }));
+        must(caller.execute(push_later{}, hang_timeout));
+        CHECK(eventually([&] { return must(caller.execute(length{}, hang_timeout)) == 5002; }));
+    }
+}
+
+TEST_CASE("a client that was given one member finds the leader and outlives that member") {
+    served_ledgers cluster(3);
+    cluster.nodes.on_leader([](auto& node) { return node.execute(push{1}, hang_timeout); });
+    const u64 follower = must(cluster.nodes[1].wait_for_leader(hang_timeout)).value % 3 + 1;
+    const auto caller = cluster.connect(follower);
+    CHECK(must(caller.execute(push{2}, hang_timeout)) == 2);
+    cluster.nodes.erase(follower);
+    CHECK(must(caller.execute(push{3}, hang_timeout)) == 3);
+    cluster.servers.erase(follower);
+    CHECK(must(caller.execute(length{}, hang_timeout)) == 3);
+}
+
+TEST_CASE("a client reaches the groups of hosts, including one that its own host lacks") {
+    group_tests::hosts hosts(2);
+    hosts.start_all();
+    auto shared = hosts.create<exactly_once<ledger>>(5, {1, 2});
+    auto distant = hosts.create<exactly_once<ledger>>(6, {2});
+    const auto first = must(remote::serve_commands<ledger_service>(shared[1], "127.0.0.1:0"));
+    const auto second = must(remote::serve_commands<ledger_service>(distant, "127.0.0.1:0"));
+    second.add(shared[2]);
+    const auto caller = must(remote::connect<ledger_service>(first.listening_at()));
+    CHECK(must(caller.group(6).execute(push{1}, hang_timeout)) == 1);
+    CHECK(must(caller.group(5).execute(push{1}, hang_timeout)) == 1);
+
+    distant.clear();
+    distant.put(2, hosts[2].open<exactly_once<ledger>>(group_options(6)));
+    second.add(distant[2]);
+    CHECK(must(caller.group(6).execute(push{2}, hang_timeout)) == 2);
+}
+
+TEST_CASE("a client of another application or version is told so") {
+    served_ledgers cluster;
+    check_error(cluster.connect<other_application>().execute(push{1}, minutes(60)).why(),
+                errc::incompatible, R"(serves "ledger" version 0, but this client uses "orders")");
+    check_error(cluster.connect<other_version>().execute(push{1}, minutes(60)).why(),
+                errc::incompatible, R"(this client uses "ledger" version 2)");
+}
+
+TEST_CASE("a server executes only the valid commands that its service lists") {
+    served_ledgers cluster;
+    const auto caller = cluster.connect<mismatched_service>();
+    must(caller.execute(push{1}, hang_timeout));
+    check_error(caller.execute(wipe{}, hang_timeout).why(), errc::incompatible, "does not know");
+    check_error(caller.execute(length{}, hang_timeout).why(), errc::incompatible, "does not know");
+    check_error(caller.execute(push{0}, hang_timeout).why(), errc::invalid_option, "is_valid");
+    check_error(caller.execute(wider_push{"a", "b", "c"}, hang_timeout).why(), errc::incompatible,
+                "");
+    check_error(caller.execute(mistyped_length{}, hang_timeout).why(), errc::incompatible,
+                "cannot decode the reply");
+    CHECK(must(caller.execute(push{2}, hang_timeout)) == 2);
+}
+
+TEST_CASE("oversized requests and replies fail with their true outcome") {
+    served_ledgers cluster;
+    const auto caller = cluster.connect();
+    const u64 huge = 33U << 20;
+    check_error(caller.execute(produce{1, std::string(5U << 20, 'a')}, hang_timeout).why(),
+                errc::too_large, "4194304 bytes");
+    check_error(caller.execute(filler{huge}, hang_timeout).why(), errc::too_large, "32 MiB");
+    check_error(caller.execute(produce{huge}, hang_timeout).why(), errc::reply_lost, "executed");
+    const produce large{3U << 20, std::string(3U << 20, 'a')};
+    CHECK(must(caller.execute(large, hang_timeout)).size() == large.bytes);
+}
+
+TEST_CASE("a client that does not read delays nobody else, and later receives all replies") {
+    served_ledgers cluster;
+    std::atomic<int> received = 0;
+    std::atomic<bool> is_blocked = false, may_continue = false;
+    const auto slow = cluster.connect();
+    for (int call = 0; call < 30; ++call) {
+        slow.execute(filler{1U << 20}, hang_timeout, [&](const result<std::string>& text) {
+            is_blocked = true;
+            received += eventually([&] { return may_continue.load(); }) && text;
+        });
+    }
+    REQUIRE(eventually([&] { return is_blocked.load(); }));
+    CHECK(must(cluster.connect().execute(push{1}, hang_timeout)) == 1);
+    may_continue = true;
+    CHECK(eventually([&] { return received == 30; }));
+}
+
+TEST_CASE("a client completes its calls when it is full or destroyed, and never blocks itself") {
+    const testing_support::reserved_port unused;
+    error pending, nested;
+    {
+        const auto caller =
+            must(remote::connect<ledger_service>(unused.address(), {.calls_max = 1}));
+        caller.execute(push{1}, minutes(60), [&](result<u64> outcome) {
+            pending = outcome.why();
+            nested = caller.execute(length{}, hang_timeout).why();
+        });
+        check_error(caller.execute(push{2}, hang_timeout).why(), errc::busy, "calls_max");
+    }
+    check_error(pending, errc::stopped, "destroyed");
+    check_error(nested, errc::invalid_option, "callback");
+}
+
+TEST_CASE("the node or the server may be destroyed while calls are in flight") {
+    served_ledgers cluster;
+    std::atomic<int> completed = 0;
+    std::optional caller = cluster.connect();
+    for (int call = 0; call < 20'000; ++call)
+        caller->execute(push{1}, hang_timeout, [&](result<u64>) { ++completed; });
+    REQUIRE(eventually([&] { return completed != 0; }));
+    SUBCASE("the node") { cluster.nodes.clear(); }
+    SUBCASE("the server") { cluster.servers.clear(); }
+    caller.reset();
+    CHECK(completed == 20'000);
+}
+
+TEST_CASE("bad options of a command server or a client are rejected") {
+    using server = remote::command_server<ledger_service>;
+    const auto rejects = [](const auto& outcome, const char* text) {
+        check_error(outcome.why(), errc::invalid_option, text);
+    };
+    CHECK(must(server::start({})).listening_at().empty());
+    rejects(server::start({.listen = ":0"}), "allow_plaintext");
+    rejects(server::start({.listen = "127.0.0.1:0", .advertise = "no port"}), "no port");
+    rejects(server::start({.listen = "127.0.0.1:0", .clients = {"app"}}), "TLS is off");
+    rejects(server::start({.listen = "127.0.0.1:0", .buffered_bytes_max = 1}), "out of range");
+    rejects(remote::connect<ledger_service>(" ,"), "no address");
+    rejects(remote::connect<ledger_service>({"first", "second"}), "first");
+    rejects(remote::connect<ledger_service>(testing_support::reserve_address(), {.calls_max = 0}),
+            "out of range");
+}
+
+TEST_CASE("setting one field of an announcement keeps the others") {
+    CHECK(remote::with_announced_address("", "a", "h:1") == "a=h:1");
+    CHECK(remote::with_announced_address("a=h:1 ba=h:2", "a", "h:3") == "ba=h:2 a=h:3");
+    CHECK(remote::with_announced_address("ba=h:2 a=h:1", "a", "h:3") == "ba=h:2 a=h:3");
+    CHECK(remote::announced_address("ba=h:2 a=:3", "a", "peer:9") == "peer:3");
+}
