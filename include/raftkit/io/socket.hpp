@@ -124,11 +124,6 @@ inline result<tcp_socket> listen_tcp(const socket_address& at) noexcept {
 
 namespace detail {
 
-// Closes the sending direction of a connection. Returns false if the connection is already lost.
-inline bool stop_sending(const tcp_socket& on) noexcept {
-    return ::shutdown(on.fd(), SHUT_WR) == 0;
-}
-
 // As a server's own address is meant: a name is one of this machine, and stands for all addresses
 // that it has, as ":7001" does, in both families. On some systems it would be a loopback address
 // here, and another one elsewhere.

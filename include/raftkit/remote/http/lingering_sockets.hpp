@@ -11,6 +11,7 @@
 #include <utility>
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/io/detail/half_close.hpp>
 #include <raftkit/io/detail/secret.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/io/watcher.hpp>
@@ -30,7 +31,7 @@ public:
     /// most about `bytes_max` bytes. If `count_max` sockets linger, the oldest one is closed.
     void add(Loop& loop, tcp_socket socket, u64 bytes_max) {
         loop_ = &loop;
-        if (!raftkit::detail::stop_sending(socket)) return;
+        raftkit::detail::stop_sending(socket);
         const auto is_open = [](const connection& each) { return each.socket.is_open(); };
         if (static_cast<std::size_t>(std::ranges::count_if(connections_, is_open)) >= count_max_)
             close(*std::ranges::find_if(connections_, is_open));
