@@ -13,12 +13,16 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
+import transient
 from clients import Writers, need_libraries
 from protection import Authority, Guarded, need_tls, new_user
-from support import (DEADLINE, SHORT, Cluster, Error, Load, Node, NotRun, encode, info, run, spawn, tests_of,
-                     wait_until)
+from support import (DEADLINE, SHORT, Cluster, Error, Load, Node, NotRun, encode, http_reply, info, is_accepted, retry,
+                     run, spawn, tests_of, wait_until)
 
 GROUPS = 6
+# The Redis tools print these messages if a node was killed, or has closed a connection after losing leadership.
+DISCONNECTED = ("Connection refused", "Connection reset", "Server closed the connection", "Broken pipe")
+BENCHMARK_IN_ELECTION = ("Invalid cluster", "has no slots", "Failed to update cluster slots")
 
 
 def slot_of(key):
@@ -60,13 +64,13 @@ class Sharding:
             node.start()
         self.wait_until_ready()
         for group in KEY:
-            wait_until(lambda: self.ask("RAFT", group, "LEVEL", 2) == "OK", "feature level 2")
+            assert retry(transient.LEVEL, self.ask, "RAFT", group, "LEVEL", 2) == "OK"
             for node in self.nodes:  # A follower redirects this command until it has learned of the new level.
-                wait_until(lambda: node.ask("RAFT", group, "LEVEL", 2) == "OK", "feature level 2 on node %d" % node.id)
+                assert retry(transient.LEVEL, node.ask, "RAFT", group, "LEVEL", 2) == "OK"
 
     def wait_until_ready(self):
         for node in self.alive():
-            wait_until(lambda: http_get(node, "/readyz")[0] == 200, "node %d to be ready" % node.id)
+            retry(["503 not ready"], lambda: http_reply(*http_get(node, "/readyz")))
 
     def ask(self, *words):
         """Follows redirects, and retries while the command was certainly not executed."""
@@ -79,18 +83,23 @@ class Sharding:
                 target[0] = next((node for node in self.alive() if reply.endswith(":%d" % node.client)), target[0])
             elif isinstance(reply, Error) and reply.startswith("CLUSTERDOWN"):  # The node may have left the group.
                 target[0] = self.alive()[len(replies) % len(self.alive())]
-            return not (isinstance(reply, Error) and reply.startswith(("MOVED", "CLUSTERDOWN", "LOADING")))
+            rejected = isinstance(reply, Error) and reply.startswith(("MOVED", "CLUSTERDOWN", "LOADING"))
+            return not rejected or is_accepted(reply, transient.IDEMPOTENT + transient.NOT_MEMBER)
         wait_until(answered, "a reply to %r" % (words,))
         return replies[-1]
 
     def put(self, key, value):
-        wait_until(lambda: self.ask("SET", key, value) == "OK", "SET " + key)
+        assert retry(transient.IDEMPOTENT, self.ask, "SET", key, value) == "OK"
 
     def add_voter(self, node):
         """Adds `node` to every group. A leader rejects that until it has committed an entry and the feature level."""
         for group in KEY:
-            wait_until(lambda: self.ask("RAFT", group, "ADD", node.id, "127.0.0.1:%d" % node.peer, "VOTER") == "OK",
-                       "node %d to be added to group %d" % (node.id, group))
+            retry((*transient.CHANGE, "VOTER needs feature level 2"), self.ask,
+                  "RAFT", group, "ADD", node.id, "127.0.0.1:%d" % node.peer, "VOTER", final=["is a member already"])
+
+    def remove(self, group, member):
+        """An attempt with an unknown outcome may already have removed the member."""
+        retry(transient.REMOVAL, self.ask, "RAFT", group, "REMOVE", member, final=["node %d is not a member" % member])
 
     def leaders(self):
         """Returns each group's leader if all running nodes agree and the leaders are running, or else None."""
@@ -250,7 +259,8 @@ def test_slot_table():
             cluster.put(key, key)
         with node.connect() as one:
             assert one.ask("READONLY") == "OK"
-            wait_until(lambda: all(one.ask("GET", key) == key.encode() for key in KEY.values()), "reads on followers")
+            wait_until(lambda: all(retry(transient.ELECTION, one.ask, "GET", key) == key.encode()
+                                   for key in KEY.values()), "reads on followers")
 
 
 def test_commands_without_keys():
@@ -287,7 +297,7 @@ def test_exactly_once():
     """a ONCE session belongs to one group, and any node answers a retry after that group's leader was killed"""
     with Sharded() as cluster:
         def until_known(node, *words):
-            return wait_until(lambda: not isinstance(reply := node.ask("ONCE", *words), Error) and reply, str(words))
+            return retry(transient.ONCE, node.ask, "ONCE", *words)
         first = cluster.nodes[0]
         assert "send ONCE BEGIN <key>" in first.ask("ONCE", "BEGIN")
         session = until_known(first, "BEGIN", KEY[4])
@@ -317,7 +327,8 @@ def test_failover():
             goal = len(written) + count
             for attempt in range(100 * count):
                 key = "cli-%d-%d" % (goal, attempt)
-                if tool("redis-cli", entry, "-c", "SET", key, key).stdout == "OK\n":
+                output = tool("redis-cli", entry, "-c", "SET", key, key).stdout
+                if output == "OK\n" or is_accepted(Error(output), transient.IDEMPOTENT + DISCONNECTED):
                     written.append(key)
                 if len(written) == goal:
                     return
@@ -326,7 +337,9 @@ def test_failover():
 
         def benchmark():
             done = tool("redis-benchmark", entry, "--cluster", "-t", "set,get,mset", "-n", 300, "-c", 6, "-q")
-            return done.returncode == 0 and done.stdout.count("requests per second") == 3
+            if done.returncode == 0 and done.stdout.count("requests per second") == 3:
+                return True
+            return is_accepted(Error(done.stdout), transient.IDEMPOTENT + DISCONNECTED + BENCHMARK_IN_ELECTION)
 
         cluster.wait_until_balanced()
         wait_until(benchmark, "redis-benchmark on three nodes")
@@ -369,7 +382,7 @@ def test_planned_failover():
                                                      if count > before[number] + 20]) >= 3 and groups, "writes")
 
         group = written_groups()[0]
-        wait_until(lambda: cluster.ask("RAFT", group, "TRANSFER") == "OK", "the transfer")
+        assert retry(transient.TRANSFER, cluster.ask, "RAFT", group, "TRANSFER") == "OK"
         wait_until(lambda: key_counts() and b"slots configuration changed" in output.read_bytes(), "the reload")
         written_groups()
         benchmark.kill()
@@ -437,7 +450,7 @@ def test_adding_and_removing():
     with Sharded(1, ["--found", "on-request"], start=False) as cluster:
         first = cluster.nodes[0].start()
         assert http_get(first, "/readyz")[0] == 503
-        wait_until(lambda: first.ask("RAFT", "FOUND") == "OK", "RAFT FOUND")
+        assert retry(transient.STARTING, first.ask, "RAFT", "FOUND") == "OK"
         for key in KEY.values():
             cluster.put(key, key)
         second = Node(cluster, 2)
@@ -449,8 +462,8 @@ def test_adding_and_removing():
         cluster.add_voter(second)
         cluster.wait_until_ready()
         for group in KEY:
-            wait_until(lambda: cluster.ask("RAFT", group, "REMOVE", 1) == "OK" or
-                       groups_of(second)[group]["members"] == "2", "the removal")
+            cluster.remove(group, 1)
+            wait_until(lambda: groups_of(second)[group]["members"] == "2", "the removal")
         first.kill()
         assert [cluster.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
 
@@ -461,7 +474,7 @@ def test_partly_joined_node():
         second = Node(cluster, 2)
         cluster.nodes.append(second)
         second.start("--join", info(cluster.nodes[0])["cluster_id"])
-        wait_until(lambda: cluster.ask("RAFT", 1, "ADD", 2, "127.0.0.1:%d" % second.peer) == "OK", "the new learner")
+        assert retry(transient.ELECTION, cluster.ask, "RAFT", 1, "ADD", 2, "127.0.0.1:%d" % second.peer) == "OK"
         wait_until(lambda: groups_of(second)[1]["members"] not in ("", "1"), "the membership of group 1")
         for table in ("SLOTS", "SHARDS"):
             reply = second.ask("CLUSTER", table)
@@ -493,7 +506,7 @@ def test_copied_backup():
         keys = keys_in(1, 2)
         for key, value in zip(keys, ("a" * 10000, "b")):
             cluster.put(key, value)
-            wait_until(lambda: isinstance(node.ask("SNAPSHOT"), list), "snapshots")
+            retry(transient.SNAPSHOT, node.ask, "SNAPSHOT")
         node.kill()
         assert "section changes" in inspect("show", node.data)[1]
         for group in KEY:
@@ -518,11 +531,11 @@ def test_lost_quorum():
             if at in (5, 6):  # The second snapshot is incremental, and the last two keys are only in the log.
                 for node in cluster.nodes:
                     wait_until(lambda: all(group["keys"] == str(at) for group in groups_of(node).values()), "the keys")
-                    wait_until(lambda: isinstance(node.ask("SNAPSHOT"), list), "snapshots")
+                    retry(transient.SNAPSHOT, node.ask, "SNAPSHOT")
             if at == 7:  # Each survivor lacks the last write of one group.
                 for number in (1, 2):
-                    wait_until(lambda: cluster.ask("RAFT", number, "REMOVE", number) and
-                               str(number) not in groups_of(lost)[number]["members"], "the removal")
+                    cluster.remove(number, number)
+                    wait_until(lambda: str(number) not in groups_of(lost)[number]["members"], "the removal")
             for group in KEY:
                 cluster.put(keys[group][at], keys[group][at] * (1000 if at < 5 else 1))
         recovered, old_id = first.data + "-recovered", info(first)["cluster_id"]
