@@ -4,10 +4,25 @@ import os
 import re
 
 from conan import ConanFile
+from conan.errors import ConanInvalidConfiguration
 from conan.tools.build import check_min_cppstd
 from conan.tools.cmake import CMake, CMakeToolchain
 from conan.tools.files import copy, load, rmdir
 from conan.tools.layout import basic_layout
+
+required_conan_version = ">=2.3"  # Older versions ignore test_package_folder.
+
+# Each option adds the library of one adapter. The package itself is the same with any options.
+ADAPTER_LIBRARIES = {
+    "with_asio": "asio/[>=1.22 <2]",
+    "with_protobuf": "protobuf/[>=3.21]",
+    "with_rocksdb": "rocksdb/[>=7.8]",
+    "with_s3": "libcurl/[>=7.88 <9]",
+    "with_sodium": "libsodium/[>=1.0.18 <2]",
+    "with_tls": "openssl/[>=3 <4]",
+    "with_zstd": "zstd/[>=1.4 <2]",
+}
+LITTLE_ENDIAN_64_BIT = {"x86_64", "armv8", "armv8.3", "ppc64le", "riscv64", "loongarch64"}
 
 
 class RaftkitConan(ConanFile):
@@ -17,8 +32,11 @@ class RaftkitConan(ConanFile):
     license = "Apache-2.0"
     topics = ("raft", "consensus", "replication", "header-only")
     settings = "os", "arch", "compiler", "build_type"
+    options = {name: [True, False] for name in ADAPTER_LIBRARIES}
+    default_options = {name: False for name in ADAPTER_LIBRARIES}
     exports_sources = "CMakeLists.txt", "LICENSE", "include/*"
     no_copy_source = True
+    test_package_folder = "tests/packaging/test_package"
 
     def set_version(self):
         header = load(self, os.path.join(self.recipe_folder, "include/raftkit/config.hpp"))
@@ -31,11 +49,23 @@ class RaftkitConan(ConanFile):
     def layout(self):
         basic_layout(self)
 
+    def requirements(self):
+        for option, library in ADAPTER_LIBRARIES.items():
+            if self.options.get_safe(option):
+                self.requires(library)
+
     def package_id(self):
         self.info.clear()
 
     def validate(self):
         check_min_cppstd(self, 20)
+        system, arch = str(self.settings.os), str(self.settings.arch)
+        if system not in ("Linux", "Macos", "FreeBSD"):
+            raise ConanInvalidConfiguration(f"raftkit supports only Linux, macOS and FreeBSD, not {system}.")
+        if not LITTLE_ENDIAN_64_BIT.issuperset(arch.split("|")):  # A universal binary has several architectures.
+            raise ConanInvalidConfiguration(f"raftkit needs a 64-bit, little-endian target, not {arch}.")
+        if self.options.with_asio and system != "Linux":
+            raise ConanInvalidConfiguration("raftkit's option with_asio needs Linux, because the adapter uses epoll.")
 
     def generate(self):
         toolchain = CMakeToolchain(self)

@@ -43,11 +43,12 @@ missing_packages() { # steps...
     done
 }
 
-# The extended tests also use Node.js libraries and, where micromamba can install it, Conan.
+# The extended tests also use Node.js libraries and, where micromamba can install them, Conan and vcpkg.
 runs_extended_tests() { [[ " $* " =~ \ (extended|release|asan_all)\  ]]; } # steps...
 needs_conan() {
     ! command -v conan >/dev/null && [[ ! -x build/tools/bin/conan ]] && command -v micromamba >/dev/null
 }
+needs_vcpkg() { [[ -z ${VCPKG_ROOT:-} && ! -x build/vcpkg/bin/vcpkg ]] && command -v micromamba >/dev/null; }
 
 needs_platform_tools() { # steps...
     [[ " $* " == *" platforms "* && ! -x build/platform-tools/bin/zig ]] && command -v micromamba >/dev/null
@@ -67,6 +68,7 @@ announce_installs() { # steps...
     runs_extended_tests "$@" || return 0
     say "npm will install the libraries of tests/e2e/clients/package-lock.json into that directory."
     if needs_conan; then say "micromamba will install Conan from conda-forge into build/tools."; fi
+    if needs_vcpkg; then say "micromamba will install vcpkg from conda-forge into build/vcpkg."; fi
 }
 
 as_root() { if ((EUID == 0)); then "$@"; else sudo "$@"; fi; }
@@ -125,6 +127,14 @@ install_for() { # steps...
     runs_extended_tests "$@" || return 0
     if needs_conan; then
         micromamba create -y -q -p build/tools -c conda-forge conan >>"$logs/install.log" 2>&1
+    fi
+    if needs_vcpkg; then
+        micromamba create -y -q -p build/vcpkg -c conda-forge vcpkg=2023.04.15 >>"$logs/install.log" 2>&1
+    fi
+    # build/vcpkg/bin stays off PATH, where it would make CMake find that environment's libraries.
+    if [[ -z ${VCPKG_ROOT:-} && -x build/vcpkg/bin/vcpkg ]]; then
+        export VCPKG_ROOT=$PWD/build/vcpkg/share/vcpkg
+        ln -sf ../../bin/vcpkg "$VCPKG_ROOT/vcpkg"
     fi
     PATH+=:$PWD/build/tools/bin  # Last, because that directory has a Python of its own.
     install_node_libraries

@@ -1,7 +1,11 @@
-# The port of the checkout that it lies in, as an overlay:
+# This overlay port installs the checkout that contains it:
 #     vcpkg install raftkit --overlay-ports=path/to/raftkit/examples/vcpkg
-# vcpkg takes a package that it built before for as good as new until the version changes: where the
-# checkout does, say --no-binarycaching, too.
+# vcpkg's binary cache does not notice changes to the checkout, so add --no-binarycaching after one.
+
+# The manifest's "supports" has no identifiers for architectures such as s390x and riscv32.
+if(NOT VCPKG_TARGET_ARCHITECTURE MATCHES "^(x64|arm64|ppc64le|riscv64|loongarch64)$")
+    message(FATAL_ERROR "raftkit needs a 64-bit, little-endian target, not ${VCPKG_TARGET_ARCHITECTURE}.")
+endif()
 
 set(VCPKG_BUILD_TYPE release)  # there are only headers
 get_filename_component(SOURCE_PATH "${CMAKE_CURRENT_LIST_DIR}/../../.." ABSOLUTE)
@@ -19,4 +23,5 @@ vcpkg_cmake_config_fixup(CONFIG_PATH share/cmake/raftkit)
 file(MAKE_DIRECTORY "${CURRENT_PACKAGES_DIR}/lib")
 file(RENAME "${CURRENT_PACKAGES_DIR}/share/pkgconfig" "${CURRENT_PACKAGES_DIR}/lib/pkgconfig")
 vcpkg_fixup_pkgconfig()
+file(INSTALL "${CMAKE_CURRENT_LIST_DIR}/usage" DESTINATION "${CURRENT_PACKAGES_DIR}/share/${PORT}")
 vcpkg_install_copyright(FILE_LIST "${SOURCE_PATH}/LICENSE")

@@ -1,0 +1,41 @@
+# The case `conan` of check.cmake. It contacts no remote.
+
+find_program(conan conan)
+if(NOT conan)
+    message(NOTICE "raftkit: not run: conan 2 was not found (pip install conan)")
+    return()
+endif()
+set(ENV{CONAN_HOME} "${WORK}/home")
+set(ENV{CXX} "${COMPILER}")
+run("${conan}" profile detect)
+run("${conan}" create "${SOURCE}" --no-remote -s compiler.cppstd=20
+    -c "tools.cmake.cmake_layout:test_folder=${WORK}/test_package")
+if(NOT output MATCHES "\n${VERSION}\n")
+    refuse("the test package did not print the version")
+endif()
+
+set(install "${conan}" install --requires raftkit/${VERSION} --no-remote)
+run_in_vain("lower than the required C[+][+] standard" ${install} -s compiler.cppstd=17)
+list(APPEND install -s compiler.cppstd=20)
+run(${install} -s os=Macos -s arch=armv8)
+run(${install} -s os=FreeBSD -s arch=x86_64)
+run_in_vain("supports only Linux, macOS and FreeBSD" ${install} -s os=Windows)
+foreach(arch IN ITEMS armv7 s390x)
+    run_in_vain("needs a 64-bit, little-endian target" ${install} -s arch=${arch})
+endforeach()
+
+# The profile declares Debian 12's libraries as installed, so Conan needs no recipes for them.
+set(libraries asio/1.22.1 libcurl/7.88.1 libsodium/1.0.18 openssl/3.0.9 protobuf/3.21.12
+    rocksdb/7.8.3 zstd/1.5.4)
+list(JOIN libraries "\n" lines)
+file(WRITE "${WORK}/adapters" "include(default)\n[platform_requires]\n${lines}\n[options]\n")
+foreach(adapter IN LISTS adapters)
+    file(APPEND "${WORK}/adapters" "raftkit/*:with_${adapter}=True\n")
+endforeach()
+run(${install} --profile ./adapters)
+foreach(library IN LISTS libraries)
+    if(NOT output MATCHES "${library}[^\n]* - Platform")
+        refuse("no option requires ${library}")
+    endif()
+endforeach()
+run_in_vain("with_asio needs Linux" ${install} --profile ./adapters -s os=FreeBSD)
