@@ -25,6 +25,7 @@ include(CMakePackageConfigHelpers)
 
 option(RAFTKIT_BUILD_TESTS "Build the tests of raftkit" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTKIT_BUILD_EXAMPLES "Build the example programs (hello, inspect, kvd)" ${PROJECT_IS_TOP_LEVEL})
+option(RAFTKIT_BUILD_RAFTCTL "Build and install raftctl, even without the examples" OFF)
 option(RAFTKIT_EXAMPLES_TOGETHER "Compile each example program as one translation unit" OFF)
 option(RAFTKIT_BUILD_BENCHMARKS "Build the benches of raftkit" OFF)
 option(RAFTKIT_BUILD_FUZZERS "Build the fuzz targets of raftkit (clang 16)" OFF)
@@ -79,7 +80,7 @@ endif()
 
 include(include/raftkit/compiled.cmake)
 
-if(RAFTKIT_BUILD_EXAMPLES)
+if(RAFTKIT_BUILD_EXAMPLES OR RAFTKIT_BUILD_RAFTCTL)
     add_subdirectory(examples)
 endif()
 if(RAFTKIT_BUILD_BENCHMARKS)

@@ -127,7 +127,7 @@ step_layer() {
 }
 
 # The other steps use clang, but users build the example servers with g++.
-step_gcc() { build gcc kvd kvload sqlited inspect && ((passed += 1)); }
+step_gcc() { build gcc kvd kvload sqlited inspect raftctl && ((passed += 1)); }
 
 # Runs the code that macOS and FreeBSD use instead of epoll, eventfd and timerfd.
 step_portable() {

@@ -11,16 +11,13 @@
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/store/deduplicating.hpp>
 
-#include <serving/snapshot_socket/snapshot_client.hpp>
-
 #include "archive.hpp"
 #include "commands.hpp"
+#include "snapshot_client.hpp"
 
 namespace inspect {
 
 namespace {
-
-using snapshot_reply = serving::snapshot_response;
 
 // The sockets to servers and the snapshot directories stay open until this program exits. A server
 // keeps a snapshot's files only while this program is connected. Its retention policy can still
@@ -96,18 +93,18 @@ result<snapshot_reader_t> open_stopped_node(const std::string& node, const std::
     return newest;
 }
 
-snapshot_reply request_snapshot_with_progress(const std::string& node) {
+snapshot_response request_snapshot_with_progress(const std::string& node) {
     progress bar("saving");
-    return serving::request_snapshot(node, [&](u64 done, u64 all) { bar(done, all); });
+    return request_snapshot(node, [&](u64 done, u64 all) { bar(done, all); });
 }
 
 result<snapshot_reader_t> open_current_state(const std::string& node) {
     for (int attempt = 1;; ++attempt) {
-        snapshot_reply state = request_snapshot_with_progress(node);
-        if (state.status == snapshot_reply::outcome::no_server)
+        snapshot_response state = request_snapshot_with_progress(node);
+        if (state.status == snapshot_response::outcome::no_server)
             return open_stopped_node(node, state.text);
         const bool named = snapshot_disk::published_id(state.text).has_value();
-        if (state.status == snapshot_reply::outcome::rejected || !named) {
+        if (state.status == snapshot_response::outcome::rejected || !named) {
             return refuse(
                 node + ": the server did not provide a current snapshot: " + state.text +
                 ". To use an older snapshot, name that snapshot's directory (inspect list " + node +

@@ -1,5 +1,5 @@
 #pragma once
-// The client of a data directory's socket (data_socket.hpp). It requests a snapshot that contains
+// The client of a data directory's socket node.sock. It requests a snapshot that contains
 // everything that the server has acknowledged so far.
 
 #include <functional>
@@ -7,7 +7,7 @@
 
 #include <raftkit/io/socket.hpp>
 
-namespace serving {
+namespace inspect {
 
 struct snapshot_response {
     enum class outcome { saved, no_server, rejected };
@@ -24,4 +24,4 @@ snapshot_response request_snapshot(
     const std::string& directory,
     const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& on_progress);
 
-}  // namespace serving
+}  // namespace inspect

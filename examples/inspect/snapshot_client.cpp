@@ -6,14 +6,13 @@
 #include <cstdio>
 #include <cstring>
 
-#include "data_socket.hpp"
+#include <raftkit/remote/admin_protocol.hpp>
 
-namespace serving {
+namespace inspect {
 
 namespace {
 
-using outcome = snapshot_response::outcome;
-
+constexpr std::size_t answer_bytes_max = 512;
 constexpr int answer_timeout_ms = 30'000;
 
 // Returns one line without its newline, or "" after a timeout, an error or an overlong line.
@@ -53,7 +52,7 @@ snapshot_response request_snapshot(
     const std::string& directory,
     const std::function<void(raftkit::u64 bytes, raftkit::u64 total)>& on_progress) {
     snapshot_response response;
-    auto server = connect_to_data_socket(directory);
+    auto server = raftkit::remote::admin_protocol::connect_to_data_socket(directory);
     if (!server) {
         response.text = "no server answers there";
         const int os = server.why().os;
@@ -63,7 +62,7 @@ snapshot_response request_snapshot(
             response.text += " (" + std::string(std::strerror(os)) + ")";
         return response;
     }
-    response.status = outcome::rejected;
+    response.status = snapshot_response::outcome::rejected;
     for (int pause_ms = 5;; pause_ms = std::min(pause_ms * 2, 500)) {
         response.text = send_request(*server);
         unsigned long long bytes = 0, total = 0;
@@ -78,7 +77,7 @@ snapshot_response request_snapshot(
         on_progress(bytes, total);
         ::poll(nullptr, 0, pause_ms);
     }
-    response.status = outcome::saved;
+    response.status = snapshot_response::outcome::saved;
     const std::size_t end = response.text.find(' ');
     if (end != std::string::npos) response.warning = response.text.substr(end + 1);
     response.text.resize(std::min(end, response.text.size()));
@@ -86,4 +85,4 @@ snapshot_response request_snapshot(
     return response;
 }
 
-}  // namespace serving
+}  // namespace inspect

@@ -1,0 +1,97 @@
+// The commands that a leader executes. The leader itself rejects a change that would leave no
+// quorum, because only the leader knows which members respond at that moment.
+
+#include "commands.hpp"
+#include "output.hpp"
+
+namespace raftctl {
+
+namespace {
+
+// Sends `requests` to the leader, and reports the role that the node `id` has afterwards.
+exit_status change_member(const arguments& args, u64 id, const std::vector<record>& requests) {
+    selection selected(args);
+    const group_view& before = selected.only_group();
+    std::string role;
+    for (const record& each : requests) {
+        try {
+            role = connection::parse(selected.servers.call_leader(before.group, each)).text("role");
+        } catch (failure& why) {
+            if (!role.empty()) why.text = "the node was added as a learner, but: " + why.text;
+            throw;
+        }
+    }
+    const std::string result = role != "none"               ? " is a " + role
+                               : before.find(id) != nullptr ? " was removed"
+                                                            : " is not a member";
+    report(args, "node " + std::to_string(id) + result,
+           json().set("group", before.group).set("id", id).set("role", role));
+    return exit_status::done;
+}
+
+}  // namespace
+
+exit_status run_add(const arguments& args) {
+    const u64 id = parse_id(args.words[0]);
+    std::vector requests{record("add").set("id", id).set("address", args.words[1])};
+    if (args.voter) requests.push_back(record("promote").set("id", id));
+    return change_member(args, id, requests);
+}
+
+exit_status run_promote(const arguments& args) {
+    const u64 id = parse_id(args.words[0]);
+    return change_member(args, id, {record("promote").set("id", id)});
+}
+
+exit_status run_remove(const arguments& args) {
+    const u64 id = parse_id(args.words[0]);
+    return change_member(args, id, {record("remove").set("id", id)});
+}
+
+exit_status run_replace(const arguments& args) {
+    const u64 old = parse_id(args.words[0]), id = parse_id(args.words[1]);
+    return change_member(
+        args, id, {record("replace").set("old", old).set("id", id).set("address", args.words[2])});
+}
+
+exit_status run_transfer(const arguments& args) {
+    const u64 target = args.words.empty() ? 0 : parse_id(args.words[0]);
+    selection selected(args);
+    const u64 group = selected.only_group().group;
+    const std::string leader =
+        selected.servers.call_leader(group, record("transfer").set("id", target));
+    report(args, "node " + leader + " is the leader",
+           json().set("group", group).set("leader", record::to_number(leader).value_or(0)));
+    return exit_status::done;
+}
+
+exit_status run_level(const arguments& args) {
+    const u64 wanted = args.words.empty() ? 0 : parse_id(args.words[0], "the feature level");
+    selection selected(args);
+    table rows{{"GROUP", "FEATURE LEVEL", "COMMAND VERSION"}};
+    std::vector<json> groups;
+    for (auto& [id, view] : selected.groups) {
+        try {
+            // The first request raises only what all members support. The second then fails and
+            // names the member with older software, or has nothing left to do.
+            for (int pass = 0; wanted != 0 && pass < 2; ++pass) {
+                const record agreed = connection::parse(
+                    selected.servers.call_leader(id, record("raise").set("level", wanted)));
+                view.level = agreed.number("level");
+                view.commands = agreed.number("commands");
+            }
+        } catch (failure& why) {
+            why.text = "group " + std::to_string(id) + " is at feature level " +
+                       std::to_string(view.level) + ": " + why.text;
+            throw;
+        }
+        rows.push_back(
+            {std::to_string(id), std::to_string(view.level), std::to_string(view.commands)});
+        groups.push_back(
+            json().set("group", id).set("level", view.level).set("commands", view.commands));
+    }
+    report(args, format_table(rows), json().set("groups", groups));
+    return exit_status::done;
+}
+
+}  // namespace raftctl

@@ -1,0 +1,209 @@
+// The commands snapshot and backup. A backup reads the snapshot through the connection, so it works
+// with every snapshot store and shares no files with the node.
+
+#include <algorithm>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <set>
+#include <tuple>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/remote/text.hpp>
+#include <raftkit/snapshot/copy.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+
+#include "commands.hpp"
+#include "output.hpp"
+
+namespace raftctl {
+
+namespace {
+
+namespace fs = std::filesystem;
+using raftkit::remote::size_text;
+
+void throw_if(const raftkit::error& why) {
+    if (why) throw failure{exit_status::failed, raftkit::to_string(why), why.code};
+}
+
+// Sends a request that saves a snapshot, and shows the progress of the save.
+std::string call_saving(const arguments& args, connection& server, u64 group, record request) {
+    arguments one = args;
+    one.endpoints = {server.endpoint()};
+    return server.call(request.set("group", group), args.timeout, [&] {
+        try {
+            const group_view view = best_views(cluster(one).survey(group))[group];
+            progress(server.endpoint() + " is " + view.readiness + ", and has saved " +
+                     size_text(view.snapshot_progress));
+        } catch (const failure&) {
+            progress("waiting for " + server.endpoint());
+        }
+        return true;
+    });
+}
+
+// A snapshot reader for the snapshot that `server` has opened.
+struct remote_snapshot {
+    const raftkit::snapshot_manifest& manifest() const noexcept { return contents; }
+    raftkit::result<raftkit::chunk> read(raftkit::u32 section, u64 offset,
+                                         raftkit::u32 bytes_max) try {
+        record request("read");
+        request.set("section", section).set("offset", offset).set("bytes", bytes_max);
+        const std::string bytes = server->call(request, timeout);
+        return raftkit::chunk{section, offset, raftkit::buffer::copy_of(raftkit::as_bytes(bytes)),
+                              false, false};
+    } catch (const failure& why) {
+        failed = why;
+        return raftkit::error{raftkit::errc::io};
+    }
+
+    connection* server;
+    duration timeout;
+    raftkit::snapshot_manifest contents;
+    std::optional<failure> failed{};
+};
+
+// Copies a new snapshot of `group` to `target`. The store's writer verifies every digest.
+raftkit::snapshot_meta download(const arguments& args, connection& server, u64 group,
+                                const fs::path& target) {
+    const std::string encoded =
+        call_saving(args, server, group, record("open").set("stale", u64{args.stale}));
+    const auto manifest = raftkit::decode_manifest(raftkit::as_bytes(encoded));
+    throw_if(manifest.why());
+    remote_snapshot source{&server, args.timeout, *manifest};
+    const std::string directory = target.string() + ".store";
+    raftkit::file_snapshots store(directory);
+    throw_if(store.recover({}).why());
+    auto writer = store.create(raftkit::to_import(*manifest));
+    throw_if(writer.why());
+    const auto copied = raftkit::copy_snapshot(source, std::move(*writer), [&](u64 done, u64 all) {
+        progress("group " + std::to_string(group) + ": copied " + size_text(done) + " of " +
+                 size_text(all));
+        return true;
+    });
+    if (source.failed) throw failure(*source.failed);
+    throw_if(copied.why());
+    fs::rename(directory + "/snap-" + raftkit::snapshot_disk::name_of(copied->meta.id), target);
+    return copied->meta;
+}
+
+// Tries the replicas of `group` in turn, starting with the most advanced one.
+raftkit::snapshot_meta back_up_group(const arguments& args, selection& selected, u64 group,
+                                     const fs::path& target) {
+    std::multimap<std::tuple<bool, bool, u64>, std::string, std::greater<>> sources;
+    for (const node_view& node : selected.nodes) {
+        if (!node.groups.contains(group)) continue;
+        const group_view& view = node.groups.at(group);
+        sources.emplace(std::tuple(view.ready, view.leads, view.applied), node.endpoint);
+    }
+    std::string errors;
+    for (const auto& [rank, endpoint] : sources) {
+        try {
+            raftkit::snapshot_meta saved =
+                download(args, selected.servers.at(endpoint), group, target);
+            fs::remove_all(target.string() + ".store");
+            return saved;
+        } catch (const failure& why) {
+            errors.append("\n  ").append(why.text);
+        }
+    }
+    throw failure{exit_status::failed, "no backup was written, because group " +
+                                           std::to_string(group) +
+                                           " could not be copied:" + errors};
+}
+
+// A private directory next to the backup, which receives its final name only when it is complete.
+struct staging_directory {
+    explicit staging_directory(const fs::path& target)
+        : path(target.string() + ".unfinished-XXXXXX") {
+        if (::mkdtemp(path.data()) != nullptr) return;
+        throw failure{exit_status::failed,
+                      "cannot create " + target.string() + ": " + std::strerror(errno)};
+    }
+    staging_directory(staging_directory&&) = delete;
+    ~staging_directory() {
+        std::error_code ignored;
+        fs::remove_all(path, ignored);
+    }
+    std::string path;
+};
+
+// No host knows all groups, so a group whose hosts are all missing would go unnoticed.
+void warn_of_missing_hosts(const selection& selected) {
+    std::set<u64> missing;
+    for (const auto& [id, view] : selected.groups) {
+        for (const member_view& each : view.members) missing.insert(each.id);
+    }
+    for (const node_view& node : selected.nodes) {
+        if (node.unreachable) warn(node.unreachable->text);
+        missing.erase(node.id);
+    }
+    if (missing.empty() || std::ranges::any_of(selected.nodes, &node_view::stores_every_group))
+        return;
+    warn(std::to_string(missing.size()) + " hosts were not reached, including host " +
+         std::to_string(*missing.begin()) + ". The backup lacks any group that only they store");
+}
+
+}  // namespace
+
+exit_status run_snapshot(const arguments& args) {
+    selection selected(args);
+    table rows{{"NODE", "GROUP", "SNAPSHOT INDEX"}};
+    std::vector<json> saved, errors;
+    const auto note_failure = [&](const failure& why) {
+        warn(why.text);
+        errors.push_back(json().set("error", why.text));
+    };
+    for (const node_view& node : selected.nodes) {
+        if (node.unreachable) note_failure(*node.unreachable);
+        for (const auto& [id, view] : node.groups) {
+            if (selected.covers_hosts && !view.is_open()) continue;
+            try {
+                const std::string index =
+                    call_saving(args, selected.servers.at(node.endpoint), id, record("save"));
+                rows.push_back({std::to_string(node.id), std::to_string(id), index});
+                saved.push_back(json().set("id", node.id).set("group", id));
+                saved.back().set("index", record::to_number(index).value_or(0));
+            } catch (const failure& why) {
+                note_failure({why.status, "group " + std::to_string(id) + " of " + why.text});
+                if (why.status != exit_status::failed) break;
+            }
+        }
+    }
+    report(args, format_table(rows), json().set("snapshots", saved).set("errors", errors));
+    return errors.empty() ? exit_status::done : exit_status::failed;
+}
+
+exit_status run_backup(const arguments& args) {
+    fs::path target = fs::absolute(args.words[0]);
+    if (!target.has_filename()) target = target.parent_path();
+    if (fs::exists(fs::symlink_status(target)))
+        throw failure{exit_status::failed,
+                      target.string() + " already exists. Name a new directory"};
+    selection selected(args);
+    const staging_directory staging(target);
+    fs::path complete = staging.path;
+    if (selected.covers_hosts) warn_of_missing_hosts(selected);
+    if (!selected.covers_hosts) complete /= std::to_string(selected.only_group().group);
+    table rows{{"GROUP", "INDEX", "BYTES", "DIRECTORY"}};
+    std::vector<json> groups;
+    for (const auto& [id, view] : selected.groups) {
+        const std::string name = std::to_string(id);
+        const auto saved = back_up_group(args, selected, id, fs::path(staging.path) / name);
+        const std::string path = selected.covers_hosts ? target / name : target;
+        const u64 index = saved.id.at.index.value;
+        rows.push_back({name, std::to_string(index), std::to_string(saved.bytes), path});
+        groups.push_back(json().set("group", id).set("index", index).set("bytes", saved.bytes));
+        groups.back().set("directory", path);
+    }
+    raftkit::posix_files files;
+    fs::permissions(complete, fs::perms::owner_all);
+    throw_if(files.sync_directory(complete).why());
+    fs::rename(complete, target);
+    throw_if(files.sync_directory(target.parent_path()).why());
+    report(args, format_table(rows), json().set("groups", groups));
+    return exit_status::done;
+}
+
+}  // namespace raftctl

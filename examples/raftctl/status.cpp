@@ -1,0 +1,129 @@
+// The commands that only read: status and members.
+
+#include <algorithm>
+#include <charconv>
+
+#include "commands.hpp"
+#include "output.hpp"
+
+namespace raftctl {
+
+namespace {
+
+using std::to_string;
+
+// Formats a cluster id as the servers' --join expects it.
+std::string hexadecimal(u64 number) {
+    char digits[16];
+    return {digits, std::to_chars(digits, digits + sizeof digits, number, 16).ptr};
+}
+
+json describe_replica(const group_view& view) {
+    json object;
+    object.set("group", view.group).set("cluster", hexadecimal(view.cluster));
+    object.set("role", view.role).set("term", view.term).set("leader", view.leader);
+    object.set("commit", view.commit).set("applied", view.applied).set("snapshot", view.snapshot);
+    return object.set("readiness", view.readiness).set("health", view.health);
+}
+
+std::string member_state(const group_view& view, const member_view& member) {
+    if (member.id == view.leader) return "leader";
+    if (!view.leads) return "unknown";
+    return member.wiped ? "wiped" : member.responsive ? member.mode : "unresponsive";
+}
+
+failure no_such_group(const arguments& args) {
+    const std::string group = args.group == 0 ? "any group" : "group " + to_string(args.group);
+    return {exit_status::failed,
+            "no available endpoint has " + group + ". Name the hosts that store it with -e"};
+}
+
+}  // namespace
+
+selection::selection(const arguments& args)
+    : servers(args),
+      nodes(servers.survey(args.group)),
+      groups(best_views(nodes)),
+      covers_hosts(args.group == 0 && std::ranges::any_of(nodes, &node_view::is_host)) {
+    require_one_cluster(nodes);
+    if (groups.empty()) throw no_such_group(args);
+}
+
+const group_view& selection::only_group() const {
+    if (covers_hosts || groups.size() > 1)
+        throw failure{exit_status::usage, "the endpoints are hosts, so this command needs --group"};
+    return groups.begin()->second;
+}
+
+exit_status run_status(const arguments& args) {
+    const std::vector<node_view> nodes = cluster(args).survey(args.group);
+    if (args.group != 0 && best_views(nodes).empty()) throw no_such_group(args);
+    table hosts{{"ENDPOINT", "HOST", "GROUPS", "LEADING", "READY"}};
+    table replicas{
+        {"ENDPOINT", "NODE", "GROUP", "CLUSTER", "ROLE", "TERM", "LEADER", "APPLIED", "STATE"}};
+    std::string errors;
+    std::vector<json> objects;
+    bool healthy = true;
+    for (const node_view& node : nodes) {
+        json& object = objects.emplace_back().set("endpoint", node.endpoint);
+        if (node.unreachable) {
+            object.set("error", node.unreachable->text);
+            errors.append("\n").append(node.unreachable->text);
+            healthy = false;
+            continue;
+        }
+        const bool summarize = node.is_host && args.group == 0;
+        std::vector<json> groups;
+        u64 leading = 0, ready = 0;
+        for (const auto& [id, view] : node.groups) {
+            groups.push_back(describe_replica(view));
+            leading += u64{view.leads};
+            ready += u64{view.ready};
+            healthy &= view.ready || (summarize && !view.is_open());
+            if (summarize && view.ready && view.health == "ok") continue;
+            replicas.push_back({node.endpoint, to_string(node.id), to_string(id),
+                                hexadecimal(view.cluster), view.role, to_string(view.term),
+                                view.leader != 0 ? to_string(view.leader) : "none",
+                                to_string(view.applied),
+                                view.readiness + (view.health == "ok" ? "" : ", " + view.health)});
+        }
+        object.set("id", node.id).set("groups", groups);
+        if (summarize)
+            hosts.push_back({node.endpoint, to_string(node.id), to_string(groups.size()),
+                             to_string(leading), to_string(ready)});
+    }
+    std::string text = hosts.size() > 1 ? format_table(hosts) : "";
+    if (replicas.size() > 1) text.append(text.empty() ? "" : "\n\n").append(format_table(replicas));
+    report(args, text + errors, json().set("healthy", healthy).set("nodes", objects));
+    return healthy ? exit_status::done : exit_status::failed;
+}
+
+exit_status run_members(const arguments& args) {
+    const selection selected(args);
+    table rows{{"GROUP", "NODE", "ADDRESS", "ROLE", "LAG", "STATE"}};
+    std::vector<json> groups;
+    bool from_leaders = true;
+    for (const auto& [id, view] : selected.groups) {
+        from_leaders &= view.leads;
+        std::vector<json> members;
+        for (const member_view& each : view.members) {
+            const std::string role = each.voter ? "voter" : "learner";
+            const std::string state = member_state(view, each);
+            rows.push_back({to_string(id), to_string(each.id), each.address, role,
+                            view.leads ? to_string(each.lag) : "-", state});
+            json& object = members.emplace_back().set("id", each.id).set("address", each.address);
+            object.set("role", role).set("state", state);
+            if (view.leads) object.set("match", each.match).set("lag", each.lag);
+        }
+        json& object = groups.emplace_back().set("group", id).set("leader", view.leader);
+        object.set("from_leader", view.leads)
+            .set("changing", view.changing)
+            .set("members", members);
+        if (view.changing) warn("a membership change is in progress in group " + to_string(id));
+    }
+    if (!from_leaders) warn("a leader is not among the endpoints, so the list may be outdated");
+    report(args, format_table(rows), json().set("groups", groups));
+    return exit_status::done;
+}
+
+}  // namespace raftctl
