@@ -511,9 +511,9 @@ private:
     void advance_close() noexcept;
 
     Parts& parts_;
-    typename types::notify notify_{parts_.policies};
+    typename types::notify notify_{parts_.policies, parts_.feed};
     detail::option_updates options_{parts_.options};
-    detail::corruption_handler<typename types::policies> corruption_{parts_.policies};
+    detail::corruption_handler<typename types::policies> corruption_{parts_.policies, notify_};
     detail::bootstrap<Parts> bootstrap_{parts_, corruption_};
     detail::log_writer<typename types::storage, typename types::policies> log_{
         parts_, parts_.storage, parts_.policies};

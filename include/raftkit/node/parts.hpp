@@ -54,7 +54,7 @@ struct node_parts : detail::node_state {
         return policies.throttle.admit({use, bounded, log_busy()}, now);
     }
     bool log_busy() const noexcept { return now - appended_at < milliseconds(50); }
-    void notify(const auto& what) noexcept { raftkit::tell(policies.observer, what); }
+    void notify(const auto& what) noexcept { detail::notifier<Policies>{policies, feed}(what); }
 
     /// Validates `candidate`, including the options that depend on the state machine.
     result<void> check_options(const node_options& candidate) const noexcept {

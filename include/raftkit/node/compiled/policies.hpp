@@ -7,6 +7,7 @@
 
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
+#include <raftkit/node/detail/event_index.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/detail/parts.hpp>
 #include <raftkit/policy/execute.hpp>
@@ -26,34 +27,10 @@ concept policies_with_quota = requires(Policies& policies) { policies.quota; };
 template <class Policies>
 concept policies_with_archive = requires(Policies& policies) { policies.archive; };
 
-// ---- Observer events, which the table identifies by their index in `observed_events` ----
-
-template <class Event, class... Events>
-constexpr u32 index_in(event_list<Events...>) noexcept {
-    u32 index = 0;
-    (void)((std::is_same_v<Event, Events> || (++index, false)) || ...);
-    return index;
-}
-template <class Event>
-inline constexpr u32 event_index = index_in<Event>(observed_events{});
-
 // Returns a mask with one bit for each event that `Observer` handles.
 template <class Observer, class... Events>
 constexpr u32 event_mask(event_list<Events...>) noexcept {
     return ((hears<Observer, Events> ? u32{1} << event_index<Events> : 0) | ...);
-}
-
-// Passes the event at `payload` to the observer. `index` is the position of the event's type in
-// `Events`.
-template <class Observer, class... Events>
-void dispatch_event(event_list<Events...>, Observer& observer, u32 index,
-                    const void* payload) noexcept {
-    const auto dispatch_if = [&]<class Event>(const Event* typed) {
-        if constexpr (hears<Observer, Event>) {
-            if (event_index<Event> == index) observer.on(*typed);
-        }
-    };
-    (dispatch_if(static_cast<const Events*>(payload)), ...);
 }
 
 // ---- The layout of the function table ----

@@ -390,9 +390,11 @@ private:
             parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
     }
 
-    // The periodic measurement runs only if the observer handles the `disk_measured` event.
+    // The periodic measurement runs only if the observer or a subscriber wants its result.
     bool measures_disk() const noexcept {
-        return measured_store<store> && observes_event<disk_measured>(parts_.policies.observer) &&
+        return measured_store<store> &&
+               (observes_event<disk_measured>(parts_.policies.observer) ||
+                parts_.feed.has_subscribers()) &&
                !shared_.closing();
     }
 

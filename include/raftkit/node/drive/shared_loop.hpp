@@ -16,6 +16,7 @@
 //
 //   wait -> handle ready sockets -> scheduler.poll(now) -> on_turn_end callback
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,10 @@
 #include <raftkit/transport/shared/group_transport.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+struct event_subscriber;
+}
 
 namespace hosting {
 
@@ -127,6 +132,13 @@ public:
     hosting::hosted_node* find(u64 group) const noexcept;
     /// Returns the data directory, independently of the working directory. Thread-safe.
     std::string directory() const;
+    /// Advances `group` to the next higher id of an open group, and returns that group's status, or
+    /// nothing if there is no such group. Thread-safe.
+    std::optional<node_status> next_status(u64& group) const;
+    /// Returns the groups that an error has closed, until they are opened or removed. Thread-safe.
+    std::vector<u64> failed_groups() const;
+    /// For internal use: passes the events of the host and its groups to `added`. Thread-safe.
+    void subscribe(detail::event_subscriber& added) noexcept;
     /// Replaces the content of `text` with the host's metrics in the Prometheus text format.
     /// Thread-safe.
     void metrics(std::string& text) const;

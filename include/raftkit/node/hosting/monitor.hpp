@@ -10,7 +10,9 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include <raftkit/node/detail/driver/event_feed.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/hosting/metric_table.hpp>
 #include <raftkit/node/hosting/policies.hpp>
@@ -42,6 +44,7 @@ public:
         } else {
             raftkit::tell(lines_, event);
         }
+        if constexpr (hears<counters, Event>) feed_.publish(event);
         hold.unlock();
         application_.on(event);
     }
@@ -50,6 +53,7 @@ public:
     void on_group_event(u64 group, const Event& event) noexcept {
         const std::lock_guard hold(mutex_);
         raftkit::tell(counters_, event);
+        feed_.publish(event, group);
         if constexpr (requires { survey_.on(group, event, instant{}); })
             survey_.on(group, event, clock_());
         begin_group_lines(group);
@@ -61,12 +65,22 @@ public:
         const std::lock_guard hold(mutex_);
         begin_group_lines(group);
         lines_.line("%s", text);
+        feed_.publish(detail::host_warning{text}, group);
         end_group_lines();
     }
     /// Logs a problem of the host.
     void log(const std::string& text) noexcept {
         const std::lock_guard hold(mutex_);
         lines_.line("%s", text.c_str());
+        feed_.publish(detail::host_warning{text.c_str()});
+    }
+    void subscribe(detail::event_subscriber& added) noexcept {
+        const std::lock_guard hold(mutex_);
+        feed_.subscribe(added);
+    }
+    std::vector<u64> failed_groups() {
+        const std::lock_guard hold(mutex_);
+        return survey_.failed_groups();
     }
     void set_join_steps(const detail::join_steps& steps) {
         const std::lock_guard hold(mutex_);
@@ -76,6 +90,7 @@ public:
     void set_free_bytes(u64 bytes) noexcept {
         const std::lock_guard hold(mutex_);
         counters_.on(disk_measured{bytes});
+        feed_.publish(disk_measured{bytes});
     }
     /// Stops counting `group` as failed, unless it has failed after `time`.
     void forget_failure(u64 group, instant time) noexcept {
@@ -115,6 +130,7 @@ private:
 
     std::mutex mutex_;  // Protects the remaining members. Reading `counters_` needs no lock.
     counters counters_;
+    detail::event_feed feed_;
     detail::group_survey survey_;
     presets::log_lines lines_;
     detail::join_steps join_steps_;

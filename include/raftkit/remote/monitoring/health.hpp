@@ -146,6 +146,8 @@ inline std::string old_version_text(const node_status& now) {
 }
 
 inline void add_host_warnings(const overview& view, health_report& report) {
+    if (view.members.empty() && view.status.ready())
+        report.add(health::warning, "The event loop has not reported the members yet. ");
     if (disk_is_nearly_full(view)) {
         report.add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
                                         " free, which may not be enough for the next snapshots. ");

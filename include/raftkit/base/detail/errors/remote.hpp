@@ -9,6 +9,14 @@ namespace detail {
 
 // clang-format off
 inline constexpr struct remote_error_group : error_group {
+    // ---- the status server ----
+    message status_exposed{"remote: status beyond loopback",
+        "[@|the address] is not a loopback address, so anyone on the network could read the status",
+        "Listen on 127.0.0.1, or set status_options::allow_remote on a trusted network"};
+    message allowed_host{"remote: allowed_hosts",
+        "[@|an entry] in allowed_hosts is not a host name",
+        "Write a name such as db.example.com or .example.com, without a scheme or a port"};
+
     // ---- connections ----
     message credentials{"remote: credentials", "the TLS files cannot be used[: @]"};
     message needs_certificates{"remote: needs certificates",

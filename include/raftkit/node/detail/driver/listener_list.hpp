@@ -13,17 +13,24 @@
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+struct node_options;
+
 namespace detail {
+
+class event_feed;
 
 /// An operation that stays in progress until it is cancelled or the node is destroyed. A watch sets
 /// `on_entry` and `on_skipped`, and a leadership listener sets `on_leadership`. A listener that
-/// sets `on_stop` receives one call of that function instead of `finish`.
+/// sets `on_stop` receives one call of that function instead of `finish`. A listener that sets
+/// `on_feed` receives one call of that function on the event loop, and then finishes.
 struct listener : operation {
     void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay,
                      index_t applied) noexcept = nullptr;
     void (*on_skipped)(listener&, index_t first, index_t last, bool replay) noexcept = nullptr;
     void (*on_leadership)(listener&, bool gained, term_t) noexcept = nullptr;
     void (*on_stop)(listener&, error cause) noexcept = nullptr;
+    void (*on_feed)(listener&, event_feed&, const node_options&) noexcept = nullptr;
     index_t seen;                  // The last index that was reported to a watch.
     bool accepts_batches = false;  // Whether a watch may see a state that is ahead of its entry.
 };

@@ -53,7 +53,7 @@ public:
         }
         if (!(todo.has & effects::rarely) || !todo.rare.compact) return;
         storage_.compact(*todo.rare.compact);
-        raftkit::tell(policies_.observer, compacted{todo.rare.compact->at.index.next()});
+        notify_(compacted{todo.rare.compact->at.index.next()});
     }
 
     /// Starts the writes that the storage has buffered. Returns the storage's result if it reports
@@ -93,8 +93,8 @@ public:
     /// throttle policies.
     void record(const persisted& done) noexcept {
         if (done.log_bytes != 0) state_.log_bytes = done.log_bytes;
-        raftkit::tell(policies_.observer, log_persisted{done.upto, done.log_bytes, done.write,
-                                                        done.sync, done.status, done.compact});
+        notify_(log_persisted{done.upto, done.log_bytes, done.write, done.sync, done.status,
+                              done.compact});
         const duration took = done.write + done.sync;
         if (done.upto > durable_ && took > duration{}) {
             if constexpr (log_watching_throttle<bare<decltype((policies_.throttle))>>)
@@ -130,6 +130,7 @@ private:
     node_state& state_;
     Storage& storage_;
     Policies& policies_;
+    notifier<Policies> notify_{policies_, state_.feed};
     ticket bootstrap_ticket_, durable_;
     bool flush_blocks_ = false, flush_deferred_ = false;
     void (*before_blocking_)(void*) noexcept = nullptr;

@@ -12,6 +12,7 @@
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/consensus.hpp>
 #include <raftkit/node/clocks.hpp>
+#include <raftkit/node/detail/driver/event_feed.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/detail/peers/capture_pauses.hpp>
 #include <raftkit/node/group_resources.hpp>
@@ -132,6 +133,7 @@ struct node_state {
     timer_state timer;  // As of the applier's last completed step.
     appended_clock last_clock;
     listener_list listeners;
+    event_feed feed;
     blocking_writes blocked;
     capture_pauses unhosted_pauses;
     duration last_capture_took;
@@ -151,15 +153,19 @@ struct node_state {
     std::optional<index_t> archived;      // The last archived index; empty without a log archive.
 };
 
-/// Passes events to the observer policy, and gives access to no other policy.
+/// Passes events to the observer policy and the feed, and gives access to no other policy.
 template <class Policies>
 class notifier {
 public:
-    explicit notifier(Policies& policies) noexcept : policies_(policies) {}
-    void operator()(const auto& event) const noexcept { raftkit::tell(policies_.observer, event); }
+    notifier(Policies& policies, event_feed& feed) noexcept : policies_(policies), feed_(feed) {}
+    void operator()(const auto& event) const noexcept {
+        raftkit::tell(policies_.observer, event);
+        feed_.publish(event);
+    }
 
 private:
     Policies& policies_;
+    event_feed& feed_;
 };
 
 }  // namespace detail

@@ -158,9 +158,15 @@ private:
     }
 
     void run_between_steps(operation& request) noexcept {
+        auto* const added =
+            request.what == operation::kind::listen ? static_cast<listener*>(&request) : nullptr;
+        if (added != nullptr && added->on_feed != nullptr) {
+            added->on_feed(*added, state_.feed, state_.options);
+            return request.finish(request, {}, {});
+        }
         if (apply_.is_running()) return void(between_steps_.push_back(&request));
-        if (request.what != operation::kind::listen) return request.finish(request, {}, {});
-        state_.listeners.add(static_cast<listener&>(request));
+        if (added == nullptr) return request.finish(request, {}, {});
+        state_.listeners.add(*added);
         apply_.on_watch_added();
     }
 

@@ -9,6 +9,7 @@
 #include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
+#include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/port/damage.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -17,20 +18,21 @@ namespace detail {
 template <class Policies>
 class corruption_handler {
 public:
-    explicit corruption_handler(Policies& policies) noexcept : policies_(policies) {}
+    corruption_handler(Policies& policies, notifier<Policies> notify) noexcept
+        : policies_(policies), notify_(notify) {}
 
     bool wants_repair(const damage& found) const {
         return policies_.corruption.decide(found) == damage_verdict::repair;
     }
     void report_repair(const damage& found) {
-        raftkit::tell(policies_.observer, damage_found{found, damage_verdict::repair});
+        notify_(damage_found{found, damage_verdict::repair});
         last_ = found;
     }
     /// Reports that the corruption will not be repaired, and returns the error that stops the node.
     /// The log stays unchanged. The error's text is `remedy`, or a description of the corruption if
     /// `remedy` is null.
     error reject(const damage& found, const char* remedy) {
-        raftkit::tell(policies_.observer, damage_found{found, damage_verdict::refuse});
+        notify_(damage_found{found, damage_verdict::refuse});
         last_ = found;
         return about_numbered({errc::corrupt, 0, remedy != nullptr ? remedy : found.where,
                                found.offset != 0 ? found.offset : found.first.value},
@@ -40,6 +42,7 @@ public:
 
 private:
     Policies& policies_;
+    notifier<Policies> notify_;
     std::optional<damage> last_;
 };
 

@@ -349,6 +349,15 @@ RAFTKIT_INLINE error shared_loop::failure() const noexcept { return impl_->sched
 RAFTKIT_INLINE std::vector<hosting::group_info> shared_loop::groups() const {
     return impl_->scheduler_.groups();
 }
+RAFTKIT_INLINE std::optional<node_status> shared_loop::next_status(u64& group) const {
+    return impl_->scheduler_.next_status(group);
+}
+RAFTKIT_INLINE std::vector<u64> shared_loop::failed_groups() const {
+    return impl_->monitor_.failed_groups();
+}
+RAFTKIT_INLINE void shared_loop::subscribe(detail::event_subscriber& added) noexcept {
+    impl_->monitor_.subscribe(added);
+}
 RAFTKIT_INLINE void shared_loop::metrics(std::string& text) const {
     hosting::host_readings readings{impl_->scheduler_.counts(), impl_->log_->counters(), {}};
     {

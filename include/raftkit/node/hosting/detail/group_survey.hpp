@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <vector>
 
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/node/status.hpp>
@@ -50,6 +51,12 @@ public:
 
     // Returns the number of groups that are closed because they have failed.
     u64 closed_by_failure() const noexcept { return failed_at_.size(); }
+    std::vector<u64> failed_groups() const {
+        std::vector<u64> groups;
+        groups.reserve(failed_at_.size());
+        for (const auto& each : failed_at_) groups.push_back(each.first);
+        return groups;
+    }
     // Adds an open group to `totals`.
     void count(const node_status& status, instant now, group_totals& totals) const noexcept {
         using wait = member_care::wait;
