@@ -184,6 +184,17 @@ TEST_CASE("an invalid certificate is rejected in both directions, and both sides
                    tls::fault::other_name, "is for no DNS name", "");
 }
 
+TEST_CASE("a client's certificate from the members' own CA does not open the peer port") {
+    for (const char* usage : {"clientAuth", "serverAuth,clientAuth"}) {
+        cluster net;
+        auto& admitting = net.node(1);
+        const certificate of_client = issue({"DNS:app,IP:127.0.0.1", usage}, &net.ca);
+        net.connect(net.add_node(2, net.files_of(2, of_client, net.ca.pem())), 1, admitting);
+        CHECK(net.reports(admitting, "its certificate is for app, not for node-2.orders"));
+        CHECK(admitting.states.empty());
+    }
+}
+
 TEST_CASE("text in a peer's certificate cannot inject lines into the log") {
     const certificate ca = authority("a\nb\x1b[2J"), ours = authority("ours");
     const certificate leaf = issue({"DNS:x\x1b" + std::string(300, 'y')}, &ca);

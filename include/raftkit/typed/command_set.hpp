@@ -33,7 +33,7 @@ struct commands : raftkit::detail::command_list, Ids... {
 
     /// Calls `visit(Id{})` for the entry whose id is `wanted`. Returns false if there is none.
     template <class Visit>
-    static constexpr bool find(u16 wanted, const Visit& visit) {
+    static constexpr bool find([[maybe_unused]] u16 wanted, [[maybe_unused]] const Visit& visit) {
         return ((Ids::value == wanted && (visit(Ids{}), true)) || ...);
     }
 

@@ -117,7 +117,9 @@ public:
     }
 
 private:
-    static constexpr u64 in_flight_max = 4096, unsent_bytes_max = 4U << 20;
+    // By default, the deduplication table stores this many replies for a session.
+    static constexpr u64 in_flight_max = 16'384;
+    static constexpr u64 unsent_bytes_max = 4U << 20;
     static constexpr duration locate_timeout = locate_hold_max + milliseconds(300);
     // A server keeps sending heartbeats if its node hangs or is cut off from the other members.
     // After this time without a reply, the route therefore checks whether another member leads.

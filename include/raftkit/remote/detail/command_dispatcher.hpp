@@ -49,7 +49,7 @@ public:
         const std::shared_ptr<served_client>& sender = clients_[link.id()];
         sender->unsent_bytes = link.unsent_bytes();
         const auto is_full = [&] {
-            return sender->calls >= client_calls_max || sender->call_bytes >= client_bytes_max ||
+            return sender->call_bytes >= client_bytes_max ||
                    link.unsent_bytes() >= unsent_bytes_max;
         };
         std::string_view rest = link.input();
@@ -81,7 +81,7 @@ public:
 private:
     using purpose = served_call::purpose;
     using call_ptr = std::unique_ptr<served_call>;
-    static constexpr u64 client_calls_max = 16'384, client_bytes_max = 32U << 20;
+    static constexpr u64 client_bytes_max = 32U << 20;
     static constexpr u64 unsent_bytes_max = 1U << 20, call_overhead_bytes = 1024;
     static constexpr std::size_t spare_calls_max = 4096, refreshes_per_tick = 16;
     static constexpr error not_served{errc::not_member, 0, remote_errors.no_group};
@@ -135,7 +135,6 @@ private:
             now_ +
             (locates ? locate_hold_max : milliseconds(std::min(asked.timeout_ms, timeout_ms_max)));
         call->counted_bytes = call_overhead_bytes + asked.body.size;
-        ++sender->calls;
         sender->call_bytes += call->counted_bytes;
         call_bytes_ += call->counted_bytes;
         call->failure = admit(*call);
@@ -216,7 +215,6 @@ private:
         }
         if (!call->failure && call->bytes.size() > served_call::small_bytes_max)
             sender.held_bytes -= call->bytes.size();
-        --sender.calls;
         sender.call_bytes -= call->counted_bytes;
         call_bytes_ -= call->counted_bytes;
         if (call->failure.code == errc::not_leader && !addresses_.contains(call->failure.detail))

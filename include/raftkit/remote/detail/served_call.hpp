@@ -55,7 +55,7 @@ struct served_group {
 };
 
 struct served_client {
-    u64 connection_id = 0, calls = 0, call_bytes = 0;
+    u64 connection_id = 0, call_bytes = 0;
     // A node's own sessions have 8 bytes, so a client cannot use one of them.
     std::byte session[16]{};
     // The replies that the connection has not sent, and the large ones that are still in calls.
