@@ -474,7 +474,7 @@ def test_partly_joined_node():
         second = Node(cluster, 2)
         cluster.nodes.append(second)
         second.start("--join", info(cluster.nodes[0])["cluster_id"])
-        assert retry(transient.ELECTION, cluster.ask, "RAFT", 1, "ADD", 2, "127.0.0.1:%d" % second.peer) == "OK"
+        assert retry(transient.CHANGE, cluster.ask, "RAFT", 1, "ADD", 2, "127.0.0.1:%d" % second.peer) == "OK"
         wait_until(lambda: groups_of(second)[1]["members"] not in ("", "1"), "the membership of group 1")
         for table in ("SLOTS", "SHARDS"):
             reply = second.ask("CLUSTER", table)
