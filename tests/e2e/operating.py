@@ -10,7 +10,9 @@ import shutil
 import subprocess
 import sys
 
-from support import DEADLINE, FAULTS, HERE, KVD, KVLOAD, SHORT, SLOW, TIMED, folder, port_block, run, spawn, tests_of
+import transient
+from support import (DEADLINE, FAULTS, HERE, KVD, KVLOAD, SHORT, SLOW, TIMED, Error, folder, is_accepted, port_block,
+                     run, spawn, tests_of)
 
 PAGES = os.path.join(HERE, "../../include/raftkit/docs/operations")
 
@@ -21,6 +23,10 @@ RUNBOOK = {"Set up a practice cluster": "1 2 3", "Add a member": "1 2 3 4", "Rem
 GROWING = {"Start one node": "1", "Grow to three nodes": "1 2 3", "Grow to five nodes": "1 2 3 4 5",
            "Restart a crashed node": "1 2 3 4 5", "Restart a wiped node": "1 2 3 4 5",
            "Replace a lost host": "1 2 3 4 6", "Keep a standby learner": "1 2 3 6 7"}
+
+ERROR_REPLY = re.compile(r"^(?:ERR|CLUSTERDOWN|TRYAGAIN|UNKNOWN|OOM|NOAUTH|NOPERM|NEVER|FORGOTTEN) .*", re.M)
+MEMBERSHIP = (*transient.PROMOTION, *transient.REPLACEMENT, *transient.LEVEL, *transient.NOT_MEMBER,
+              "is a member already", "needs feature level 2")
 
 # Only time-outs and the size of files differ from what a reader gets.
 BEFORE = r"""
@@ -85,7 +91,8 @@ def script(sections, voters_after):
     return "\n".join(lines + ["for member in %s; do stop $member; done" % voters])
 
 
-def follow(commands, election=TIMED):
+def follow(commands, election=TIMED, allowed=()):
+    """The pages repeat a command after any error, so this function checks afterwards which errors kvd has returned."""
     # The guides' `retry` polls less often here, and for as long as any other wait.
     commands, count = re.subn(r'\{1\.\.\d+\}(; do "\$@" && return; sleep) 0\.1', r"{1..%d}\1 0.25" % (4 * DEADLINE),
                               commands)
@@ -97,6 +104,9 @@ def follow(commands, election=TIMED):
                                KVD_FAULTS_LIBRARY=FAULTS and os.path.abspath(FAULTS), no_proxy="127.0.0.1"),
                       start_new_session=True)
     assert shell.wait(4 * DEADLINE) == 0
+    with open(output.name, errors="replace") as log:
+        for error in ERROR_REPLY.findall(log.read()):
+            is_accepted(Error(error), transient.IDEMPOTENT + transient.STOPPING + allowed)
 
 
 def test_guide():
@@ -106,13 +116,15 @@ def test_guide():
         sections["Free a full disk"] = on_a_full_disk(sections["Free a full disk"])
     else:
         print("this build has no fault injection library, so 'Free a full disk' runs on a disk with free space")
-    follow(script(sections, RUNBOOK))
+    follow(script(sections, RUNBOOK),
+           allowed=(*MEMBERSHIP, *transient.TRANSFER, "is already the leader", "ERR no space ", "has no space left"))
 
 
 def test_one_to_five():
     """a cluster grows from one node to five, and recovers from a crash, a wiped disk and lost hosts"""
     # The autopilot waits for many election timeouts at each step.
-    follow(script(sections_of("growing-a-cluster.md", GROWING), GROWING), "%d-%d" % (300 * SLOW, 600 * SLOW))
+    follow(script(sections_of("growing-a-cluster.md", GROWING), GROWING), "%d-%d" % (300 * SLOW, 600 * SLOW),
+           MEMBERSHIP + transient.ONCE)
 
 
 def test_protecting():
@@ -154,7 +166,7 @@ def test_sharding_page():
         [ "$value" = hello ]
         """ % ports["610"]
     follow(BEFORE + start + add + check + restore + check + "rm -r data4\n" + add + recover + check +
-           "kill $(jobs -p); wait", SHORT)
+           "kill $(jobs -p); wait", SHORT, MEMBERSHIP)
 
 
 if __name__ == "__main__":
