@@ -55,8 +55,7 @@ include(serving/options.cmake)
 add_library(serving OBJECT ${serving_options_sources})
 foreach(part IN ITEMS exit_messages clients/client_address clients/client_limit
         security/channel security/client_auth security/new_user security/password_checker
-        security/periodic_yield security/protection security/users
-        snapshot_socket/data_socket snapshot_socket/snapshot_port)
+        security/periodic_yield security/protection security/users)
     target_sources(serving PRIVATE serving/${part}.cpp)
 endforeach()
 target_link_libraries(serving PUBLIC raftkit::raftkit crypt)

@@ -11,6 +11,7 @@
 #include <raftkit/port/operation.hpp>
 #include <raftkit/remote/monitoring/cluster_view.hpp>
 #include <raftkit/remote/monitoring/snapshot_sends.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "keyspace.hpp"
 #include "slot_map.hpp"
@@ -117,7 +118,9 @@ public:
     void read(raftkit::operation& done) override { node_->read(done); }
     void read_anywhere(raftkit::any_member::read& done) override { node_->read_anywhere(done); }
     void snapshot(raftkit::snapshot_ticket& done) override { node_->snapshot_now(done); }
-    void transfer(raftkit::leadership_transfer& done) override { node_->transfer(done); }
+    void transfer(raftkit::leadership_transfer& done) override {
+        raftkit::server_tools::transfer_and_confirm(*node_, done);
+    }
     void raise_level(raftkit::operation& done) override { node_->raise_level(done); }
     void change_members(raftkit::membership_change& done) override { node_->change_members(done); }
     void replace_member(raftkit::member_care::replacement& done) override {

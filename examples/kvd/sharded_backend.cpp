@@ -14,6 +14,7 @@
 #include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/timers.hpp>
+#include <serving/admin_port.hpp>
 #include <serving/clients/client_advice.hpp>
 #include <serving/clients/frontend.hpp>
 #include <serving/config/data_directory.hpp>
@@ -93,6 +94,7 @@ struct replica {
 
     node_type node;
     hosting::hosted_node hosted;
+    raftkit::remote::managed_node managed{node, hosted};
     group_on_node<node_type> group;
     bool is_healing = false;  // The replica was wiped, and has not been ready since.
 };
@@ -206,6 +208,7 @@ private:
     raftkit::host_options host_options_;
     raftkit::drive::shared_loop loop_;
     std::deque<replica> replicas_;
+    std::optional<raftkit::remote::admin_server> admin_;
     raftkit::server_tools::first_start_log first_start_;
     raftkit::instant next_check_{};
     std::set<std::string> warned_;
@@ -238,6 +241,9 @@ int sharded_backend::open() {
     warn_if_cluster_option_differs();
     exit_code = start(
         loop_, loop_.log_lines(), [this] { return metrics(); }, [this] { return readiness(); });
+    if (exit_code != 0) return exit_code;
+    exit_code =
+        serving::start_admin(admin_, program_, *options_, guard.tls, loop_.log_lines(), loop_);
     if (exit_code != 0) return exit_code;
     loop_.on_turn_end(
         [](void* self) noexcept { static_cast<sharded_backend*>(self)->after_iteration(); }, this);
@@ -340,6 +346,7 @@ int sharded_backend::say_group_failed(replica& failed, const raftkit::error& why
 
 int sharded_backend::run() {
     loop_.run_here();
+    admin_.reset();
     close_sessions();
     if (const raftkit::error why = loop_.failure(); why && !stopping_) {
         serving::say("%s: stopped: %s\n", program_, to_string(why).c_str());

@@ -3,7 +3,7 @@
 //
 //   open() -> exit code, and why on stderr     run() -> exit code     ask_to_stop(): any thread
 
-#include <cstring>
+#include <optional>
 #include <utility>
 
 #include <raftkit/base/error_text.hpp>
@@ -21,13 +21,13 @@
 #include <raftkit/snapshot/store/file_published.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 
+#include "admin_port.hpp"
 #include "clients/client_address.hpp"
 #include "clients/client_advice.hpp"
 #include "clients/frontend.hpp"
 #include "config/library_options.hpp"
 #include "member_changes.hpp"
 #include "options.hpp"
-#include "snapshot_socket/snapshot_port.hpp"
 #include "snapshot_trigger.hpp"
 #include "status/server_log.hpp"
 
@@ -132,13 +132,14 @@ private:
 
     raftkit::node_options numbers_;
     raftkit::damage first_damage_;
-    snapshot_port<Node> snapshots_;  // before the node, which may still finish what was asked there
 
 public:
     Node node;
+    raftkit::remote::managed_node managed{node};
     raftkit::drive::loop<Node> loop;
 
 private:
+    std::optional<raftkit::remote::admin_server> admin_;
     raftkit::server_tools::first_start_log first_start_;
     bool waits_ = false;
     raftkit::node_id leader_;  // the last one that was known
@@ -175,13 +176,9 @@ int host<Node, Server, Session>::open() {
     const int refused = this->start(
         loop, lines(), [this] { return metrics(); }, [this] { return readiness(); });
     if (refused != 0) return refused;
-    if (const auto done = snapshots_.open(node, loop, options_->data, options_->request); !done) {
-        lines().line(
-            "%s/%s: can't listen (%s: %s): inspect export will get only the newest snapshot, "
-            "without later writes",
-            options_->data.c_str(), data_socket_name, done.why().where,
-            std::strerror(done.why().os));
-    }
+    if (const int failed =
+            start_admin(admin_, program_, *options_, guard.tls, lines(), managed, options_->data))
+        return failed;
     loop.on_turn_end([](void* with) noexcept { static_cast<host*>(with)->turn_end(); }, this);
     announce_client_addresses();
     started_empty = !status().last;
@@ -197,7 +194,7 @@ template <class Node, class Server, class Session>
 int host<Node, Server, Session>::run() {
     loop.run_here();
     const raftkit::node_status last = node.status();
-    snapshots_.close();
+    admin_.reset();
     this->close_sessions();
     if (!last.stop_cause || last.stop_cause.code == raftkit::errc::stopped || this->stopping_)
         return 0;
@@ -347,7 +344,6 @@ void host<Node, Server, Session>::turn_end() {
     note_leader(now.leader);
     if constexpr (requires { server_->after_iteration(now); }) server_->after_iteration(now);
     this->serve_sessions();
-    snapshots_.after_iteration();
 }
 
 }  // namespace serving

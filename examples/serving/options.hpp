@@ -27,7 +27,10 @@ struct protection_options {
     std::string cluster_cert_file, cluster_key_file, cluster_ca_file, cluster_secret_file;
     std::string peer_name;  // with {id}
     raftkit::u64 reload_seconds = 60;
+    std::string admin;
+    std::vector<std::string> administrators;
 
+    bool uses_tls() const { return tls_port != 0 || tls_cluster != "no" || !admin.empty(); }
     bool names_tls_files() const {
         return !(cert_file + key_file + ca_file + cluster_cert_file + cluster_key_file +
                  cluster_ca_file + cluster_secret_file)

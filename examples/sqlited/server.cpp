@@ -217,7 +217,7 @@ void server::raise_level(answered then) {
 void server::transfer(raftkit::node_id to, answered then) {
     auto* order = new ordered<raftkit::leadership_transfer>(*this, std::move(then));
     order->to = to;
-    host_->node.transfer(*order);
+    raftkit::server_tools::transfer_and_confirm(host_->node, *order);
 }
 
 // ---- comparing replicas ----

@@ -8,6 +8,7 @@
 #include <raftkit/io/detail/error_output.hpp>
 #include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/detail/resolver.hpp>
+#include <raftkit/node/detail/requests/confirmed_transfer.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/open_options.hpp>
@@ -76,6 +77,10 @@ using detail::make_node;
 /// open yet, and blocks. The result has the members `failure`, `imported` and `backup_opened`. If
 /// `backup_opened` is false, a failure concerns the node instead of the backup.
 using detail::import_backup;
+/// `transfer_and_confirm(node, request)` works as node::transfer(), but completes when the next
+/// leader is known. It also fails with `invalid_change` if the target lost the election, and with
+/// `outcome_unknown` if there is no leader by the deadline. The request cannot be cancelled.
+using detail::transfer_and_confirm;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;

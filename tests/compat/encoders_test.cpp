@@ -74,6 +74,7 @@ constexpr encoder_row encoder_rows[] = {
     {"port/detail/clock_entry.hpp", 3, never_written, "clock entries need a trait of level 2"},
     {"port/request_key.hpp", 5, never_written,
      "commands get a frame behind a list with that trait, of level 2"},
+    {"remote/admin_protocol.hpp", 1, never_written, "only raftctl receives these lines"},
     {"remote/detail/client_calls.hpp", 1, application_data, "the id in the application's commands"},
     {"remote/detail/command_dispatcher.hpp", 2, never_written, "the session in request ids"},
     {"session/detail/table_records.hpp", 5, never_written, "the table needs a trait of level 2"},

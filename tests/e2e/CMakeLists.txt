@@ -34,7 +34,7 @@ endforeach()
 set(main_scenarios resp command_line failover snapshots once reads identity readiness advice disk_advice
     nemesis tls sqlited expiry)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
-list(APPEND names service tls users readiness advice disk_advice identity histories sharding manifest)
+list(APPEND names service tls users readiness advice disk_advice identity histories sharding raftctl manifest)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads expiry)
 endif()
@@ -86,7 +86,7 @@ if(TARGET kvd_judge)
     endforeach()
 endif()
 if(TARGET sqlited)
-    set_property(TEST "e2e/service" "e2e/sqlited" "e2e/sqlited_protected" "e2e/sqlited_rqlite" "e2e/http_ports"
+    set_property(TEST "e2e/service" "e2e/sqlited" "e2e/sqlited_protected" "e2e/sqlited_rqlite" "e2e/http_ports" "e2e/raftctl"
         APPEND PROPERTY ENVIRONMENT "SQLITED=$<TARGET_FILE:sqlited>")
     set_tests_properties("e2e/sqlited" PROPERTIES COST 60)
 endif()

@@ -162,17 +162,18 @@ def test_bounds():
         cluster.write(10)
         assert ask(node, b"SNAPSHOT\n").startswith(b"refused unknown request")
         assert ask(node, b"x" * 5000).startswith(b"refused ")
-        crowd, begun = [], time.monotonic()
-        for _ in range(4):
-            one = socket.socket(socket.AF_UNIX)
+        silent, *readers = [socket.socket(socket.AF_UNIX) for _ in range(5)]
+        for one in readers:
             one.connect(os.path.join(node.data, "node.sock"))
-            crowd.append(one)
+            one.sendall(b"snapshot\n")
+            assert one.recv(1000).startswith(b"saving ")
+        begun = time.monotonic()
+        silent.connect(os.path.join(node.data, "node.sock"))
+        assert silent.recv(1) == b"" and time.monotonic() > begun + 5
         assert ask(node, b"snapshot\n").startswith(b"refused 4 others")
         status, _, why = inspect("export", node.data, os.path.join(cluster.folder, "late"))
-        # A client that has been silent for five seconds loses its place to a new one.
-        assert (status == 3 and "try again later" in why) or time.monotonic() > begun + 5, why
-        wait_until(lambda: not ask(node, b"SNAPSHOT\n").startswith(b"refused 4 others"), what="a free place")
-        assert time.monotonic() > begun + 5
+        assert status == 3 and "try again later" in why, why
+        readers.pop().close()
         assert inspect("export", node.data, os.path.join(cluster.folder, "later"))[0] == 0
         assert node.ask("PING") == "PONG"
 

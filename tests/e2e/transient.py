@@ -22,7 +22,8 @@ STOPPING = ("CLUSTERDOWN the node is stopping",)
 TOO_MANY_CLIENTS = ("max number of clients reached",)
 NO_SPACE = ("ERR no space for the log",)
 SNAPSHOT = (*STARTING, *EXPIRED, "the node cannot take a snapshot while it is installing")
-TRANSFER = (*ELECTION, "a leadership transfer is already in progress", "no other voter is responding")
+TRANSFER = (*ELECTION, "a leadership transfer is already in progress", "no other voter is responding",
+            "did not win the election", "outcome: timed out", "outcome: timed_out")
 
 # The leader also changes the configuration by itself, for example to raise the feature level.
 CHANGE = (*IDEMPOTENT, "another membership change is in progress", "the leader was just elected",

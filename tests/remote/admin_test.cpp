@@ -1,4 +1,4 @@
-// serve_admin() with the handles of open() and open_host(). tests/e2e/raftctl.py covers the commands.
+// serve_admin() with the handles of open() and open_host(). See also tests/e2e/raftctl.py.
 
 #include <raftkit/remote/admin.hpp>
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include <raftkit/adapters/tls_remote.hpp>
 #include <raftkit/server_tools.hpp>
 
 #include <serving/clients/client_address.hpp>
@@ -40,6 +41,13 @@ tls::files client_files(const protection_options& security, const tls::secret& p
                       "--tls-cluster yes"}};
 }
 
+// An administrator needs a certificate, regardless of --tls-auth-clients.
+tls::files admin_files(const protection_options& security, const tls::secret& passphrase) {
+    tls::files files = client_files(security, passphrase);
+    files.auth_clients = tls::client_certificates::yes;
+    return files;
+}
+
 tls::files peer_files(const protection_options& security, const tls::secret& passphrase) {
     tls::files files = client_files(security, passphrase);
     files.for_clients = false;
@@ -67,12 +75,14 @@ struct certificates::state {
         : config(&opts),
           peers(peer_files(opts.protection, passphrase)),
           clients(client_files(opts.protection, passphrase)),
+          admins(admin_files(opts.protection, passphrase)),
           client_handshakes(clients) {
         if (opts.protection.tls_cluster != "no") in_use.push_back(peers);
         if (opts.protection.tls_port != 0) in_use.push_back(clients);
+        if (!opts.protection.admin.empty()) in_use.push_back(admins);
     }
     const options* config;
-    tls::credentials peers, clients;
+    tls::credentials peers, clients, admins;
     std::vector<tls::credentials> in_use;
     handshakes client_handshakes;
 };
@@ -82,6 +92,11 @@ certificates::certificates(const options& opts)
 certificates::~certificates() = default;
 
 const tls::credentials& certificates::for_clients() const { return state_->clients; }
+
+raftkit::remote::tls_option certificates::for_administrators() const {
+    if (state_->config->protection.admin.empty()) return {};
+    return raftkit::remote::mutual_tls(state_->admins);
+}
 
 peer_setup certificates::for_peers() const {
     const protection_options& security = state_->config->protection;
@@ -122,7 +137,7 @@ std::string certificates::load() {
 }
 
 raftkit::u64 certificates::generation() const {
-    return state_->peers.generation() + state_->clients.generation();
+    return state_->peers.generation() + state_->clients.generation() + state_->admins.generation();
 }
 
 std::vector<certificates::warning> certificates::warnings() const {
@@ -176,8 +191,9 @@ tls_status certificates::status(const peer_connections& link) const {
     }
     for (std::size_t at = 1; !state_->in_use.empty() && at < std::size(tls::fault_names); ++at) {
         const auto why = static_cast<tls::fault>(at);
-        report.rejections.emplace_back(tls::fault_names[at],
-                                       state_->peers.refused(why) + state_->clients.refused(why));
+        report.rejections.emplace_back(tls::fault_names[at], state_->peers.refused(why) +
+                                                                 state_->clients.refused(why) +
+                                                                 state_->admins.refused(why));
     }
     return report;
 }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/remote/tls_option.hpp>
 #include <serving/loop_handle.hpp>
 #include <serving/options.hpp>
 
@@ -42,6 +43,8 @@ public:
 
     /// Returns the TLS setup of the connections to other nodes.
     peer_setup for_peers() const;
+    /// Returns the TLS option of the --admin port. Call it after load().
+    raftkit::remote::tls_option for_administrators() const;
     /// Loads or reloads the certificate, key and secret files. Blocks, and may be called on any
     /// thread. Returns why a file was rejected, or "".
     std::string load();

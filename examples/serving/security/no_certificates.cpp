@@ -9,11 +9,11 @@ struct certificates::state {
 };
 
 certificates::certificates(const options& opts)
-    : state_(new state{opts.protection.tls_port != 0 || opts.protection.tls_cluster != "no" ||
-                       opts.protection.names_tls_files()}) {}
+    : state_(new state{opts.protection.uses_tls() || opts.protection.names_tls_files()}) {}
 certificates::~certificates() = default;
 
 peer_setup certificates::for_peers() const { return {}; }
+raftkit::remote::tls_option certificates::for_administrators() const { return {}; }
 std::string certificates::load() {
     return state_->tls_requested
                ? "--tls-*: this program was built without OpenSSL; install OpenSSL "

@@ -64,8 +64,7 @@ bool protection::open(const loop_handle& loop, std::function<void()> users_chang
     loop_ = &loop;
     users_changed_ = std::move(users_changed);
     const protection_options& security = options_->protection;
-    if (security.users_file.empty() && security.tls_port == 0 && security.tls_cluster == "no")
-        return true;
+    if (security.users_file.empty() && !security.uses_tls()) return true;
     if (!timer_.open() || !sighup_waker_.open()) return false;
     timer_watcher_.fd = timer_.fd();
     timer_watcher_.callback = [this](raftkit::u32) { tick(); };
@@ -92,7 +91,7 @@ void protection::log_startup_warnings() {
     for (const std::string& each : {open.peers, open.both, open.clients, open.passwords}) {
         if (!each.empty()) loop_->warn(each);
     }
-    if (security.tls_port == 0 && security.tls_cluster == "no" && security.names_tls_files())
+    if (!security.uses_tls() && security.names_tls_files())
         loop_->warn("TLS files are configured but not used: set --tls-cluster or --tls-port");
     if (security.tls_cluster != "no" && security.cluster_secret_file.empty() &&
         security.peer_name.find("{id}") == std::string::npos) {

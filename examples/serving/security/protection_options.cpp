@@ -23,6 +23,18 @@ std::string parse_yes_no_or(const std::string& text, const char* third, std::str
     return std::string("expected yes, no or ") + third + ", " + not_this(text);
 }
 
+std::string parse_administrators(options& into, const std::string& text) {
+    into.protection.administrators.clear();
+    for (std::size_t begin = 0, end = 0; end != text.npos; begin = end + 1) {
+        end = text.find(',', begin);
+        const std::string name = without_blanks_around(text.substr(begin, end - begin));
+        if (name.empty() || name.front() == '.' || name.find_first_of("* ") != name.npos)
+            return "give DNS names without wildcards, separated by commas, " + not_this(text);
+        into.protection.administrators.push_back(name);
+    }
+    return {};
+}
+
 using settings = protection_options;
 constexpr option_row access_table[] = {
     {"protected-mode", "yes|no",
@@ -44,6 +56,13 @@ constexpr option_row access_table[] = {
     {"metrics", "ADDR",
      "HOST:PORT of an additional port that serves only /metrics and /readyz, without TLS or login",
      [](options& o, const std::string& t) { return take_address(t, o.protection.metrics); }},
+    {"admin", "ADDR",
+     "HOST:PORT of a TLS port for raftctl, which needs --tls-cert-file, --tls-key-file and "
+     "--tls-ca-cert-file",
+     [](options& o, const std::string& t) { return take_address(t, o.protection.admin); }},
+    {"administrators", "NAMES",
+     "DNS names of the certificates that may use the --admin port, separated by commas",
+     parse_administrators},
     {"reload-after", "SECONDS",
      "reload the certificates and the users file every SECONDS; SIGHUP reloads them at once "
      "(default: 60)",
@@ -149,6 +168,9 @@ std::span<const option_row> tls_rows() { return tls_table; }
 
 std::string check_protection(options& values) {
     if (std::string why = derive_peer_name(values); !why.empty()) return why;
+    if (!values.protection.admin.empty() && values.protection.ca_file.empty())
+        return "--admin needs --tls-ca-cert-file, the CA that signs the administrators' "
+               "certificates";
     for (const auto& [id, address] : values.protection.client_peers) {
         if (values.cluster.contains(id)) continue;
         return "--tls-client-peers names id " + std::to_string(id.value) +

@@ -22,7 +22,7 @@ struct admin_reply {
 /// One connection to an admin server. Not thread-safe.
 class admin_client {
 public:
-    /// With `tls`, `endpoint` is the "host:port" of an admin port. Otherwise it is a data directory.
+    /// With `tls`, `endpoint` is the "host:port" of an admin port, and otherwise a directory.
     explicit admin_client(std::string endpoint, tls_option tls = {})
         : endpoint_(std::move(endpoint)), tls_(std::move(tls)), open_failure_(set_.open().why()) {}
 

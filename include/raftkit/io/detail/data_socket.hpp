@@ -48,8 +48,7 @@ inline result<tcp_socket> connect_to_data_socket(const std::string& directory) {
     if (endpoint && ::connect(endpoint->fd(), at->get(), sizeof at->address) == 0) return endpoint;
     const int os = endpoint ? errno : endpoint.why().os;
     const bool no_server = os == ENOENT || os == ENOTDIR || os == ECONNREFUSED;
-    return about({no_server ? errc::not_found : errc::io, os, admin_errors.connect},
-                 std::strerror(os));
+    return error{no_server ? errc::not_found : errc::io, os, admin_errors.connect};
 }
 
 // Owns the file of a listening socket. Destroy it before closing that socket, which keeps the
@@ -71,8 +70,7 @@ public:
     result<tcp_socket> listen(const std::string& directory) {
         path_ = directory + "/" + data_socket_name;
         const auto failed = [this](int os) {
-            return about({errc::io, os, admin_errors.listen},
-                         path_ + " (" + std::strerror(os) + ")");
+            return about({errc::io, os, admin_errors.listen}, path_);
         };
         const auto at = socket_address_in(directory);
         auto endpoint = at ? open_tcp(AF_UNIX) : at.why();

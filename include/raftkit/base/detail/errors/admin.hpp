@@ -11,7 +11,7 @@ namespace detail {
 inline constexpr struct admin_error_group : error_group {
     message listen{"admin: listen", "cannot create the socket [@|node.sock]",
         "Check that the data directory is writable, and that no other file has this name"};
-    message connect{"admin: connect", "cannot connect to node.sock[ (@)]",
+    message connect{"admin: connect", "cannot connect to node.sock",
         "Name the data directory of a running application that calls serve_admin(), and run as "
         "the same user"};
     message needs_tls{"admin: needs TLS", "the admin port needs TLS, even on a loopback address",

@@ -17,7 +17,7 @@ namespace detail {
 
 class admin_service {
 public:
-    static constexpr u64 connections_max = 256, requests_max = 256, pins_max = 4;
+    static constexpr u64 connections_max = 64, requests_max = 256, pins_max = 4;
     static constexpr u64 timeout_ms_max = 86'400'000;
     static constexpr duration idle_timeout = minutes(10);
 
