@@ -3,6 +3,7 @@
 // warning: raftkit: the node ignores `cuts_log_at_durable_index` in a state machine with
 // warning: raftkit: the node ignores `keeps_no_state` in a state machine with
 // warning: raftkit: the node ignores `restores_in_place` in a state machine with
+// warning: raftkit: the node ignores `applies_off_loop` unless
 // warning: raftkit: the node ignores `commands` unless
 // warning: raftkit: the node ignores `needs_time` unless
 // warning: raftkit: the node ignores `on_membership` unless
@@ -64,7 +65,7 @@ struct with_types {
 
 struct full : archetype::state_machine {
 #ifndef FIXED
-    bool needs_time = true;
+    bool needs_time = true, applies_off_loop = true;
     static bool restores_in_place();
     void on_membership(const configuration&);
 #endif

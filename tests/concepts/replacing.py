@@ -24,7 +24,8 @@ NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
 # Optional members that have no public concept.
 INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
             "needs_time": "detail::timed_machine", "commit_batch": "detail::transactional_machine",
-            "load_records": "detail::stores_records", "on_manifest": "detail::reads_manifest"}
+            "load_records": "detail::stores_records", "on_manifest": "detail::reads_manifest",
+            "applies_off_loop": "detail::off_loop_machine"}
 # Members that only a hosted group's components have. The page lists them separately.
 HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage", "open_after", "exceeds_capacity"},
                "Transport": {"reaches", "allows_idle", "report"}}

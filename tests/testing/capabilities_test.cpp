@@ -10,6 +10,7 @@
 #include <raftkit/node/detail/machines/timer_adapter.hpp>
 #include <raftkit/node/exactly_once.hpp>
 #include <raftkit/testing/simulation/watched_machine.hpp>
+#include <raftkit/typed_commands.hpp>
 
 namespace {
 
@@ -58,6 +59,15 @@ struct with_typed_deltas : plain {
 };
 struct blocking : plain {
     static constexpr bool applies_off_loop = true;
+};
+template <class State>
+struct blocking_simple {
+    using serializer = typed::binary;
+    static constexpr bool applies_off_loop = true;
+
+    void apply(std::string_view) {}
+    State snapshot() const { return {}; }
+    void restore(State&&) {}
 };
 struct newer_commands : plain {
     static constexpr u32 commands = 3;
@@ -159,4 +169,9 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
 
 TEST_CASE("a class that derives from a wrapper can override a capability") {
     CHECK(describe(declared_capabilities<derived_from_wrapper>) == names{"request ids", "time"});
+}
+
+TEST_CASE_TEMPLATE("a state machine with snapshot() can apply off the event loop", State,
+                   std::string, u64) {
+    CHECK(declared_capabilities<simple_adapter<blocking_simple<State>>>.applies_off_loop);
 }

@@ -305,6 +305,7 @@ public:
     static constexpr bool needs_time =
         !detail::applies_text<Machine> || detail::declares_needs_time<Machine>;
     static constexpr u32 commands = detail::commands_of<Machine>;
+    static constexpr bool applies_off_loop = detail::off_loop_machine<Machine>;
 
     simple_adapter() = default;
     explicit simple_adapter(detail::movable_form<Machine> machine) : machine_(std::move(machine)) {}

@@ -60,6 +60,7 @@ RAFTKIT_MISDECLARED(at, "log_id at() const noexcept");
 RAFTKIT_MISDECLARED(
     capture_delta,
     "result<Image> capture_delta(const Image&)` and the image has `section_meta section() const");
+RAFTKIT_MISDECLARED(applies_off_loop, "static constexpr bool applies_off_loop");
 RAFTKIT_MISDECLARED(commands, "static constexpr u32 commands");
 RAFTKIT_MISDECLARED(commit_batch,
                     "result<void> commit_batch(const transactional::batch&)` together with `log_id "
@@ -125,6 +126,7 @@ constexpr void check_common_members() noexcept {
     warn_if<misdeclared::commands, M, (RAFTKIT_NAMES_VERSION(M, commands) && !has_commands)>();
     warn_if<misdeclared::digest, M, (RAFTKIT_NAMES_FUNCTION(M, digest) && !digesting_machine<M>)>();
     warn_if<misdeclared::durable_index, M, (names_durable_index<M> && !durable_machine<M>)>();
+    warn_if<misdeclared::applies_off_loop, M, RAFTKIT_IS_BAD_FLAG(M, applies_off_loop)>();
     warn_if<misdeclared::needs_time, M, RAFTKIT_IS_BAD_FLAG(M, needs_time)>();
     warn_if<misdeclared::on_membership, M,
             (RAFTKIT_NAMES_FUNCTION(M, on_membership) && !membership_machine<M>)>();
