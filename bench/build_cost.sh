@@ -119,8 +119,9 @@ for level in -O0 -O2; do
         "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/hello.cpp
     row "hello.cpp $level, as a hosted group" @/include/raftkit/groups.hpp 'no groups.hpp' \
         "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/bench/build_cost/hosted_hello.cpp"
-    row "locks/main.cpp $level, precompiled mode" @/examples/locks/main.cpp 'not there' \
-        "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/locks/main.cpp
+    # This version of the example has no network servers, so the row measures typed commands alone.
+    row "locks/main.cpp of 0.3 $level, precompiled mode" @/examples/locks/main.cpp 'not there' \
+        "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/tests/compat/programs/0.3/examples/locks/main.cpp"
     row "a node of one's own $level" "$own" '' "${kit[@]}" $level "$own"
     row "a node of one's own $level, with the part" $part "$none" \
         "${kit[@]}" $level -DRAFTKIT_COMPILED "$own"

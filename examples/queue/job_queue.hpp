@@ -7,42 +7,24 @@
 //   deadline/DEADLINE RECEIPT    the taken jobs in the order of their deadlines
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
-#include <string>
 
 #include <raftkit/adapters/rocksdb.hpp>
 
+#include "protocol.hpp"
+
 namespace jobs {
 
-using raftkit::u64;
 using raftkit::rocks::key;
 using raftkit::rocks::transaction;
 
-struct push {
-    std::string payload;
-};
-struct take {
-    std::chrono::milliseconds timeout;
-};
-struct finish {
-    u64 receipt;
-};
-
-struct job {
-    u64 receipt;
-    raftkit::instant deadline;
-    std::string payload;
-};
 struct cursors {
     u64 head = 0, tail = 0;
     raftkit::instant due = raftkit::never;  // No taken job has an earlier deadline.
 };
 
 struct job_queue {
-    using command_set =
-        raftkit::typed::commands<raftkit::typed::id<1, push>, raftkit::typed::id<2, take>,
-                                 raftkit::typed::id<3, finish>>;
+    using command_set = api::command_set;
 
     static cursors load(const transaction& db) {
         return db.get<cursors>("cursors").value_or(cursors{});
@@ -74,6 +56,10 @@ struct job_queue {
         db.erase(key("taken/", taken->receipt));
         db.erase(key("deadline/", taken->deadline.ns, taken->receipt));
         return true;
+    }
+
+    static u64 answer(const transaction& db, const length&) {
+        return load(db).tail - load(db).head;
     }
 
     static raftkit::instant next_due(const transaction& db) { return load(db).due; }

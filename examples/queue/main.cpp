@@ -2,55 +2,48 @@
 //
 // Run `queue` for a single node. For a cluster of three, use a new directory and run
 // `queue ID host:port host:port host:port` with the ids 1, 2 and 3.
+// docs/guides/clients.md describes the flags --listen, --status, --admin and --tls.
+#include <unistd.h>
+
 #include <cstdlib>
 #include <iostream>
-#include <sstream>
 
 #include <raftkit/exactly_once.hpp>
-#include <raftkit/open.hpp>
+#include <raftkit/open_custom.hpp>
+#include <raftkit/remote/admin.hpp>
+#include <raftkit/remote/commands.hpp>
+#include <raftkit/remote/status.hpp>
 
+#include "../tls_directory.hpp"
 #include "job_queue.hpp"
+#include "requests.hpp"
 
+namespace remote = raftkit::remote;
+using examples::or_exit;
 using stored_queue = raftkit::rocks::state_machine<jobs::job_queue>;
 using service = raftkit::exactly_once<stored_queue>;
 
-static raftkit::result<std::string> serve(raftkit::replicated<service>& node,
-                                          std::istringstream words) {
-    constexpr std::chrono::seconds timeout(30);
-    std::string verb, text;
-    words >> verb >> std::ws;
-    // exactly_once stores replies of up to 4 KiB, and the reply to `take` holds the payload.
-    if (verb == "push" && std::getline(words, text) && text.size() <= 4000)
-        return node.execute(jobs::push{text}, timeout).transform([] { return std::string("ok"); });
-    if (int seconds = 0; verb == "take" && words >> seconds && seconds > 0) {
-        const auto taken = node.execute(jobs::take{std::chrono::seconds(seconds)}, timeout);
-        if (!taken) return taken.error();
-        return *taken ? std::to_string((*taken)->receipt) + ' ' + (*taken)->payload : "empty";
-    }
-    if (raftkit::u64 receipt = 0; verb == "finish" && words >> receipt) {
-        const auto finished = node.execute(jobs::finish{receipt}, timeout);
-        return finished.transform([](bool held) { return std::string(held ? "ok" : "not held"); });
-    }
-    return std::string("usage: push TEXT (up to 4000 bytes) | take SECONDS | finish RECEIPT");
-}
-
 int main(int argc, char** argv) {
+    const auto flag = [&](const char* name) { return examples::take_flag(argc, argv, name); };
+    const std::string listen = flag("--listen"), status_address = flag("--status");
+    const std::string admin_address = flag("--admin"), certificates = flag("--tls");
+    examples::reject_other_flags(argc, argv);
     const std::string id = argc > 1 ? argv[1] : "1";
     raftkit::open_options options;
     options.self(std::strtoull(id.c_str(), nullptr, 10)).data_in("queue-" + id);
     for (int i = 2; i < argc; ++i) options.member(static_cast<raftkit::u64>(i - 1), argv[i]);
     if (argc <= 2) options.member(1, "127.0.0.1:7001");
-    options.node.apply_off_loop = true;
+    const examples::tls_directory tls(certificates, "queue", "node-" + id);
 
-    auto node = stored_queue::open(options.directory + "/state").and_then([&](stored_queue state) {
-        return raftkit::open<service>(options, service(std::move(state)));
-    });
-    if (!node) {
-        std::cerr << to_string(node.error()) << '\n';
-        return 1;
-    }
-    for (std::string line; std::getline(std::cin, line);) {
-        const auto reply = serve(*node, std::istringstream(line));
-        std::cout << (reply ? *reply : to_string(reply.error())) << std::endl;
-    }
+    stored_queue state = or_exit(stored_queue::open(options.directory + "/state"));
+    auto node = or_exit(raftkit::open<service>(tls.secure(options), service(std::move(state))));
+    const auto commands =
+        or_exit(remote::serve_commands<jobs::api>(node, {.listen = listen, .tls = tls.remote}));
+    const auto status = or_exit(remote::serve_status(node, status_address));
+    const auto admin = or_exit(remote::serve_admin(
+        node, {.listen = admin_address, .tls = tls.remote, .administrators = {"admin"}}));
+
+    for (std::string line; std::getline(std::cin, line);)
+        std::cout << jobs::execute_line(node, line) << std::endl;
+    while (!listen.empty()) pause();  // A network service outlives its standard input.
 }
