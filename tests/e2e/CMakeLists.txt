@@ -36,7 +36,7 @@ set(main_scenarios resp command_line failover snapshots once reads identity read
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
 list(APPEND names service tls users readiness advice disk_advice identity histories sharding raftctl manifest)
 if(TARGET kvd_judge)
-    list(APPEND names judged nemesis reads expiry)
+    list(APPEND names judged nemesis reads expiry remote_client)
 endif()
 if(TARGET sqlited)
     list(APPEND names sqlited sqlited_protected sqlited_rqlite http_ports)
@@ -61,6 +61,12 @@ if(TARGET raftkit_rocksdb AND faults)
     add_test(NAME e2e/rocksdb_crashes COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_crashes.py"
         "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
     set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60)
+endif()
+if(TARGET kvd_judge)
+    add_executable(remote_texts remote_texts.cpp)
+    target_link_libraries(remote_texts PRIVATE raftkit::compiled)
+    set_property(TEST e2e/remote_client APPEND PROPERTY ENVIRONMENT "REMOTE_TEXTS=$<TARGET_FILE:remote_texts>"
+        "KVD_PROXY=$<TARGET_FILE:kvd_proxy>" "KVD_JUDGE=$<TARGET_FILE:kvd_judge>")
 endif()
 # In a browser of its own, which only the long run installs: tests/run.sh browser.
 add_test(NAME e2e/overview

@@ -60,7 +60,7 @@ GROUPS = [
     Group("examples and benchmarks", r"examples/|bench/", PRECOMPILED),
     Group("tests in precompiled mode",
           r"tests/(compiled/|examples/|groups/|packaging/|node/compiled_parts/"
-          r"|e2e/rocksdb|adapters/(tls_open|tls_host|asio|.*precompiled))",
+          r"|e2e/(remote|rocksdb)|adapters/(tls_open|tls_host|asio|.*precompiled))",
           PRECOMPILED),
     Group("tests of the node", r"tests/node/"),
     Group("tests of the examples", r"tests/(backup|fuzz|inspect|kvd|serving|sqlited)/"),
