@@ -1,6 +1,8 @@
 // The commands that a leader executes. The leader itself rejects a change that would leave no
 // quorum, because only the leader knows which members respond at that moment.
 
+#include <algorithm>
+
 #include "commands.hpp"
 #include "output.hpp"
 
@@ -8,10 +10,36 @@ namespace raftctl {
 
 namespace {
 
+// A leader that removes itself leaves the group without a leader for an election timeout. It keeps
+// its leadership if the removal is going to be rejected.
+void transfer_before_removal(selection& selected, u64 leaving) {
+    const group_view& view = selected.only_group();
+    if (!view.leads || view.leader != leaving) return;
+    u64 voters = 0, responsive = 0;
+    const member_view* successor = nullptr;
+    for (const member_view& each : view.members) {
+        if (!each.voter || each.id == leaving) continue;
+        ++voters;
+        if (!each.responsive) continue;
+        ++responsive;
+        const bool is_endpoint = std::ranges::count(selected.nodes, each.id, &node_view::id) != 0;
+        if (is_endpoint && (successor == nullptr || each.match > successor->match))
+            successor = &each;
+    }
+    if (successor == nullptr || responsive <= voters / 2) return;
+    try {
+        selected.servers.call_leader(view.group, record("transfer").set("id", successor->id));
+    } catch (const failure& why) {
+        warn("continuing without a leadership transfer: " + why.text);
+    }
+}
+
 // Sends `requests` to the leader, and reports the role that the node `id` has afterwards.
 exit_status change_member(const arguments& args, u64 id, const std::vector<record>& requests) {
     selection selected(args);
     const group_view& before = selected.only_group();
+    const record& first = requests.front();
+    transfer_before_removal(selected, first.number(first.name == "remove" ? "id" : "old"));
     std::string role;
     for (const record& each : requests) {
         try {

@@ -134,10 +134,15 @@ cluster::cluster(const arguments& args) : args_(&args) {
 std::vector<node_view> cluster::survey(u64 group) {
     std::vector<node_view> nodes(args_->endpoints.size());
     std::vector<std::thread> requests;
+    requests.reserve(nodes.size());
     for (std::size_t each = 0; each < nodes.size(); ++each)
         requests.emplace_back(
             [&, each] { read_status(at(args_->endpoints[each]), group, nodes[each]); });
     for (std::thread& each : requests) each.join();
+    for (const node_view& each : nodes) {
+        if (each.unreachable && each.unreachable->code == errc::not_found)
+            throw failure{exit_status::usage, each.unreachable->text};
+    }
     if (std::ranges::all_of(nodes, [](const node_view& each) { return bool(each.unreachable); }))
         throw failure{exit_status::unreachable,
                       "no endpoint is available:" + unreachable_endpoints(nodes)};

@@ -34,8 +34,9 @@ std::string call_saving(const arguments& args, connection& server, u64 group, re
     return server.call(request.set("group", group), args.timeout, [&] {
         try {
             const group_view view = best_views(cluster(one).survey(group))[group];
-            progress(server.endpoint() + " is " + view.readiness + ", and has saved " +
-                     size_text(view.snapshot_progress));
+            progress(server.endpoint() + (view.leader == 0 && view.snapshot_progress == 0
+                                              ? " knows no leader"
+                                              : " has saved " + size_text(view.snapshot_progress)));
         } catch (const failure&) {
             progress("waiting for " + server.endpoint());
         }

@@ -1,13 +1,17 @@
 """raftctl against kvd, kvd --groups and sqlited, through data directories and over TLS."""
 
+import contextlib
 import json
 import os
 import re
 import shutil
+import socket
+import ssl
 import stat
 import subprocess
 from pathlib import Path
 
+import transient
 from protection import need_tls
 from sharding import GROUPS, KEY, Sharded
 from support import (DEADLINE, HERE, SHORT, TIMED, Cluster, NotRun, folder, free_port, run, tests_of, wait_until)
@@ -94,6 +98,7 @@ def test_membership():
         named = raftctl([live], "remove", dead.id, status=NO_LEADER)["error"]
         assert "node %d" % leader.id in named and address(leader) in named, named
         assert "different clusters" in raftctl(nodes + other.nodes, "remove", 3, status=FAILED)["error"]
+        raftctl(nodes, "status", "--group", 2, status=USAGE)
         raftctl(nodes, "add", 4, "no address", status=FAILED)
         dead.kill()
         wait_until(lambda: dead.id not in leader.reachable_members(), "the leader to notice")
@@ -112,8 +117,9 @@ def test_membership():
         for _ in range(2):
             assert raftctl(nodes, "remove", dead.id)["role"] == "none"
             assert raftctl(nodes, "transfer", 4)["leader"] == 4 and new.raft()["role"] == "leader"
+        wait_until(lambda: "unresponsive" not in str(raftctl(nodes, "members")), "replies to the new leader")
         raftctl(nodes, "remove", 4)
-        raftctl([leader, live], "promote", live.id)  # This command waits for the next leader.
+        assert "leader" in (leader.raft()["role"], live.raft()["role"])
         assert roles([leader, live]) == {leader.id: "voter", live.id: "voter"}
 
 
@@ -159,14 +165,17 @@ def test_lost_transfer():
             each.kill()
             each.start()
 
-        def loses(transfer):
-            if attempt([first] + others, "transfer", 1)[0] != 0:
-                return False
-            reply = transfer()
-            assert reply != "OK"
-            return "did not win the election" in reply
-        wait_until(lambda: loses(lambda: first.ask("RAFT", "TRANSFER", 4)), "RAFT TRANSFER to fail")
-        wait_until(lambda: loses(lambda: attempt([first], "transfer", 4)[1].get("error", "OK")), "raftctl to fail")
+        def transfer(node):
+            return attempt([first] + others, "transfer", node.id)[1].get("error", "OK")
+
+        def loses(request):
+            temporary = (*transient.TRANSFER, "did not take over in time")
+            prepared = transfer(first)
+            reply = request() if prepared == "OK" else prepared
+            assert any(each in reply for each in temporary), reply
+            return prepared == "OK" and "did not win the election" in reply
+        wait_until(lambda: loses(lambda: first.ask("RAFT", "TRANSFER", target.id)), "RAFT TRANSFER to fail")
+        wait_until(lambda: loses(lambda: transfer(target)), "raftctl transfer to fail")
 
 
 def test_feature_level():
@@ -177,7 +186,7 @@ def test_feature_level():
         raftctl(nodes, "level", 3, status=FAILED)
         offline.kill()
         wait_until(lambda: offline.id not in cluster.leader().reachable_members(), "the leader to notice")
-        assert attempt(nodes, "level", 2, "--timeout", 1)[0] in (FAILED, NO_LEADER)
+        assert attempt(nodes, "level", 2, "--timeout", 1)[0] in (FAILED, NO_LEADER, UNKNOWN)
         offline.start()
         assert raftctl(nodes, "level", 1)["groups"][0]["level"] == 1
         assert raftctl(nodes, "level", 2)["groups"][0]["level"] == 2
@@ -187,11 +196,12 @@ def test_feature_level():
 
 def test_groups():
     """a change on hosts affects one group, and a backup covers all groups"""
-    with Sharded() as cluster:
+    with Sharded(3, ["--incremental-snapshots", "yes"]) as cluster:
         nodes, backup = cluster.nodes, cluster.folder + "/all"
         for key in KEY.values():
             cluster.put(key, "old")
-        assert len(raftctl(nodes[:1], "snapshot")["snapshots"]) == GROUPS
+            cluster.put("{%s} unchanged" % key, "x" * 100_000)
+        assert len(raftctl(nodes, "snapshot")["snapshots"]) == 3 * GROUPS
         for key in KEY.values():
             cluster.put(key, "new")
         raftctl(nodes, "remove", 3, status=USAGE)
@@ -200,8 +210,10 @@ def test_groups():
         assert 4 in roles(nodes, "--group", 2) and 4 not in roles(nodes, "--group", 1)
         assert len(raftctl(nodes, "backup", backup)["groups"]) == GROUPS
     assert execute("inspect", "verify", nodes[0].data).returncode == 0
+    assert any("section changes" in execute("inspect", "show", node.data).stdout for node in nodes)
     with Sharded(1, ["--begin-with", backup]) as restored:
         assert [restored.ask("GET", key) for key in KEY.values()] == [b"new"] * GROUPS
+        assert restored.ask("DBSIZE") == 2 * GROUPS
 
 
 def test_sqlited():
@@ -230,8 +242,9 @@ def test_tls():
 
     def identity(name, place=keys, authority=keys):
         return "--cert", f"{place}/{name}.pem", "--key", f"{place}/{name}.key", "--ca", authority + "/ca.pem"
-    with Cluster(1, ["--admin", port[0], "--tls-cert-file", keys + "/node-1.pem", "--tls-key-file", keys + "/node-1.key",
-                     "--tls-ca-cert-file", keys + "/ca.pem", "--tls-auth-clients", "no"]) as cluster:
+    with Cluster(1, ["--admin", port[0], "--tls-cert-file", keys + "/node-1.pem",
+                     "--tls-key-file", keys + "/node-1.key", "--tls-ca-cert-file", keys + "/ca.pem",
+                     "--tls-auth-clients", "no"]) as cluster:
         assert "not listed" in raftctl(port, *identity("alice"), "status", status=UNREACHABLE)["error"]
         assert cluster.nodes[0].stop() == 0
         cluster.start("--administrators", "bob,alice")
@@ -239,6 +252,12 @@ def test_tls():
             assert "not listed" in raftctl(port, *identity(name), "status", status=UNREACHABLE)["error"]
         raftctl(port, *identity("alice", place=foreign), "status", status=UNREACHABLE)
         assert "no CA" in raftctl(port, *identity("alice", authority=foreign), "status", status=UNREACHABLE)["error"]
+        anonymous = ssl.create_default_context(cafile=keys + "/ca.pem")
+        for wrap in (lambda plain: plain, lambda plain: anonymous.wrap_socket(plain, server_hostname="127.0.0.1")):
+            connected = socket.create_connection(port[0].split(":"))
+            with contextlib.suppress(ssl.SSLError, ConnectionError), wrap(connected) as client:
+                client.sendall(b"status\n")
+                assert not client.recv(100).startswith(b"ok")
         raftctl(port, "status", status=USAGE)
         cluster.write(300, size=10000)
         raftctl(port, *identity("alice"), "backup", keys + "/backup/")

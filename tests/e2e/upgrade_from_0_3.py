@@ -1,7 +1,9 @@
 """Rolling upgrades from the kvd of 0.3, with one group and with many."""
 
 import transient
+from exports import inspect, keys_of
 from identity import wipe
+from raftctl import UNREACHABLE, raftctl
 from sharding import KEY, Sharded
 from support import KVD, Cluster, Error, Node, info, retry, run, tests_of, wait_until
 from upgrade import OLD, judged_load
@@ -33,6 +35,16 @@ def test_one_group():
                 assert node.ask("PEXPIRETIME", "lock") == EXPIRES_AT
             goal = answered() + 100
             wait_until(lambda: answered() > goal, "replies after the upgrade")
+
+
+def test_socket_of_0_3():
+    """inspect exports the current state of a node of 0.3, and raftctl reports that the node is too old"""
+    with Cluster(1, start=False) as cluster:
+        start_old(cluster)
+        cluster.write(10)
+        node, exported = cluster.leader(), cluster.folder + "/export"
+        assert inspect("export", node.data, exported)[0] == 0 and keys_of(exported, node) == 10
+        assert "before 0.4" in raftctl([node], "status", status=UNREACHABLE)["error"]
 
 
 def test_leftover_of_0_3():

@@ -120,6 +120,10 @@ inline void transfer_to_member(host_base& node, const admin_request& request) {
     }
     auto& transfer = one_shot<leadership_transfer>(
         monotonic_now() + request.timeout, [&node, request, target](operation&, error why) {
+            if (why.code == errc::timed_out)
+                return request.fail(why.code,
+                                    "the target did not take over in time. Check with raftctl "
+                                    "members that it responds and has caught up");
             if (why) return request.fail(why);
             request.succeed(std::to_string((target ? target : node.status().leader).value));
         });

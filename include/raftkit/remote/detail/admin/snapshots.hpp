@@ -76,6 +76,11 @@ void open_pinned(host_base& node, const admin_request& request, instant deadline
     opening.finish(opening, {errc::not_found, 0, service_errors.no_snapshot_store}, {});
 }
 
+struct read_barrier_call : basic_call<any_member::read> {
+    read_barrier_call() noexcept : basic_call(kind::read_anywhere) { waits_for_leader = true; }
+    bool continues(error& why) noexcept { return attempts.retry_if(is_not_ready(why), why); }
+};
+
 // A snapshot contains only what this node has applied, so a linearizable read first waits for all
 // acknowledged writes.
 inline void open_for_backup(host_base& node, const admin_request& request) {
@@ -88,14 +93,14 @@ inline void open_for_backup(host_base& node, const admin_request& request) {
         request.succeed(as_text(manifest));
     };
     if (request.fields.number("stale") != 0) return open_pinned(node, request, deadline, reply);
-    auto& read = one_shot<any_member::read>(deadline, [=, &node](operation&, error why) {
+    auto save = [=, &node](const result<void>& confirmed) {
+        const error why = confirmed.why();
         if (!why) return open_pinned(node, request, deadline, reply);
         request.fail(why.code, "no quorum confirmed that this node has all acknowledged writes (" +
                                    std::string(name_of(why.code)) +
                                    "). Try again, or accept missing writes with --stale");
-    });
-    read.waits_for_leader = true;
-    node.submit(read, operation::kind::read_anywhere);
+    };
+    run_with_callback<read_barrier_call>(node, request.timeout, save);
 }
 
 // Runs on the server's thread, because it waits for the disk. Returns the reply.
