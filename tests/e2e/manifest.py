@@ -7,8 +7,9 @@ import subprocess
 import sys
 from pathlib import Path
 
+import transient
 from sharding import http_get
-from support import HERE, SHORT, Cluster, Node, run, tests_of, wait_until
+from support import HERE, SHORT, Cluster, Node, is_accepted, run, tests_of, wait_until
 
 sys.path.append("/usr/lib/python3/dist-packages")  # Debian installs PyYAML only for its own Python.
 try:
@@ -58,8 +59,12 @@ def test_redirects():
     with Pods(SET["replicas"], election=SHORT) as pods:
         for pod in pods.nodes:
             wait_until(lambda: http_get(pod, CONTAINER["readinessProbe"]["httpGet"]["path"])[0] == 200, "readiness")
-        wait_until(lambda: pods.followers()[0].ask("SET", "k", "v").endswith(
-            " kvd-%d.kvd.shop.svc.cluster.local:6101" % (pods.leader().id - 1)), "a redirect")
+
+        def is_redirected():
+            reply = pods.followers()[0].ask("SET", "k", "v")
+            return not is_accepted(reply, transient.IDEMPOTENT) and reply.endswith(
+                " kvd-%d.kvd.shop.svc.cluster.local:6101" % (pods.leader().id - 1))
+        wait_until(is_redirected, "a redirect")
 
 
 def test_names():
