@@ -48,6 +48,7 @@ error write_node_log(const std::string& directory, const recovered_log& log,
                      const std::vector<run>& entries) {
     wal_options options;
     options.directory = directory;
+    options.segment_bytes = 1U << 20;  // Most groups have far less than one default segment.
     mailbox unread;
     basic_wal<posix_files, inline_runner> node_log(options);
     identity owner = log.self;
@@ -64,22 +65,44 @@ error write_node_log(const std::string& directory, const recovered_log& log,
     return why;
 }
 
-error write_node_directory(host_log& host, const recovered_log& log, const path_list& snapshots,
-                           const std::string& directory) {
+// Copies a directory durably. The store never modifies the files in a snapshot's subdirectory, so
+// they are linked where possible.
+error copy_directory(const std::string& from, const std::string& to, bool may_link) {
     namespace fs = std::filesystem;
-    const result<std::vector<run>> entries = host.entries_of(log);
-    if (!entries) return entries.why();
-    if (const error why = write_node_log(directory, log, *entries)) return why;
-    std::error_code failed;
-    fs::create_directory(directory + "/snap", failed);
-    for (const fs::path each : snapshots) {
-        if (!failed) fs::copy(each, fs::path(directory) / "snap" / each.filename(), failed);
+    posix_files files;
+    const auto names = files.list(from);
+    if (!names) return names.why();
+    if (const error why = snapshot_disk::make_durable_directory(files, to).why()) return why;
+    for (const std::string& name : *names) {
+        const std::string source = from + "/" + name, target = to + "/" + name;
+        std::error_code failed;
+        if (fs::is_directory(source, failed)) {
+            if (const error why = copy_directory(source, target, true)) return why;
+        } else if (!may_link || !files.hard_link(source, target)) {
+            if (!fs::copy_file(source, target, failed))
+                return refuse("cannot copy " + source + " to " + to + ": " + failed.message());
+            auto copy = files.open(target, {});
+            if (const error why = copy ? files.sync_data(*copy).why() : copy.why()) return why;
+        }
     }
-    return failed ? refuse("cannot copy the snapshots to " + directory + ": " + failed.message())
-                  : error{};
+    return files.sync_directory(to).why();
 }
 
 }  // namespace
+
+error write_node_directory(host_log& host, const recovered_log& log, const path_list& snapshots,
+                           const std::string& directory) {
+    const result<std::vector<run>> entries = host.entries_of(log);
+    if (!entries) return entries.why();
+    if (const error why = write_node_log(directory, log, *entries)) return why;
+    posix_files files;
+    const std::string store = directory + "/snap";
+    error why = snapshot_disk::make_durable_directory(files, store).why();
+    for (const std::string& each : snapshots) {
+        if (!why) why = copy_directory(each, store + each.substr(each.rfind('/')), false);
+    }
+    return why;
+}
 
 directory_kind kind_of_directory(const std::string& path) {
     const std::optional<identity> owner = owner_of(path), of_log = owner_of(path + "/log");

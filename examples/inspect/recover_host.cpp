@@ -8,119 +8,21 @@
 #include <tuple>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/node/startup/recovered.hpp>
-#include <raftkit/snapshot/chain.hpp>
-#include <raftkit/snapshot/copy.hpp>
-#include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/shared/log.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 
 #include "host.hpp"
-#include "host_log.hpp"
-#include "log_state.hpp"
+#include "survivor.hpp"
 
 namespace inspect {
 
 namespace {
-
-struct survivor {
-    std::string directory;
-    posix_files::handle lock;
-    std::unique_ptr<host_log> log;
-};
-
-// The data that one survivor has for one group.
-struct group_data {
-    const survivor* source = nullptr;
-    recovered_log log;
-    path_list snapshot;  // The links of the snapshot's chain, starting with the full one.
-    snapshot_meta snapshot_info;
-    bool replaces_log = false;  // The log ends before the snapshot, whose install was interrupted.
-    configuration members;
-    // An encrypted snapshot may be a delta, so the older snapshots are kept too, oldest first.
-    path_list possible_bases{};
-
-    log_base base() const {
-        return replaces_log ? log_base{snapshot_info.id.at, snapshot_info.members} : log.base;
-    }
-    log_id last() const { return replaces_log ? snapshot_info.id.at : log.last; }
-    index_t committed() const {
-        const index_t known =
-            std::max({log.hard.commit_hint, log.base.at.index, snapshot_info.id.at.index});
-        return std::min(known, last().index);
-    }
-};
 
 struct recovered_group {
     identity self;  // with the new cluster id
     group_data data;
     configuration members;  // the new configuration
 };
-
-// Returns the manifests of the snapshots whose every byte is readable, newest first. Sets
-// `is_witness` instead if a snapshot has no state.
-std::vector<snapshot_manifest> readable_snapshots(const std::string& store, bool& is_witness) {
-    posix_files files;
-    std::vector<snapshot_manifest> readable;
-    for (const std::string& path : list_snapshots(files, store)) {
-        result<snapshot_reader_t> opened = open_directory(path);
-        error why = opened.why();
-        for (read_place at; !why && !at.ended;)
-            why = read_on(*opened, at, opened->manifest().chunk_bytes).why();
-        if (why) {
-            complain(path, why);
-        } else if (opened->manifest().codec == stateless_codec) {
-            is_witness = true;
-        } else {
-            readable.push_back(opened->manifest());
-        }
-    }
-    return readable;
-}
-
-// Returns nothing, and reports the reason, if `host` has no usable state of the group.
-std::optional<group_data> examine_group(const survivor& host, u64 group, const request& req) {
-    std::optional<recovered_log> log = usable_log_of(*host.log, host.directory, group);
-    if (!log) return std::nullopt;
-    const std::string store = snapshots_of(host.directory, log->self);
-    log_state state{{}, log->self, true, gather(*log, {}, {}), {}};
-    group_data data{&host, std::move(*log), {}, {}, false, {}};
-
-    bool is_witness = false;
-    const std::vector<snapshot_manifest> readable = readable_snapshots(store, is_witness);
-    for (const snapshot_manifest& each : readable) {
-        const snapshot_chain links = chain_of(readable, each.meta.id);
-        if (links.empty()) continue;
-        state.log.snapshot = resolve(links).meta;
-        const core::start_action action = core::reconcile(state.log).action;
-        if (action == core::start_action::damaged) continue;
-        const auto path_of = [&](const snapshot_manifest* snapshot) {
-            return store + "/snap-" + snapshot_disk::name_of(snapshot->meta.id);
-        };
-        for (const snapshot_manifest* link : links) data.snapshot.push_back(path_of(link));
-        for (const auto* older = &readable.back(); each.codec != 0 && older != &each; --older)
-            data.possible_bases.push_back(path_of(older));
-        data.snapshot_info = *state.log.snapshot;
-        data.replaces_log = action == core::start_action::reset_to_snapshot;
-        data.members = data.replaces_log ? each.meta.members : newest_configuration(state.log);
-        return data;
-    }
-
-    state.log.snapshot.reset();
-    const core::start_plan plan = core::reconcile(state.log);
-    if (plan.action == core::start_action::damaged) {
-        if (is_witness) {
-            std::printf("  group %llu: %s is a witness, which stores no state\n", n(group),
-                        host.directory.c_str());
-            return std::nullopt;
-        }
-        state.corruption = damage_of(plan);
-        state.corruption->file = store;
-    }
-    if (!report_startup_problems(state, req)) return std::nullopt;
-    data.members = newest_configuration(state.log);
-    return data;
-}
 
 // Reports each survivor whose log of the group is newer than `chosen`, but was unusable.
 void report_newer_logs(const std::vector<survivor>& survivors, u64 group, log_id chosen) {
@@ -223,26 +125,6 @@ void print_plan(const std::vector<recovered_group>& groups) {
         "with --survivor DIR, and every group gets the newest log that any of them has.\n");
 }
 
-// Copies a snapshot of `group` into `root`. A chain becomes one snapshot, as it does on a follower.
-error write_snapshot(const identity& group, const path_list& chain, const std::string& root,
-                     auto&& on_progress) {
-    if (chain.empty()) return {};
-    std::vector<snapshot_reader_t> links;
-    for (const std::string& path : chain) {
-        result<snapshot_reader_t> link = open_directory(path);
-        if (!link) return link.why();
-        links.push_back(std::move(*link));
-    }
-    using chain_reader = snapshot_disk::chain_reader<snapshot_reader_t>;
-    result<snapshot_reader_t> from =
-        snapshot_reader_t::wrap(result<chain_reader>(chain_reader(std::move(links))));
-    file_snapshots store = file_snapshots::for_group(root);
-    if (const error why = store.recover(group).why()) return why;
-    auto into = store.create(to_import(from->manifest()));
-    if (!into) return into.why();
-    return copy_snapshot(*from, std::move(*into), on_progress).why();
-}
-
 // Writes the shared log of the new directory. Each function blocks until its writes are durable.
 class log_writer {
 public:
@@ -329,12 +211,7 @@ error write_host(const host_log& old, const std::vector<recovered_group>& groups
     progress bar("recovering");
     const auto on_progress = [&](u64 copied, u64) { return bar(bytes + copied, bytes_total); };
     for (const recovered_group& each : groups) {
-        const std::string root = directory + "/snap";
-        const auto uncounted = [&](u64, u64) { return on_progress(0, 0); };
-        for (const std::string& base : each.data.possible_bases) {
-            if (const error why = write_snapshot(each.self, {base}, root, uncounted)) return why;
-        }
-        if (const error why = write_snapshot(each.self, each.data.snapshot, root, on_progress))
+        if (const error why = write_snapshots(each.self, each.data, directory, on_progress))
             return why;
         if (const error why = log.write_group(each)) return why;
         bytes += each.data.snapshot_info.bytes;
@@ -359,19 +236,6 @@ error create_host(const host_log& old, const std::vector<recovered_group>& group
     if (!why) why = files.sync_directory(identity_store<posix_files>::parent_of(directory)).why();
     if (why) std::filesystem::remove_all(draft, failed);
     return why;
-}
-
-result<survivor> open_survivor(const std::string& directory) {
-    if (kind_of_directory(directory) != directory_kind::host)
-        return refuse(directory + " is not the directory of a host with many groups");
-    auto lock = identity_store<posix_files>({}, directory, 0).lock();
-    if (lock.why().code == errc::busy)
-        return refuse(directory + " is in use, or is named twice: stop the host before recovery");
-    if (!lock) return lock.why();
-    std::unique_ptr<host_log> log = read_host_log(directory);
-    (void)std::fflush(stdout);
-    if (!log) return refuse("nothing was done, because the log in " + directory + " is unusable");
-    return survivor{directory, std::move(*lock), std::move(log)};
 }
 
 }  // namespace

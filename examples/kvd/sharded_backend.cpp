@@ -31,6 +31,15 @@ namespace kvd {
 
 namespace {
 
+// Returns whether the group `number` no longer has the id `cluster`, which other groups still have.
+bool was_recovered_alone(const std::vector<raftkit::hosting::group_info>& stored, u64 number,
+                         u64 cluster) {
+    using raftkit::hosting::group_info;
+    const auto found = std::ranges::find(stored, number, &group_info::group);
+    return found != stored.end() && found->cluster != cluster &&
+           std::ranges::count(stored, cluster, &group_info::cluster) != 0;
+}
+
 namespace hosting = raftkit::hosting;
 using raftkit::u64;
 
@@ -45,7 +54,7 @@ struct group_log_lines : hosting::group_observer {
                 "that node belongs to another cluster: it was created with a different --cluster "
                 "or --begin-with, or one of the two directories comes from inspect recover. Keep "
                 "both directories. To add a node, start it with a new --data and --join, and add "
-                "it to every group";
+                "it to every group. If only this group was recovered, use raftctl rejoin-group";
         }
         group_observer::on(event);
     }
@@ -286,7 +295,12 @@ int sharded_backend::open_group(u64 number, const std::optional<raftkit::digest1
     ids.reserve(opts.cluster.size());
     for (const auto& [id, address] : opts.cluster) ids.push_back(id.value);
     raftkit::group_options wanted(number);
-    auto parts = loop_.prepare(opts.join != 0 ? wanted.join(opts.join) : wanted.members(ids));
+    if (opts.join == 0) {
+        wanted.members(ids);
+    } else if (!was_recovered_alone(loop_.groups(), number, opts.join)) {
+        wanted.join(opts.join);
+    }
+    auto parts = loop_.prepare(wanted);
     if (!parts) return say_open_failed(program_, opts, parts.why());
     // Each snapshot would give its group another cluster id, but --join needs one id for all
     // groups.

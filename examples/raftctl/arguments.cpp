@@ -63,6 +63,10 @@ void parse_arguments(const std::vector<std::string>& words, arguments& parsed) {
             (parsed.command.empty() ? parsed.command : parsed.words.emplace_back()) = word;
         } else if (word == "-h" || word == "--help") {
             parsed.help = true;
+        } else if (word == "--yes") {
+            parsed.yes = true;
+        } else if (word == "--durable-machine") {
+            parsed.durable_machine = true;
         } else if (word == "--voter") {
             parsed.voter = true;
         } else if (word == "--stale") {

@@ -41,6 +41,12 @@ constexpr command_row commands[] = {
      "snapshot                   save a snapshot on each endpoint"},
     {"backup", 1, 1, run_backup,
      "backup DIR                 write all acknowledged data to the new directory DIR"},
+    {"recover-group", 1, 1, run_recover_group,
+     "recover-group DIR          make a stopped host the only voter of a group without a quorum"},
+    {"restore-group", 2, 2, run_restore_group,
+     "restore-group DIR BACKUP   restore a group without a quorum on a stopped host"},
+    {"rejoin-group", 2, 2, run_rejoin_group,
+     "rejoin-group DIR CLUSTER   set a stopped host's old replica of a recovered group aside"},
     {"level", 0, 1, run_level,
      "level [N]                  show the feature level, or raise it to N; irreversible"},
 };
@@ -55,6 +61,8 @@ Options:
   --group N                  operate on this group of a host (default: all groups)
   --timeout SECONDS          time limit for each step of a command (default: 60)
   --json                     print the result or the error as one JSON object
+  --yes                      let recover-group, restore-group or rejoin-group carry out its plan
+  --durable-machine          let recover-group rely on the state machine's own files
   --voter                    make add wait for the new node, and promote it
   --stale                    let backup work without a quorum; recent writes may be missing
   --cert FILE                an administrator's certificate (default: $RAFTCTL_CERT)
@@ -79,6 +87,8 @@ exit_status run_command(const arguments& args) {
     require(!args.command.empty(), "the command is missing");
     require(args.command != "inspect", "inspect must be the first argument");
     require(row != std::end(commands), "unknown command '" + args.command + "'");
+    require(!(args.yes || args.durable_machine) || args.command.ends_with("-group"),
+            "--yes and --durable-machine apply only to the recovery of a group");
     require(!args.voter || row->run == run_add, "--voter applies only to add");
     require(!args.stale || row->run == run_backup, "--stale applies only to backup");
     const std::string usage = row->usage;

@@ -12,12 +12,6 @@ namespace {
 
 using std::to_string;
 
-// Formats a cluster id as the servers' --join expects it.
-std::string hexadecimal(u64 number) {
-    char digits[16];
-    return {digits, std::to_chars(digits, digits + sizeof digits, number, 16).ptr};
-}
-
 json describe_replica(const group_view& view) {
     json object;
     object.set("group", view.group).set("cluster", hexadecimal(view.cluster));
@@ -39,6 +33,11 @@ failure no_such_group(const arguments& args) {
 }
 
 }  // namespace
+
+std::string hexadecimal(u64 number) {
+    char digits[16];
+    return {digits, std::to_chars(digits, digits + sizeof digits, number, 16).ptr};
+}
 
 selection::selection(const arguments& args)
     : servers(args),

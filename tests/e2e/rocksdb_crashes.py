@@ -2,8 +2,9 @@
 
   rocksdb_crashes.py MEMBER KILL_POINTS [TEST...]
 
-The clusters have one voter, so no test depends on the timing of an election."""
+No test depends on the timing of an election. The environment variable RAFTCTL names raftctl."""
 
+import json
 import os
 import shutil
 import signal
@@ -35,7 +36,10 @@ class Member:
         self.kill()
         self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
                                         env={**os.environ, "LD_PRELOAD": KILL_POINTS, **kill_point})
-        return self.read().split()
+        line = self.read()
+        if line.startswith("cannot open"):
+            raise RuntimeError(line)
+        return line.split()
 
     def kill(self):
         if self.process:
@@ -167,6 +171,45 @@ class Crashes(unittest.TestCase):
         self.push()
         self.assertEqual(self.leader.start(), ["0"])
         self.leader.wait_for(["0", "1"])
+
+    def test_hosted_group_is_recovered_and_restored(self):
+        def raftctl(*words):
+            return subprocess.check_output([os.environ["RAFTCTL"], *words], env={**os.environ, "RAFTCTL_ENDPOINTS": ""})
+
+        def replace(command, member, *words):
+            member.kill()
+            done = json.loads(raftctl("--json", "--group", "7", "--yes", command, member.directory, *words))
+            raftctl("inspect", "verify", done["kept"])
+            if command != "recover-group":
+                self.assertRaisesRegex(RuntimeError, "move the state machine's files aside", member.start)
+                shutil.rmtree(member.directory / "state")
+            member.start()
+            return done["cluster"]
+
+        one, two = self.member("one", 1, "hosted"), self.member("two", 2, "hosted")
+        for member, peer in (one, two), (two, one):
+            member.command.append(peer.address)
+            member.start()
+        self.leader, self.jobs = one, []
+        for command in "recover-group", "restore-group":
+            self.push()
+            one.wait_for(self.jobs)
+            backup = one.request(f"export {self.root / command}")
+            self.push()
+            for member in one, two:
+                member.wait_for(self.jobs)
+                member.request("snapshot")  # This also makes the state durable.
+            two.kill()
+            if command == "recover-group":
+                cluster = replace(command, one)
+            else:
+                cluster = replace(command, one, backup)
+                self.jobs.pop()
+            self.check_retries()
+            self.push()
+            replace("rejoin-group", two, cluster)
+            one.request(f"add {two.address}")
+            two.wait_for(self.jobs)
 
 
 unittest.main(argv=[sys.argv[0], *sys.argv[3:]])

@@ -1,13 +1,17 @@
 // A member of a cluster that runs the job queue, for rocksdb_crashes.py. It replies with one line
 // to each request on its standard input.
 //
-//   rocksdb_member DIRECTORY ID ADDRESS [join CLUSTER | begin-with SNAPSHOT]
+//   rocksdb_member DIRECTORY ID ADDRESS [join CLUSTER | begin-with SNAPSHOT | hosted PEER_ADDRESS]
+//
+// With `hosted`, the member is a replica of group 7 on the hosts 1 and 2.
 
 #include <iostream>
+#include <optional>
 #include <sstream>
 
 #include <raftkit/admin.hpp>
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/groups.hpp>
 #include <raftkit/open.hpp>
 
 #include "queue/job_queue.hpp"
@@ -67,9 +71,23 @@ int main(int argc, char** argv) {
     tuning.compression = rocksdb::kNoCompression;
     stored_queue state = stored_queue::open(options.directory + "/state", tuning).value();
     const std::string recovered = list_jobs(state);
-    auto node = open<service>(options.with(trigger::manual{}, compaction::to_snapshot{}),
-                              service(std::move(state)))
-                    .value();
+    std::optional<group_host> host;
+    if (mode == "hosted") {
+        const u64 id = options.node.who.self.value;
+        host_options hosts = host_options().self(id).data_in(argv[1]);
+        hosts.peer(id, argv[3]).peer(3 - id, argv[5]).storage = &log;
+        host = open_host(hosts).value();
+    }
+    result<replicated<service>> opened =
+        host ? host->open<service>(group_options(7).members({1, 2}).with(compaction::to_snapshot{}),
+                                   service(std::move(state)))
+             : open<service>(options.with(trigger::manual{}, compaction::to_snapshot{}),
+                             service(std::move(state)));
+    if (!opened) {
+        std::cout << "cannot open: " << to_string(opened.why()) << std::endl;
+        return 1;
+    }
+    replicated<service>& node = *opened;
     std::cout << recovered << std::endl;
     for (std::string line; std::getline(std::cin, line);) {
         std::string verb, argument;

@@ -2,6 +2,7 @@
 
 import transient
 from exports import inspect, keys_of
+from group_recovery import LOST, change, wait_for_value
 from identity import wipe
 from raftctl import UNREACHABLE, raftctl
 from sharding import KEY, Sharded
@@ -45,6 +46,30 @@ def test_socket_of_0_3():
         node, exported = cluster.leader(), cluster.folder + "/export"
         assert inspect("export", node.data, exported)[0] == 0 and keys_of(exported, node) == 10
         assert "before 0.4" in raftctl([node], "status", status=UNREACHABLE)["error"]
+
+
+def test_old_quorum_of_0_3():
+    """a quorum on hosts of 0.3 does not affect a recovered group, and those hosts can rejoin it"""
+    with Sharded(start=False) as hosts:
+        one, two, three = hosts.nodes
+        two.program = three.program = OLD
+        hosts.start()
+        hosts.put(KEY[LOST], "kept")
+        wait_for_value(one, b"kept")
+        for node in hosts.nodes:
+            node.kill()
+        cluster_id = change("recover-group", one.data, "--yes")["cluster"]
+        two.start()
+        three.start()
+        hosts.put(KEY[LOST], "old history")
+        one.start().wait_for_log("rejoin-group")
+        wait_for_value(two, b"old history")
+        two.kill()
+        change("rejoin-group", two.data, cluster_id, "--yes")
+        two.start()
+        change("add", 2, "127.0.0.1:%d" % two.peer, at=[one])
+        for node in one, two:
+            wait_for_value(node, b"kept")
 
 
 def test_leftover_of_0_3():

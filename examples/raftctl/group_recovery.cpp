@@ -1,0 +1,256 @@
+// recover-group, restore-group and rejoin-group, which replace one replica on a stopped host. See
+// docs/operations/recovering-a-group.md.
+
+#include <poll.h>
+#include <sys/stat.h>
+
+#include <charconv>
+#include <cstdio>
+#include <filesystem>
+#include <set>
+
+#include <inspect/replace_replica.hpp>
+#include <raftkit/core/detail/history.hpp>
+#include <raftkit/io/clock.hpp>
+#include <raftkit/io/socket.hpp>
+#include <raftkit/node/options.hpp>
+#include <raftkit/node/startup/recovered.hpp>
+
+#include "commands.hpp"
+#include "output.hpp"
+
+namespace raftctl {
+
+namespace {
+
+using raftkit::configuration;
+using raftkit::member;
+
+template <class T>
+T value_or_failure(raftkit::result<T> outcome) {
+    if (!outcome) throw failure{exit_status::failed, inspect::words_of(outcome.why())};
+    return std::move(*outcome);
+}
+
+// inspect prints its findings to standard output, which raftctl reserves for the result.
+struct findings_to_stderr {
+    findings_to_stderr() { ::dup2(STDERR_FILENO, STDOUT_FILENO); }
+    ~findings_to_stderr() {
+        (void)std::fflush(stdout);
+        ::dup2(original.fd(), STDOUT_FILENO);
+    }
+    raftkit::posix_file original{::dup(STDOUT_FILENO)};
+};
+
+bool accepts_connections(const std::string& address) {
+    const auto resolved = raftkit::detail::addresses_of(address);
+    return resolved && std::ranges::any_of(*resolved, [](const raftkit::socket_address& each) {
+               const raftkit::result<raftkit::tcp_socket> socket = raftkit::connect_tcp(each);
+               if (!socket) return false;
+               pollfd connecting{socket->fd(), POLLOUT, 0};
+               return ::poll(&connecting, 1, 3000) == 1 && raftkit::connect_outcome(*socket);
+           });
+}
+
+bool is_quorum(const configuration& members, const std::set<u64>& ids) {
+    const auto is_majority = [&](raftkit::member_role member::*role) {
+        int surplus = 0;
+        for (const member& each : members.members) {
+            if (each.*role == raftkit::member_role::voter)
+                surplus += ids.contains(each.id.value) ? 1 : -1;
+        }
+        return surplus > 0;
+    };
+    return is_majority(&member::role) && (!members.joint || is_majority(&member::old_role));
+}
+
+// The replica that a command replaces, and what the endpoints know about its group.
+struct stopped_replica {
+    explicit stopped_replica(const arguments& given);
+    [[noreturn]] void refuse(const std::string& why) const {
+        throw failure{exit_status::failed,
+                      "nothing was done, because group " + std::to_string(args.group) + " " + why};
+    }
+    void require_lost_quorum(const configuration& members) const;
+    raftkit::identity successor() const;
+    exit_status finish(u64 cluster, const std::string& text,
+                       const std::string* kept = nullptr) const;
+    exit_status replace(inspect::replacement next, const std::string& plan);
+
+    const arguments& args;
+    inspect::survivor host;
+    raftkit::node_id self;
+    std::optional<raftkit::recovered_log> log;
+    std::optional<inspect::group_data> data;  // Empty if the replica has no usable state.
+    std::set<u64> surveyed;                   // The hosts whose endpoints have answered.
+    std::map<u64, group_view> others;         // Their running replicas that hold data, by host.
+};
+
+stopped_replica::stopped_replica(const arguments& given) : args(given) {
+    if (args.group == 0 || args.group == ~u64{0})
+        throw failure{exit_status::usage, args.command + " needs --group with a group's id"};
+    const std::string& directory = args.words[0];
+    if (struct stat status{};
+        ::stat((directory + "/log").c_str(), &status) == 0 && status.st_uid != ::geteuid())
+        refuse("is stored in files of another user. Run raftctl as the owner of " + directory);
+    const findings_to_stderr redirect;
+    host = value_or_failure(inspect::open_survivor(directory));
+    self = host.log->host().self;
+    log = host.log->log_of(args.group);
+    inspect::request options;
+    options.durable_machine = args.durable_machine;
+    if (log) data = inspect::examine_group(host, args.group, options);
+    if (data && !data->last().index) data.reset();
+    try {
+        if (args.endpoints.empty()) return;
+        for (const node_view& node : cluster(args).survey()) {
+            if (node.unreachable || !node.is_host) continue;
+            surveyed.insert(node.id);
+            const auto found = node.groups.find(args.group);
+            if (found != node.groups.end() && found->second.is_open() && found->second.history != 0)
+                others[node.id] = found->second;
+        }
+    } catch (const failure& why) {
+        if (why.status != exit_status::unreachable) throw;
+        warn(why.text);  // Every other host may be lost.
+    }
+}
+
+// A member without an endpoint counts if its peer port is open, so that omitting endpoints is safe.
+void stopped_replica::require_lost_quorum(const configuration& members) const {
+    std::set<u64> answering;
+    for (const auto& [id, view] : others) {
+        // This also prevents a second recovery from another survivor.
+        if (view.leader != 0 && view.leader != self.value)
+            refuse("has the leader " + std::to_string(view.leader) + " and the cluster id " +
+                   hexadecimal(view.cluster) +
+                   ". If the group was recovered there, use rejoin-group");
+        answering.insert(id);
+    }
+    for (const member& each : members.members) {
+        if (each.id != self && !surveyed.contains(each.id.value) &&
+            accepts_connections(each.address))
+            answering.insert(each.id.value);
+    }
+    if (data && !data->log.fence && !is_quorum(members, {self.value})) answering.insert(self.value);
+    if (!is_quorum(members, answering)) return;
+    std::string ids;
+    for (const u64 id : answering) ids += (ids.empty() ? "" : ", ") + std::to_string(id);
+    refuse("still has a quorum on the hosts " + ids +
+           ". Start this host again. If one of the others has lost its replica, add it to "
+           "--endpoints or stop it");
+}
+
+// The upper half of a cluster id comes from the deployment's name.
+raftkit::identity stopped_replica::successor() const {
+    const u64 cluster = log ? log->self.cluster : host.log->host().cluster;
+    return {
+        cluster ^ (1 + raftkit::os_random() % 0xffff'ffff), args.group, self,
+        raftkit::detail::recovered_incarnation(log ? log->self.incarnation : raftkit::os_random())};
+}
+
+exit_status stopped_replica::finish(u64 cluster, const std::string& text,
+                                    const std::string* kept) const {
+    report(args,
+           "group " + std::to_string(args.group) + " has the cluster id " + hexadecimal(cluster) +
+               " on host " + std::to_string(self.value) + ". " + text,
+           json()
+               .set("group", args.group)
+               .set("cluster", hexadecimal(cluster))
+               .set("changed", kept != nullptr)
+               .set("kept", kept != nullptr ? *kept : ""));
+    return exit_status::done;
+}
+
+exit_status stopped_replica::replace(inspect::replacement next, const std::string& plan) {
+    if (!args.yes) throw failure{exit_status::failed, plan + ". Nothing was done: add --yes"};
+    warn(plan);
+    const std::string kept = [&] {
+        const findings_to_stderr redirect;
+        return value_or_failure(inspect::replace_replica(host, next));
+    }();
+    std::string text = kept.empty() ? "" : "The old replica is kept in " + kept + ". ";
+    if (!next.data || next.backup)
+        text += "If the group's state machine has its own files, move them aside. ";
+    text += next.data ? "Start the host, and run rejoin-group on every host that has an old replica"
+                      : "Start the host, and add it to the group";
+    return finish(next.self.cluster, text, &kept);
+}
+
+std::string position_of(raftkit::log_id at) {
+    return "term " + std::to_string(at.term.value) + ", index " + std::to_string(at.index.value);
+}
+
+}  // namespace
+
+exit_status run_recover_group(const arguments& args) {
+    stopped_replica replica(args);
+    if (!replica.data)
+        replica.refuse("has no usable state in " + args.words[0] +
+                       ". Recover it on another host, or use restore-group");
+    const inspect::group_data& data = *replica.data;
+    replica.require_lost_quorum(data.members);
+    if (is_quorum(data.members, {replica.self.value}) && !data.log.fence)
+        return replica.finish(data.log.self.cluster, "That host is already its only voter");
+    for (const auto& [id, view] : replica.others) {
+        if (view.cluster == data.log.self.cluster && view.commit > data.last().index.value)
+            replica.refuse("has newer committed entries on host " + std::to_string(id) +
+                           ". Recover it there. If it has no usable state, omit its endpoint");
+    }
+    return replica.replace({replica.successor(), data},
+                           "the recovered group keeps this log, which ends at " +
+                               position_of(data.last()) +
+                               ". Entries that only other hosts stored are lost");
+}
+
+exit_status run_restore_group(const arguments& args) {
+    stopped_replica replica(args);
+    // The backup of a whole host has a subdirectory for each group.
+    const std::string of_group = args.words[1] + "/" + std::to_string(args.group);
+    std::error_code ignored;
+    const std::string path = std::filesystem::exists(of_group, ignored) ? of_group : args.words[1];
+    inspect::replacement next{replica.successor(), inspect::group_data{},
+                              value_or_failure(inspect::open_snapshot(path))};
+    const raftkit::snapshot_manifest& backup = next.backup->manifest();
+    if (backup.codec != 0)
+        replica.refuse("needs a plain backup. Convert " + path +
+                       " with inspect export --key-file and inspect import");
+    next.data->snapshot_info = backup.meta;
+    next.data->members = backup.meta.members;
+    next.data->replaces_log = true;
+
+    const bool knows_members = replica.log && replica.log->last.index;
+    if (replica.log)
+        replica.require_lost_quorum(
+            inspect::newest_configuration(raftkit::gather(*replica.log, {}, {})));
+    if (!knows_members) replica.require_lost_quorum(backup.meta.members);
+    const std::string plan = "the group returns to the backup of " +
+                             inspect::time_of(backup.created_at_unix_ms) + ", at " +
+                             position_of(backup.meta.id.at) + ". Later writes are lost";
+    return replica.replace(std::move(next), plan);
+}
+
+exit_status run_rejoin_group(const arguments& args) {
+    const std::string& word = args.words[1];
+    u64 id = 0;
+    if (std::from_chars(word.data(), word.data() + word.size(), id, 16).ptr !=
+            word.data() + word.size() ||
+        id == 0)
+        throw failure{exit_status::usage, "'" + word + "' is not a hexadecimal cluster id"};
+    stopped_replica replica(args);
+    if (!replica.log)
+        replica.refuse("is not stored in " + args.words[0] +
+                       ". Start the host, and add it to the group");
+    if (replica.log->self.cluster == id) return replica.finish(id, "It has already rejoined");
+    const auto has_id = [id](const auto& each) { return each.second.cluster == id; };
+    if (!raftkit::same_cluster_name(id, replica.log->self.cluster) ||
+        (!replica.others.empty() && std::ranges::none_of(replica.others, has_id)))
+        replica.refuse(
+            "has the cluster id " + word +
+            " on no endpoint. Check --group and the id, and add the recovered host to --endpoints");
+    return replica.replace(
+        {{id, args.group, replica.self, raftkit::incarnation_from(raftkit::os_random())}},
+        "an empty replica replaces this one, whose log ends at " + position_of(replica.log->last));
+}
+
+}  // namespace raftctl

@@ -1,0 +1,184 @@
+"""raftctl recovers or restores one group of kvd --groups, while the other groups keep their histories."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+from sharding import KEY, Sharded
+from support import DEADLINE, FAULTS, NotRun, run, tests_of, wait_until
+
+LOST = 2  # The group that is recovered.
+
+
+def raftctl(*words, at=(), **environment):
+    variables = dict(os.environ, RAFTCTL_ENDPOINTS=",".join(node.data for node in at), **environment)
+    return subprocess.run([os.environ["RAFTCTL"], *map(str, words)], env=variables, capture_output=True, text=True,
+                          timeout=2 * DEADLINE)
+
+
+def change(*words, at=()):
+    done = raftctl("--json", "--timeout", int(DEADLINE), "--group", LOST, *words, at=at)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+def files_of(node):
+    return {path: path.read_bytes() for path in Path(node.data).rglob("*") if path.is_file()}
+
+
+def check_refused(why, command, node, *words, at=()):
+    before = files_of(node)
+    done = raftctl("--group", LOST, command, node.data, *words, at=at)
+    assert done.returncode == 1 and why in done.stderr, done.stderr
+    assert files_of(node) == before
+
+
+def stored_groups(node):
+    """Returns each group's line of inspect list, which has its cluster id, term, vote, log range and members."""
+    done = raftctl("inspect", "list", node.data)
+    assert done.returncode == 0, done.stdout
+    return {int(line.split()[0]): line.split()[1:] for line in done.stdout.splitlines()[1:]}
+
+
+def wait_for_value(node, value, group=LOST):
+    def has_value():
+        with node.connect() as connection:
+            connection.ask("READONLY")
+            return connection.ask("GET", KEY[group]) == value
+    wait_until(has_value, "%r in group %d of node %d" % (value, group, node.id))
+
+
+class Hosts(Sharded):
+    """Every group has the value `saved` in a backup and in snapshots, and the value `latest` in its log."""
+
+    def start(self):
+        super().start()
+        self.backup = self.folder + "/backup"
+        self.fill(b"saved")
+        for command in ["backup", self.backup], ["snapshot"]:
+            done = raftctl(*command, at=self.nodes)
+            assert done.returncode == 0, done.stderr
+        self.fill(b"latest")
+
+    def fill(self, value):
+        for group, key in KEY.items():
+            self.put(key, value)
+            for node in self.nodes:
+                wait_for_value(node, value, group)
+
+    def kill(self):
+        for node in self.alive():
+            node.kill()
+
+    def grow(self, cluster_id, value):
+        for node in self.nodes:
+            if node.dead():
+                assert change("rejoin-group", node.data, cluster_id, "--yes")["changed"]
+                assert not change("rejoin-group", node.data, cluster_id, "--yes")["changed"]
+                node.start()
+                change("add", node.id, "127.0.0.1:%d" % node.peer, "--voter", at=self.alive())
+        self.wait_until_ready()
+        for node in self.nodes:
+            for group in KEY:
+                wait_for_value(node, value if group == LOST else b"latest", group)
+
+
+def test_refusals():
+    """nothing changes while a quorum answers or an argument is wrong, and a wiped host can then restore the group"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        assert "stop the host" in raftctl("--group", LOST, "recover-group", one.data, "--yes").stderr
+        one.kill()
+        hosts.put(KEY[LOST], "newer")
+        check_refused("quorum on the hosts 1, 2, 3", "recover-group", one, "--yes")
+        check_refused("quorum on the hosts 1, 2, 3", "restore-group", one, hosts.backup, "--yes")
+        check_refused("nothing was done", "recover-group", one, "--yes", at=[two, three])
+        wrong_id = "%x" % (int(stored_groups(one)[LOST][0], 16) ^ 1)
+        check_refused("on no endpoint", "rejoin-group", one, wrong_id, "--yes", at=[two])
+        hosts.kill()
+        two.start()
+        check_refused("quorum on the hosts 1, 2.", "recover-group", one, "--yes", at=[two, three])
+
+        two.kill()
+        shutil.rmtree(two.data)
+        two.start()  # Only its endpoint reveals that this host has lost its replica.
+        check_refused("quorum on the hosts 1, 2.", "recover-group", one, "--yes")
+        wait_until(lambda: "add --yes" in raftctl("--group", LOST, "recover-group", one.data, at=[two]).stderr)
+        two.kill()
+        check_refused("add --yes", "recover-group", one)
+        check_refused("no usable state", "recover-group", two, "--yes")
+        check_refused("missing", "restore-group", one, hosts.folder + "/missing", "--yes")
+
+        assert change("--group", 99, "restore-group", two.data, "%s/%d" % (hosts.backup, LOST), "--yes")["kept"] == ""
+        change("restore-group", two.data, hosts.backup, "--yes")
+        assert stored_groups(two)[99][1:] == stored_groups(two)[LOST][1:]
+        two.start()
+        wait_for_value(two, b"saved")
+
+
+def test_recover_then_restore():
+    """a returning quorum stops and keeps its data, and the group grows onto its old hosts after each recovery"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        hosts.kill()
+        before = stored_groups(one)
+        cluster_id = change("recover-group", one.data, "--yes")["cluster"]
+        assert [group for group, line in stored_groups(one).items() if line != before[group]] == [LOST]
+        again = change("recover-group", one.data, "--yes")
+        assert again["cluster"] == cluster_id and not again["changed"]
+
+        two.start()
+        three.start()
+        hosts.put(KEY[LOST], "old history")
+        one.start("--join", before[1][0])  # The flag of a node that once joined stays valid.
+        for node in two, three:
+            assert node.process.wait(DEADLINE) == 3
+            assert cluster_id in node.log_text() and "rejoin-group" in node.log_text()
+        wait_until(lambda: raftctl("--group", LOST, "status", at=[one]).returncode == 0, "the recovered group")
+        check_refused("has the leader 1", "recover-group", two, "--yes", at=[one])
+        hosts.grow(cluster_id, b"latest")
+        assert any(b"old history" in data for path, data in files_of(two).items() if "replaced" in path.parts)
+
+        hosts.kill()
+        restored = change("restore-group", three.data, hosts.backup, "--yes")
+        assert raftctl("inspect", "verify", restored["kept"]).returncode == 0
+        three.start()
+        hosts.grow(restored["cluster"], b"saved")
+        three.kill()
+        hosts.put(KEY[LOST], "without the restored host")
+
+
+def test_interrupted():
+    """a restore that is killed before any file operation leaves the old or the new replica, and can be repeated"""
+    if not FAULTS:
+        raise NotRun("this build has no library for kill points")
+    with Hosts(1) as hosts:
+        node, = hosts.nodes
+        node.stop()
+        saved, before, outcomes = shutil.copytree(node.data, hosts.folder + "/saved"), stored_groups(node), set()
+        restore = "restore-group", node.data, hosts.backup, "--yes"
+        for step in range(1, 1000):
+            shutil.rmtree(node.data)
+            shutil.copytree(saved, node.data)
+            done = raftctl("--group", LOST, *restore, LD_PRELOAD=os.environ["KILL_POINTS"], KILL_FROM="*",
+                           KILL_AT=str(step))
+            if done.returncode == 0:
+                break
+            assert done.returncode == -signal.SIGKILL, done.stderr
+            changed = [group for group, line in stored_groups(node).items() if line != before[group]]
+            assert changed in ([], [LOST])
+            assert raftctl("inspect", "verify", node.data).returncode == 0
+            outcomes.add(bool(changed))
+            change(*restore)
+            if changed or step % 8 == 0:  # Starting the server takes most of this test's time.
+                node.start()
+                wait_for_value(node, b"saved")
+                node.kill()
+        assert outcomes == {False, True}
+
+
+if __name__ == "__main__":
+    run(tests_of(globals()), together=3)
