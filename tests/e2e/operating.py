@@ -17,7 +17,8 @@ from support import (DEADLINE, FAULTS, HERE, KVD, KVLOAD, SHORT, SLOW, TIMED, Er
 PAGES = os.path.join(HERE, "../../include/raftkit/docs/operations")
 
 # The title of each section that has commands, and the voters after those commands.
-RUNBOOK = {"Set up a practice cluster": "1 2 3", "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
+RUNBOOK = {"Set up a practice cluster": "1 2 3", "Check a node's health": "1 2 3",
+           "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
            "Replace a member": "1 2 3", "Upgrade": "1 2 3", "Free a full disk": "1 2 3", "Back up": "1 2 3",
            "Recover from a lost quorum": "1 2 3", "Restore a backup": "1 2 3"}
 GROWING = {"Start one node": "1", "Grow to three nodes": "1 2 3", "Grow to five nodes": "1 2 3 4 5",
@@ -36,6 +37,7 @@ kvd() {  # as start() calls it: $4 is the id. A directory that was moved to the 
     [ -L data$4 ] || export LD_PRELOAD=$KVD_FAULTS_LIBRARY KVD_FAULTS=$PWD/full$4
     exec "$KVD" --election-ms $ELECTION --request-ms 30000 --segment-bytes 65536 --replace-after %d "$@"
 }
+raftctl() { "$RAFTCTL" "$@"; }
 inspect() { "$KVD_INSPECT" "$@"; }
 kvload() { "$KVLOAD" "$@"; }
 has_voters() { [ "$(cli $1 RAFT MEMBERS | grep -v learner | cut -d' ' -f1 | xargs)" = "$2" ]; }
@@ -43,12 +45,18 @@ has_value() { [ "$(printf 'READONLY\nGET done\n' | cli $1 | tail -1)" = "$2" ]; 
 check() { for member in $1; do retry has_voters $member "$1"; retry has_value $member "$2"; done; }
 """ % (3 * SLOW)
 
+# The pages that use raftctl apply to any application, so only the test's checks use kvd's clients.
+CLIENTS = r"""
+cli() { redis-cli -c -e -p 610$1 "${@:2}"; }
+healthy() { curl -s 127.0.0.1:610$1/overview.json | grep -q '"state":"ok"'; }
+"""
+
 # Node 2 leads when its disk fills up, and hands over, as the guide says.
 FILL = r"""
 leads() { [ "$(cli 1 RAFT LEADER)" = $1 ]; }
 has_handed_over() { leads 1 || leads 3; }
 is_refused() { cli 2 SET filler $(printf %020000d 0) 2>&1 | grep -q 'ERR no space for the log'; }
-finds_no_room() { "$@" 2>&1 | grep -E '^ERR .*(space|room)'; }
+finds_no_room() { "$@" 2>&1 | grep -E '^raftctl: .*space'; }
 leads 2 || retry cli 1 RAFT TRANSFER 2
 retry leads 2
 echo 'extend 28' > full2
@@ -60,8 +68,9 @@ retry cli 1 GET greeting
 
 def on_a_full_disk(commands):
     """There is no room for the snapshot either, so the guide's second remedy has to help."""
-    assert "\ncli 2 SNAPSHOT" in commands
-    return FILL + commands.replace("\ncli 2 SNAPSHOT", "\nfinds_no_room cli 2 SNAPSHOT") + "retry leads 2; rm full2"
+    save = "raftctl -e data2 snapshot"
+    assert save in commands
+    return FILL + commands.replace(save, "finds_no_room " + save) + "retry leads 2; rm full2"
 
 
 def port_prefix():
@@ -79,11 +88,11 @@ def sections_of(page, titles):
 
 def script(sections, voters_after):
     ports = {"610": port_prefix(), "710": port_prefix()}
-    lines, written, backed_up = [BEFORE], "", None
+    lines, written, backed_up = [BEFORE, CLIENTS.replace("610", ports["610"])], "", None
     for title, voters in voters_after.items():
         if title == "Back up":
             backed_up = written
-        lines += ["echo '## %s'" % title, re.sub("[67]10", lambda found: ports[found[0]], sections[title]),
+        lines += ['echo "## %s"' % title, re.sub("[67]10", lambda found: ports[found[0]], sections[title]),
                   shlex.join(["check", voters, backed_up if title == "Restore a backup" else written]),
                   "for member in %s; do retry healthy $member; done" % voters,
                   shlex.join(["retry", "cli", "1", "SET", "done", title]), shlex.join(["check", voters, title])]
@@ -124,7 +133,18 @@ def test_one_to_five():
     """a cluster grows from one node to five, and recovers from a crash, a wiped disk and lost hosts"""
     # The autopilot waits for many election timeouts at each step.
     follow(script(sections_of("growing-a-cluster.md", GROWING), GROWING), "%d-%d" % (300 * SLOW, 600 * SLOW),
-           MEMBERSHIP + transient.ONCE)
+           MEMBERSHIP)
+
+
+def test_group_page():
+    """one group is recovered and grows again, and all groups keep their data"""
+    ports = {"610": port_prefix(), "710": port_prefix()}
+    steps = ["echo 'groups = 3' > kvd.conf", CLIENTS, sections_of("runbook.md", RUNBOOK)["Set up a practice cluster"],
+             """has() { [ "$(printf 'READONLY\\nGET %s\\n' $2 | cli $1 | tail -1)" = kept ]; }""",
+             "for key in a b c; do retry cli 1 SET $key kept; retry has 1 $key; done",  # One key in each group.
+             *sections_of("recovering-a-group.md", ["Recover the group", "Grow the group again"]).values(),
+             "retry raftctl status; for key in a b c; do retry has 3 $key; done; stop 1; stop 2; stop 3"]
+    follow(BEFORE + re.sub("[67]10", lambda found: ports[found[0]], "\n".join(steps)), SHORT, MEMBERSHIP)
 
 
 def test_protecting():
