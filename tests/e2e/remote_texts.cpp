@@ -120,11 +120,12 @@ private:
 
 void run_load(u64 seed, const std::string& addresses) {
     constexpr duration long_timeout = seconds(120);
-    constexpr u64 calls_per_key = 16;  // Short histories keep the checker's search small.
+    // The checker may have to try every order of one key's commands.
+    constexpr u64 calls_per_key = 5;
     // The last client only reads, so that blocked commands never delay all queries.
     std::array<recording_client, 3> clients{{{0, addresses}, {1, addresses}, {2, addresses}}};
     prng random(seed);
-    u64 calls = 0;
+    u64 calls = 2 * calls_per_key;  // Queries also read the two previous keys.
     for (pollfd input{0, POLLIN, 0}; poll(&input, 1, 5) != 1;) {
         for (recording_client& each : clients) {
             if (each.in_flight() >= 6) continue;
@@ -132,7 +133,7 @@ void run_load(u64 seed, const std::string& addresses) {
             const duration short_timeout = microseconds(i64{100} << random.between(0, 10));
             const duration timeout = random.between(0, 3) == 0 ? short_timeout : long_timeout;
             if (&each == &clients.back() || random.between(0, 3) == 0) {
-                each.get(calls++ / calls_per_key, timeout);
+                each.get(calls++ / calls_per_key - random.between(0, 2), timeout);
             } else {
                 each.append(calls++ / calls_per_key, timeout);
             }

@@ -16,7 +16,7 @@ import urllib.request
 from collections.abc import Callable
 from pathlib import Path
 
-from replies import poll
+from replies import EXPIRED, poll
 
 ROOT = Path(__file__).resolve().parents[2]
 SERVER = Path(sys.argv[1]).resolve()
@@ -28,6 +28,8 @@ COMMAND, DONE, QUERY, BEFORE, AFTER = {
     "locks": ("acquire printer 600", r"token \d+|taken", "holder printer", "free", r"held with token \d+"),
     "queue": ("push resize photo", "ok", "length", "0", "1"),
 }[NAME]
+# A stalled disk can make the target of a leadership transfer miss its election.
+FAILED_TRANSFER = ("the target of the transfer did not win the election", *EXPIRED)
 os.environ["PATH"] = f"{SERVER.parent}:{ROOT / 'examples'}:{os.environ['PATH']}"
 
 
@@ -54,8 +56,11 @@ class Shell:
         return server
 
     def run(self, line: str, status: int = 0) -> str:
-        done = subprocess.run(["bash", "-c", self.translate(line)], cwd=self.folder, text=True, timeout=120,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        for _ in poll(f"'{line}' to finish"):
+            done = subprocess.run(["bash", "-c", self.translate(line)], cwd=self.folder, text=True, timeout=120,
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            if "transfer" not in line or not any(text in done.stdout for text in FAILED_TRANSFER):
+                break
         assert done.returncode == status, done
         return done.stdout.strip()
 
