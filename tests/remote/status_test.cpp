@@ -244,6 +244,8 @@ TEST_CASE("the page of a host lists the groups with problems first, and outlives
     auto waiting = must(cluster[1].open<words>(group_options(99).members({1, 2})));
     expect(server, "/readyz", "in group 99, ");
     expect(server, "/overview", "<tbody>\n<tr><td>99</td><td><b>none</b>");
+    expect(server, "/overview", "</b>This node knows no leader of group 99,");
+    expect(server, "/overview", "In group 99: ");
     expect(server, "/overview", "Showing 20 of 25 groups");
     CHECK(!has(fetch(server, "/overview"), "<tr><td>24</td>"));
     expect(server, "/overview?all", "<tr><td>24</td>");

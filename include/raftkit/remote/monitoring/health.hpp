@@ -173,8 +173,9 @@ inline health_report assess_groups(const overview& view) {
         return list_text("group", numbers, 8);
     };
     const node_status& now = view.status;
-    const bool first_start =
-        now.waits_for_count != 0 || now.awaits_founding || now.readiness == state::not_added;
+    // Groups that share hash slots start together. Otherwise, a new group does not mean a new node.
+    const bool first_start = view.has_slots && (now.waits_for_count != 0 || now.awaits_founding ||
+                                                now.readiness == state::not_added);
     health_report report;
     if (const std::string waits = first_start ? isolation_text(view) : ""; !waits.empty()) {
         report.add(health::problem, waits);
@@ -197,7 +198,7 @@ inline health_report assess_groups(const overview& view) {
         report.add(health::problem, "This node's state differs from the leader's in " +
                                         groups(diverged) + ". See its log for the next steps. ");
     }
-    if (!unresponsive.empty() && now.waits_for_count == 0)
+    if (!unresponsive.empty() && !(first_start && now.waits_for_count != 0))
         report.add(health::warning, unresponsive_text(unresponsive));
     add_host_warnings(view, report);
     if (report.severity == health::ok) {

@@ -125,9 +125,10 @@ inline std::string members_section(const overview& view) {
 
 // Lists the nodes of a cluster with several groups.
 inline std::string nodes_section(const overview& view) {
-    std::string text = table_start("members", "Nodes",
-                                   {"Node", "State", "#Groups", "#Leads", "Peer address",
-                                    view.has_client_addresses ? "Client address" : ""});
+    std::string text =
+        table_start("members", view.has_slots ? "Nodes" : "Members of this node's groups",
+                    {"Node", "State", "#Groups", "#Leads", "Peer address",
+                     view.has_client_addresses ? "Client address" : ""});
     for (const overview::member& each : view.members) {
         text += "<tr><td>" + link_to(view, each) + "</td><td>" +
                 (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td class=\"number\">" +

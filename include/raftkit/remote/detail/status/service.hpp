@@ -20,17 +20,19 @@ namespace detail {
 /// Returns the next steps for an operator who has raftctl, or "" if none are needed.
 inline std::string raftctl_advice(const monitoring::overview& page) {
     const node_status& now = page.status;
+    if (const std::string waits = first_start_text(now, page.join); page.is_host && !waits.empty())
+        return "In group " + std::to_string(now.group) + ": " + waits + ". ";
     if (now.waits_for_count != 0 || now.awaits_founding) return {};
     if (now.readiness == node_readiness::state::not_member && !page.is_host)
         return "To make this node a member, " + page.join.add + ". ";
     if (std::ranges::none_of(page.members, &monitoring::overview::member::unresponsive)) return {};
     if (!now.leader) {
-        return "A leader needs a majority of the voters. `raftctl status` compares the nodes, and "
-               "the runbook explains how to recover if the majority is lost for good. ";
+        return "A leader needs a majority of the voters. Compare the nodes with 'raftctl status'. "
+               "If the majority is lost for good, follow raftkit's runbook. ";
     }
-    return page.is_host
-               ? "If a node is lost for good, move its replicas with `raftctl drain`. "
-               : "If a node is lost for good, replace it with `raftctl remove` and `raftctl add`. ";
+    return std::string("If a node is lost for good, ") +
+           (page.is_host ? "move its replicas with 'raftctl drain'. "
+                         : "replace it with 'raftctl remove' and 'raftctl add'. ");
 }
 
 class status_service {
@@ -125,8 +127,8 @@ private:
         page.warnings.assign(facts.warnings.all().rbegin(), facts.warnings.all().rend());
         const std::string group =
             page.is_host ? "--group " + std::to_string(page.status.group) + " " : "";
-        page.join.add = "run `raftctl " + group + "add " + std::to_string(page.status.self.value) +
-                        " HOST:PORT --voter` on the leader";
+        page.join.add = "run 'raftctl " + group + "add " + std::to_string(page.status.self.value) +
+                        " HOST:PORT --voter' on the leader";
         page.advice = raftctl_advice(page);
         return page;
     }
