@@ -232,6 +232,11 @@ TEST_CASE("a client does not carry a request over to another cluster or history"
         answer({1, cluster, cluster == 1 ? 2U : 1U, {1}, minutes(1)});
         CHECK(call.server == 0);
         CHECK(site.await(call).why.code == errc::outcome_unknown);
+        if (cluster != 1) continue;
+        user.network.links.begin()->second.close({errc::io});
+        auto& later = site.begin(user, false, seconds(1));
+        answer({1, 1, 1, {1}, minutes(1)});
+        CHECK(site.await(later).why.code == errc::foreign);
     }
 }
 

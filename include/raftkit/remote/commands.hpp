@@ -80,11 +80,11 @@ public:
 // Runs a dispatcher on real sockets, as the service of a service_thread.
 class command_port {
 public:
-    command_port(service_id service, const remote::command_options& options)
+    command_port(service_id offered, const remote::command_options& options)
         : sockets_({.connections_max = options.connections_max,
                     .input_bytes_max = u64{options.request_bytes_max} + (1U << 20),
                     .buffered_bytes_max = options.buffered_bytes_max}),
-          dispatcher_(sockets_, service, options) {}
+          dispatcher_(sockets_, offered, options) {}
 
     /// Returns the bound address.
     result<std::string> open(const remote::command_options& options) {

@@ -145,6 +145,8 @@ private:
         instant obstacle_at{};
 
         u64 cluster = 0, history = 0;
+        // The original of a restored cluster may still run, and the route must not return to it.
+        std::vector<u64> former_histories;
         instant until{}, until_at{};  // `until` is 0 if the group takes no request ids.
         duration window{};
     };
@@ -200,19 +202,22 @@ private:
         if (outcome_of(why.code) != outcome::not_done) return;
         if (rank(why) < rank(path.obstacle) && now_ < path.obstacle_at + seconds(3)) return;
         if (why.code == errc::not_leader && why.detail != 0)
-            why.where = remote_errors.leader_unreachable;
+            why = {errc::not_leader, 0, remote_errors.leader_unreachable, why.detail};
         path.obstacle = why;
         path.obstacle_at = now_;
     }
     // An answer counts even if the search has moved on, or else a distant leader is never found.
     void on_located(route& path, const known_server& server, const located& leader) {
         if (path.has_leader || leader.cluster == 0) return;
-        if (path.cluster != 0 && leader.cluster != path.cluster)
+        if ((path.cluster != 0 && leader.cluster != path.cluster) ||
+            std::ranges::count(path.former_histories, leader.history) != 0)
             return retarget(path,
                             about({errc::foreign, 0, remote_errors.other_cluster}, server.address));
         path.cluster = leader.cluster;
         // A cluster that was restored has forgotten requests, and its log has another time.
-        if (leader.history != 0 && std::exchange(path.history, leader.history) != leader.history) {
+        if (leader.history != 0 && leader.history != path.history) {
+            if (path.history != 0) path.former_histories.push_back(path.history);
+            path.history = leader.history;
             for_each_call(path, [&](u64 tag, const client_call& call) {
                 if (call.number != 0) fail(path, tag, {errc::foreign, 0, remote_errors.restored});
             });

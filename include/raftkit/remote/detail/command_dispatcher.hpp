@@ -22,9 +22,9 @@ namespace detail::command_protocol {
 template <class Network>
 class dispatcher {
 public:
-    dispatcher(Network& network, service_id service, remote::command_options options)
-        : network_(network), service_(service), options_(std::move(options)) {
-        port_->key = std::string(service.name) + (options_.tls ? "+tls" : "+plain");
+    dispatcher(Network& network, service_id offered, remote::command_options options)
+        : network_(network), service_(offered), options_(std::move(options)) {
+        port_->key = std::string(offered.name) + (options_.tls ? "+tls" : "+plain");
         port_->address = options_.advertise;
     }
     ~dispatcher() {
