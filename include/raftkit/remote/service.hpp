@@ -58,7 +58,7 @@ constexpr service_id service_id_of() noexcept {
 
 template <class Service, class Request>
 concept validates =
-    requires(Service& service, const Request& request) { service.is_valid(request); };
+    requires(Service& offered, const Request& request) { offered.is_valid(request); };
 template <class Service, class Request>
 error validate_request([[maybe_unused]] const Request& request) {
     if constexpr (validates<Service, Request>) {

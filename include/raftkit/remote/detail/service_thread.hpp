@@ -20,8 +20,8 @@ namespace detail {
 template <class Service>
 class service_thread {
 public:
-    static result<service_thread> start(std::unique_ptr<Service> service) {
-        service_thread started(new state{std::move(service)});
+    static result<service_thread> start(std::unique_ptr<Service> runnable) {
+        service_thread started(new state{std::move(runnable)});
         if (const error why = started.state_->worker.start(&run, started.state_).why()) return why;
         return started;
     }
