@@ -163,6 +163,10 @@ else()
     if(NOT OPENSSL_FOUND)
         list(FILTER files EXCLUDE REGEX "/remote/tls_[^/]*$")
     endif()
+    # The simulation builds its nodes from test components, which needs header-only mode.
+    set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_calls_test.cpp")
+    list(REMOVE_ITEM files "${header_only}")
+    raftkit_test_program(remote_simulated remote "${header_only}")
     raftkit_test_program(remote "remote;threads" ${files})
     target_link_libraries(raftkit_remote_tests PRIVATE
         raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:serving_beast> $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)

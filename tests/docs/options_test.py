@@ -78,7 +78,8 @@ TABLES = {
 # Structs that are named like options, but are internal or have a page of their own.
 NOT_LISTED = {"open_options", "simulation_options", "begin_options", "take_limits", "log_bounds", "link_limits",
               "shared_block_limits", "host_options", "group_options", "scheduler_options", "shared_log_options",
-              "router_options"}
+              "router_options", "admin_options", "status_options", "command_options", "client_options",
+              "connection_limits"}
 # Public members that are nested structs with their own rows, or the working state of a policy.
 NOT_OPTIONS = {"identity", "member_care::options", "Part", "instant", "index_t", "pace", "log_pulse",
                "raftkit::detail::save_turn", "hosting::group_resources*"}
