@@ -47,6 +47,10 @@ result<group_host> open_host(detail::host_options_with<Components> chosen) {
         std::make_shared<drive::shared_loop>(options, std::move(log), std::move(router)));
 }
 
+namespace detail {
+using raftkit::open_host;  // replica_set finds the overload above by argument-dependent lookup.
+}  // namespace detail
+
 /// Calls open_host(options.with(log)).
 template <storage Storage>
 result<group_host> open_host(const host_options& options, Storage log) {
