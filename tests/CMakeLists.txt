@@ -170,6 +170,8 @@ else()
     raftkit_test_program(remote "remote;threads" ${files})
     target_link_libraries(raftkit_remote_tests PRIVATE
         raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:serving_beast> $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
+    target_sources(raftkit_remote_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples/raftctl/placement.cpp")
+    target_include_directories(raftkit_remote_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
     if(TARGET raftctl AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
         add_dependencies(raftkit_remote_tests raftctl)
         target_compile_definitions(raftkit_remote_tests PRIVATE RAFTKIT_RAFTCTL="$<TARGET_FILE:raftctl>")

@@ -69,6 +69,8 @@ void parse_arguments(const std::vector<std::string>& words, arguments& parsed) {
             parsed.durable_machine = true;
         } else if (word == "--voter") {
             parsed.voter = true;
+        } else if (word == "--shrink") {
+            parsed.shrink = true;
         } else if (word == "--stale") {
             parsed.stale = true;
         } else if (const std::size_t equals = word.find('='); equals != word.npos) {

@@ -90,11 +90,6 @@ bool may_succeed_later(const failure& why) {
 
 }  // namespace
 
-const member_view* group_view::find(u64 id) const {
-    const auto found = std::ranges::find(members, id, &member_view::id);
-    return found != members.end() ? &*found : nullptr;
-}
-
 std::map<u64, group_view> best_views(const std::vector<node_view>& nodes) {
     // A replica that was cut off or belongs to an older history can have the highest term.
     const auto rank = [](const group_view& view) {

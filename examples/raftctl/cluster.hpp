@@ -1,6 +1,7 @@
 #pragma once
 // The nodes or hosts that the command line names: their status, and the way to a group's leader.
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,7 +35,10 @@ struct group_view {
     std::vector<member_view> members;
     std::vector<u64> pending_voters;  ///< The ids in configuration::away.
 
-    const member_view* find(u64 id) const;
+    const member_view* find(u64 id) const {
+        const auto found = std::ranges::find(members, id, &member_view::id);
+        return found != members.end() ? &*found : nullptr;
+    }
     bool is_open() const { return readiness != "closed"; }
 };
 
@@ -44,7 +48,7 @@ struct node_view {
     u64 id = 0;
     bool is_host = false;
     bool stores_every_group = false;  ///< The application needs every group on every host.
-    std::string address;              ///< The address on which a host listens for its peers.
+    std::string address;              ///< The peer address in a host's own options, if any.
     std::map<u64, group_view> groups;
 };
 

@@ -37,6 +37,10 @@ constexpr command_row commands[] = {
      "replace OLD NEW HOST:PORT  add the node NEW, and swap it for OLD once it has caught up"},
     {"transfer", 0, 1, run_transfer,
      "transfer [ID]              transfer leadership, and wait until the target leads"},
+    {"add-host", 2, 2, run_add_host,
+     "add-host ID HOST:PORT      give the host with that peer address its share of the replicas"},
+    {"drain", 1, 1, run_drain,
+     "drain ID                   move all replicas of a running or dead host to the other hosts"},
     {"snapshot", 0, 0, run_snapshot,
      "snapshot                   save a snapshot on each endpoint"},
     {"backup", 1, 1, run_backup,
@@ -64,6 +68,7 @@ Options:
   --yes                      let recover-group, restore-group or rejoin-group carry out its plan
   --durable-machine          let recover-group rely on the state machine's own files
   --voter                    make add wait for the new node, and promote it
+  --shrink                   let drain remove a voter that no other host can replace
   --stale                    let backup work without a quorum; recent writes may be missing
   --cert FILE                an administrator's certificate (default: $RAFTCTL_CERT)
   --key FILE                 the certificate's private key (default: $RAFTCTL_KEY)
@@ -90,6 +95,7 @@ exit_status run_command(const arguments& args) {
     require(!(args.yes || args.durable_machine) || args.command.ends_with("-group"),
             "--yes and --durable-machine apply only to the recovery of a group");
     require(!args.voter || row->run == run_add, "--voter applies only to add");
+    require(!args.shrink || row->run == run_drain, "--shrink applies only to drain");
     require(!args.stale || row->run == run_backup, "--stale applies only to backup");
     const std::string usage = row->usage;
     require(args.words.size() >= row->words_min && args.words.size() <= row->words_max,

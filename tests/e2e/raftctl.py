@@ -216,6 +216,28 @@ def test_groups():
         assert restored.ask("DBSIZE") == 2 * GROUPS
 
 
+def test_hosts():
+    """add-host makes a node a voter of every group, and drain removes a dead or a running node from all of them"""
+    with Sharded() as cluster:
+        def members():
+            return [roles(cluster.alive(), "--group", group) for group in KEY]
+
+        for key in KEY.values():
+            cluster.put(key, key)
+        fourth, nodes = join_node(cluster), cluster.nodes
+        mistyped = raftctl(nodes, "add-host", 4, "127.0.0.1:%d" % free_port(), status=FAILED)
+        assert address(fourth) in mistyped["error"]
+        raftctl(nodes, "add-host", 4, address(fourth))
+        nodes[0].kill()
+        raftctl(nodes, "drain", 1)
+        wait_until(lambda: members() == [dict.fromkeys((2, 3, 4), "voter")] * GROUPS, "the new membership")
+        assert len(raftctl(nodes, "drain", 2, "--timeout", 1, status=FAILED)["left_behind"]) == GROUPS
+        raftctl(nodes, "drain", 2, "--shrink")
+        nodes[1].kill()
+        wait_until(lambda: members() == [dict.fromkeys((3, 4), "voter")] * GROUPS, "the smaller membership")
+        assert [cluster.ask("GET", key).decode() for key in KEY.values()] == list(KEY.values())
+
+
 def test_sqlited():
     """sqlited gains a member, transfers leadership, and restores a backup"""
     if "SQLITED" not in os.environ:

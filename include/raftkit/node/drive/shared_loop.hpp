@@ -132,6 +132,8 @@ public:
     hosting::hosted_node* find(u64 group) const noexcept;
     /// Returns the data directory, independently of the working directory. Thread-safe.
     std::string directory() const;
+    /// Returns this host's entry in host_options::addresses, or an empty string. Thread-safe.
+    std::string own_address() const;
     /// Advances `group` to the next higher id of an open group, and returns that group's status, or
     /// nothing if there is no such group. Thread-safe.
     std::optional<node_status> next_status(u64& group) const;

@@ -64,7 +64,8 @@ public:
         if (now.role == role_kind::leader) term_led_ = now.term;
         const bool removed_itself =
             absent && term_led_ && now.last_term == term_led_ && members->index <= now.commit;
-        return removed_itself || (absent && clock - absent_since_ > election_timeout * 2);
+        return now.removed || removed_itself ||
+               (absent && clock - absent_since_ > election_timeout * 2);
     }
     /// Returns the time since the current leader became known, or since the last one was lost.
     duration since_leader_changed() const { return monotonic_now() - leader_since_; }

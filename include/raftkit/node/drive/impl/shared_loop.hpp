@@ -374,6 +374,12 @@ RAFTKIT_INLINE const std::string& shared_loop::listening_at() const noexcept {
 RAFTKIT_INLINE hosting::hosted_node* shared_loop::find(u64 group) const noexcept {
     return impl_->scheduler_.find(group);
 }
+RAFTKIT_INLINE std::string shared_loop::own_address() const {
+    for (const auto& [id, address] : impl_->scheduler_.options().addresses) {
+        if (id == node_defaults().who.self) return address;
+    }
+    return {};
+}
 RAFTKIT_INLINE std::string shared_loop::directory() const {
     return impl_->snapshot_root_.substr(0, impl_->snapshot_root_.rfind('/'));
 }

@@ -57,7 +57,7 @@ struct host_admin_target {
 
     static std::string describe(const Loop& host, u64 group, bool every_group) {
         admin_record head("host");
-        head.set("id", host.node_defaults().who.self.value).set("address", host.listening_at());
+        head.set("id", host.node_defaults().who.self.value).set("address", host.own_address());
         std::string body = head.set("every_group", u64{every_group}).encode();
         for (const auto& each : host.groups()) {
             if (group != 0 && group != each.group) continue;
