@@ -60,7 +60,9 @@ endif()
 
 # A key-value store that is sharded over many Raft groups.
 add_executable(shards shards/main.cpp)
-target_link_libraries(shards PRIVATE raftkit::compiled_groups)
+target_link_libraries(shards PRIVATE raftkit::compiled_groups examples_tls)
+add_executable(shards_client shards/client.cpp)
+target_link_libraries(shards_client PRIVATE raftkit::raftkit examples_tls)
 
 # What servers have in common.
 include(serving/options.cmake)
@@ -160,6 +162,10 @@ if(RAFTKIT_BUILD_TESTS)
     add_test(NAME example_locks_simulation COMMAND locks_simulation)
     add_test(NAME example_shards
         COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/shards_test.py" $<TARGET_FILE:shards>)
+    add_test(NAME example_shards_hosts
+        COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/examples/shards_hosts_test.py"
+            $<TARGET_FILE:shards> $<TARGET_FILE:shards_client> $<TARGET_FILE:raftctl>)
+    set_tests_properties(example_shards_hosts PROPERTIES LABELS "examples;extended")
     foreach(service IN ITEMS locks queue)
         if(TARGET ${service})
             add_test(NAME example_${service}_client
