@@ -65,6 +65,8 @@ void parse_arguments(const std::vector<std::string>& words, arguments& parsed) {
             parsed.help = true;
         } else if (word == "--yes") {
             parsed.yes = true;
+        } else if (word == "--unchecked") {
+            parsed.unchecked = true;
         } else if (word == "--durable-machine") {
             parsed.durable_machine = true;
         } else if (word == "--voter") {

@@ -26,7 +26,7 @@ struct arguments {
     std::vector<std::string> words;  ///< The arguments after the command.
     std::vector<std::string> endpoints;
     std::string cert_file, key_file, ca_file;
-    bool yes = false, durable_machine = false;
+    bool yes = false, unchecked = false, durable_machine = false;
     u64 group = 0;  ///< 0 without --group.
     duration timeout = raftkit::seconds(60);
     bool help = false, json = false, voter = false, stale = false, shrink = false;

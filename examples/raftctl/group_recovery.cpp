@@ -64,6 +64,16 @@ bool is_quorum(const configuration& members, const std::set<u64>& ids) {
     return is_majority(&member::role) && (!members.joint || is_majority(&member::old_role));
 }
 
+configuration members_of(const raftkit::recovered_log& log) {
+    return inspect::newest_configuration(raftkit::gather(log, {}, {}));
+}
+
+std::string list_ids(const std::set<u64>& ids) {
+    std::string text;
+    for (const u64 id : ids) text += (text.empty() ? "" : ", ") + std::to_string(id);
+    return text;
+}
+
 // The replica that a command replaces, and what the endpoints know about its group.
 struct stopped_replica {
     explicit stopped_replica(const arguments& given);
@@ -71,7 +81,8 @@ struct stopped_replica {
         throw failure{exit_status::failed,
                       "nothing was done, because group " + std::to_string(args.group) + " " + why};
     }
-    void require_lost_quorum(const configuration& members) const;
+    void require_lost_quorum(const configuration& last_known) const;
+    std::set<u64> probe_other_hosts(std::vector<configuration> known) const;
     raftkit::identity successor() const;
     exit_status finish(u64 cluster, const std::string& text,
                        const std::string* kept = nullptr) const;
@@ -83,7 +94,7 @@ struct stopped_replica {
     std::optional<raftkit::recovered_log> log;
     std::optional<inspect::group_data> data;  // Empty if the replica has no usable state.
     std::set<u64> surveyed;                   // The hosts whose endpoints have answered.
-    std::map<u64, group_view> others;         // Their running replicas that hold data, by host.
+    std::map<u64, group_view> others;         // Their replicas that may hold data, by host.
 };
 
 stopped_replica::stopped_replica(const arguments& given) : args(given) {
@@ -107,7 +118,11 @@ stopped_replica::stopped_replica(const arguments& given) : args(given) {
             if (node.unreachable || !node.is_host) continue;
             surveyed.insert(node.id);
             const auto found = node.groups.find(args.group);
-            if (found != node.groups.end() && found->second.is_open() && found->second.history != 0)
+            if (found == node.groups.end()) continue;
+            // A closed replica may be about to open, or may be unable to.
+            const bool is_opening =
+                !found->second.is_open() || found->second.readiness == "starting";
+            if (is_opening ? !args.unchecked : found->second.history != 0)
                 others[node.id] = found->second;
         }
     } catch (const failure& why) {
@@ -116,8 +131,25 @@ stopped_replica::stopped_replica(const arguments& given) : args(given) {
     }
 }
 
-// A member without an endpoint counts if its peer port is open, so that omitting endpoints is safe.
-void stopped_replica::require_lost_quorum(const configuration& members) const {
+// Returns the hosts of `known` and of any stored group that have no endpoint but an open peer port.
+std::set<u64> stopped_replica::probe_other_hosts(std::vector<configuration> known) const {
+    for (const raftkit::hosting::stored_group& each : host.log->groups())
+        known.push_back(members_of(*host.log->log_of(each.self.group)));
+    std::set<std::string> dialled;
+    std::set<u64> running;
+    for (const configuration& members : known) {
+        for (const member& each : members.members) {
+            if (each.id != self && !surveyed.contains(each.id.value) &&
+                dialled.insert(each.address).second && accepts_connections(each.address))
+                running.insert(each.id.value);
+        }
+    }
+    return running;
+}
+
+// `last_known` may be outdated, so any running host may belong to the group by now.
+void stopped_replica::require_lost_quorum(const configuration& last_known) const {
+    std::vector known{last_known};
     std::set<u64> answering;
     for (const auto& [id, view] : others) {
         // This also prevents a second recovery from another survivor.
@@ -126,19 +158,24 @@ void stopped_replica::require_lost_quorum(const configuration& members) const {
                    hexadecimal(view.cluster) +
                    ". If the group was recovered there, use rejoin-group");
         answering.insert(id);
+        configuration& voters = known.emplace_back();
+        for (const member_view& each : view.members) {
+            if (each.voter) voters.members.push_back({.id = {each.id}, .address = each.address});
+        }
     }
-    for (const member& each : members.members) {
-        if (each.id != self && !surveyed.contains(each.id.value) &&
-            accepts_connections(each.address))
-            answering.insert(each.id.value);
+    const std::set<u64> running = probe_other_hosts(known);
+    answering.insert(running.begin(), running.end());
+    if (data && !data->log.fence && !is_quorum(last_known, {self.value}))
+        answering.insert(self.value);
+    for (const configuration& members : known) {
+        if (is_quorum(members, answering))
+            refuse("still has a quorum on the hosts " + list_ids(answering) +
+                   ". Start this host again. If one of the others has lost its replica, add it to "
+                   "--endpoints. If it cannot open its replica, also add --unchecked");
     }
-    if (data && !data->log.fence && !is_quorum(members, {self.value})) answering.insert(self.value);
-    if (!is_quorum(members, answering)) return;
-    std::string ids;
-    for (const u64 id : answering) ids += (ids.empty() ? "" : ", ") + std::to_string(id);
-    refuse("still has a quorum on the hosts " + ids +
-           ". Start this host again. If one of the others has lost its replica, add it to "
-           "--endpoints or stop it");
+    if (!running.empty() && !args.unchecked)
+        refuse("may have moved to the running hosts " + list_ids(running) +
+               ". Add them to --endpoints, or run raftctl status on each and then add --unchecked");
 }
 
 // The upper half of a cluster id comes from the deployment's name.
@@ -193,9 +230,13 @@ exit_status run_recover_group(const arguments& args) {
     if (is_quorum(data.members, {replica.self.value}) && !data.log.fence)
         return replica.finish(data.log.self.cluster, "That host is already its only voter");
     for (const auto& [id, view] : replica.others) {
-        if (view.cluster == data.log.self.cluster && view.commit > data.last().index.value)
-            replica.refuse("has newer committed entries on host " + std::to_string(id) +
-                           ". Recover it there. If it has no usable state, omit its endpoint");
+        // A status lacks the term of the last entry, which is at most the current term.
+        if (view.cluster == data.log.self.cluster &&
+            std::pair(view.term, view.last) >
+                std::pair(data.last().term.value, data.last().index.value))
+            replica.refuse("may have newer entries on host " + std::to_string(id) +
+                           ". Stop that host too, and compare the plans that recover-group prints "
+                           "without --yes");
     }
     return replica.replace({replica.successor(), data},
                            "the recovered group keeps this log, which ends at " +
@@ -220,10 +261,7 @@ exit_status run_restore_group(const arguments& args) {
     next.data->replaces_log = true;
 
     const bool knows_members = replica.log && replica.log->last.index;
-    if (replica.log)
-        replica.require_lost_quorum(
-            inspect::newest_configuration(raftkit::gather(*replica.log, {}, {})));
-    if (!knows_members) replica.require_lost_quorum(backup.meta.members);
+    replica.require_lost_quorum(knows_members ? members_of(*replica.log) : backup.meta.members);
     const std::string plan = "the group returns to the backup of " +
                              inspect::time_of(backup.created_at_unix_ms) + ", at " +
                              position_of(backup.meta.id.at) + ". Later writes are lost";
@@ -242,12 +280,14 @@ exit_status run_rejoin_group(const arguments& args) {
         replica.refuse("is not stored in " + args.words[0] +
                        ". Start the host, and add it to the group");
     if (replica.log->self.cluster == id) return replica.finish(id, "It has already rejoined");
+    if (!args.unchecked && replica.data && is_quorum(replica.data->members, {replica.self.value}))
+        replica.refuse("has this host as its only voter. To abandon its history, add --unchecked");
     const auto has_id = [id](const auto& each) { return each.second.cluster == id; };
     if (!raftkit::same_cluster_name(id, replica.log->self.cluster) ||
-        (!replica.others.empty() && std::ranges::none_of(replica.others, has_id)))
-        replica.refuse(
-            "has the cluster id " + word +
-            " on no endpoint. Check --group and the id, and add the recovered host to --endpoints");
+        (!args.unchecked && std::ranges::none_of(replica.others, has_id)))
+        replica.refuse("has the cluster id " + word +
+                       " on no endpoint. Check --group and the id. Add the recovered host to "
+                       "--endpoints, or else add --unchecked");
     return replica.replace(
         {{id, args.group, replica.self, raftkit::incarnation_from(raftkit::os_random())}},
         "an empty replica replaces this one, whose log ends at " + position_of(replica.log->last));

@@ -66,6 +66,7 @@ Options:
   --timeout SECONDS          time limit for each step of a command (default: 60)
   --json                     print the result or the error as one JSON object
   --yes                      let recover-group, restore-group or rejoin-group carry out its plan
+  --unchecked                recover or rejoin a group although the endpoints cannot show it is safe
   --durable-machine          let recover-group rely on the state machine's own files
   --voter                    make add wait for the new node, and promote it
   --shrink                   let drain remove a voter that no other host can replace
@@ -92,8 +93,9 @@ exit_status run_command(const arguments& args) {
     require(!args.command.empty(), "the command is missing");
     require(args.command != "inspect", "inspect must be the first argument");
     require(row != std::end(commands), "unknown command '" + args.command + "'");
-    require(!(args.yes || args.durable_machine) || args.command.ends_with("-group"),
-            "--yes and --durable-machine apply only to the recovery of a group");
+    require(
+        !(args.yes || args.unchecked || args.durable_machine) || args.command.ends_with("-group"),
+        "--yes, --unchecked and --durable-machine apply only to the recovery of a group");
     require(!args.voter || row->run == run_add, "--voter applies only to add");
     require(!args.shrink || row->run == run_drain, "--shrink applies only to drain");
     require(!args.stale || row->run == run_backup, "--stale applies only to backup");

@@ -7,7 +7,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from sharding import KEY, Sharded
+from sharding import KEY, Sharded, groups_of
 from support import DEADLINE, FAULTS, NotRun, run, tests_of, wait_until
 
 LOST = 2  # The group that is recovered.
@@ -76,7 +76,7 @@ class Hosts(Sharded):
     def grow(self, cluster_id, value):
         for node in self.nodes:
             if node.dead():
-                assert change("rejoin-group", node.data, cluster_id, "--yes")["changed"]
+                assert change("rejoin-group", node.data, cluster_id, "--yes", at=self.alive())["changed"]
                 assert not change("rejoin-group", node.data, cluster_id, "--yes")["changed"]
                 node.start()
                 change("add", node.id, "127.0.0.1:%d" % node.peer, "--voter", at=self.alive())
@@ -94,7 +94,7 @@ def test_refusals():
         one.kill()
         hosts.put(KEY[LOST], "newer")
         check_refused("quorum on the hosts 1, 2, 3", "recover-group", one, "--yes")
-        check_refused("quorum on the hosts 1, 2, 3", "restore-group", one, hosts.backup, "--yes")
+        check_refused("quorum on the hosts 1, 2, 3", "restore-group", one, hosts.backup, "--yes", "--unchecked")
         check_refused("nothing was done", "recover-group", one, "--yes", at=[two, three])
         wrong_id = "%x" % (int(stored_groups(one)[LOST][0], 16) ^ 1)
         check_refused("on no endpoint", "rejoin-group", one, wrong_id, "--yes", at=[two])
@@ -119,6 +119,23 @@ def test_refusals():
         wait_for_value(two, b"saved")
 
 
+def test_second_survivor():
+    """a running host must be an endpoint, and must not have a newer log"""
+    with Sharded(4) as hosts:
+        one, two, three, four = hosts.nodes
+        hosts.put(KEY[LOST], "older")
+        wait_for_value(one, b"older")
+        one.stop()
+        hosts.put(KEY[LOST], "newer")
+        for node in three, four, two:
+            node.kill()
+        two.start()
+        wait_until(lambda: int(groups_of(two)[LOST]["term"]), "the replica to start")
+        check_refused("may have moved to the running hosts 2.", "recover-group", one, "--yes")
+        check_refused("add --yes", "recover-group", one, "--unchecked")
+        check_refused("may have newer entries on host 2", "recover-group", one, "--yes", at=[two])
+
+
 def test_recover_then_restore():
     """a returning quorum stops and keeps its data, and the group grows onto its old hosts after each recovery"""
     with Hosts() as hosts:
@@ -129,6 +146,8 @@ def test_recover_then_restore():
         assert [group for group, line in stored_groups(one).items() if line != before[group]] == [LOST]
         again = change("recover-group", one.data, "--yes")
         assert again["cluster"] == cluster_id and not again["changed"]
+        check_refused("only voter", "rejoin-group", one, before[LOST][0], "--yes")
+        check_refused("on no endpoint", "rejoin-group", two, cluster_id, "--yes")
 
         two.start()
         three.start()

@@ -207,7 +207,7 @@ class Crashes(unittest.TestCase):
                 self.jobs.pop()
             self.check_retries()
             self.push()
-            replace("rejoin-group", two, cluster)
+            replace("rejoin-group", two, cluster, "--unchecked")
             one.request(f"add {two.address}")
             two.wait_for(self.jobs)
 

@@ -65,7 +65,7 @@ def test_old_quorum_of_0_3():
         one.start().wait_for_log("rejoin-group")
         wait_for_value(two, b"old history")
         two.kill()
-        change("rejoin-group", two.data, cluster_id, "--yes")
+        change("rejoin-group", two.data, cluster_id, "--yes", at=[one])
         two.start()
         change("add", 2, "127.0.0.1:%d" % two.peer, at=[one])
         for node in one, two:
