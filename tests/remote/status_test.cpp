@@ -116,7 +116,7 @@ TEST_CASE_FIXTURE(sole_node, "a node with default options serves its metrics, re
     expect(server, "/metrics", "raftkit_phase{group=\"1\",node=\"1\"} 3\n");
     expect(server, "/metrics", "\nraftkit_snapshot_last_success_timestamp_seconds{");
     expect(server, "/metrics", "\nraftkit_disk_free_bytes{");
-    expect(server, "/overview.json", R"("address":")" + cluster.address(1));
+    expect(server, "/overview.json", R"("address":")" + cluster.address(1) + "\"}");
     expect(server, "/overview", cluster.directory(1));
     expect(server, "/", "&#60;jobs&#62; node 1</title>");
 }

@@ -101,8 +101,8 @@ private:
         read_request(client);
     }
 
-    // A connection that waits for its response watches for `poll_out`, which keeps the event loop from
-    // sleeping.
+    // A connection that waits for its response watches for `poll_out`, which keeps the event loop
+    // from sleeping.
     void read_request(connection& client) {
         event next = client.input.next();
         if (next == event::end) next = client.input.next();

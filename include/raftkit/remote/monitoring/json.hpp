@@ -62,7 +62,8 @@ inline void write_members(json_writer& out, const overview& view) {
             out.add("groups", json_number(view.groups_with_member(each.id)));
             out.add("groups_led", json_number(view.groups_led_by(each.id)));
         }
-        out.add_string("address", each.address).add_string("client_address", each.client_address);
+        out.add_string("address", each.address);
+        if (view.has_client_addresses) out.add_string("client_address", each.client_address);
         out.close();
     }
     out.close(']');
