@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 
+#include <raftkit/transport/wire/notes.hpp>
+
 using namespace remote_support;
 
 namespace {
@@ -195,6 +197,12 @@ TEST_CASE("bad options of a command server or a client are rejected") {
     rejects(remote::connect<ledger_service>({"first", "second"}), "first");
     rejects(remote::connect<ledger_service>(testing_support::reserve_address(), {.calls_max = 0}),
             "out of range");
+}
+
+TEST_CASE("a peer port does not take a client for a node with a newer version") {
+    std::string greeting;
+    append(greeting, raftkit::detail::command_protocol::hello{});
+    CHECK_FALSE(raftkit::detail::is_newer_version_hello(as_bytes(greeting).data()));
 }
 
 TEST_CASE("setting one field of an announcement keeps the others") {

@@ -25,44 +25,45 @@ inline constexpr u32 timeout_ms_max = 3'600'000;
 using address_map = std::map<u64, std::string>;
 
 struct hello {
-    static constexpr u8 kind = 1;
+    // A peer port would take the kind 1 for the greeting of a node with a newer version.
+    static constexpr u8 kind = 0;
     u64 session_low = 0, session_high = 0;
     u32 service_version = 0;
     bytes_view name{};
     void fields(auto list) { list(session_low, session_high, service_version, name); }
 };
 struct welcome {
-    static constexpr u8 kind = 2;
+    static constexpr u8 kind = 1;
     u32 service_version = 0, request_bytes_max = 0;
     errc code{};
     bytes_view name{};
     void fields(auto list) { list(service_version, request_bytes_max, code, name); }
 };
 struct directory {
-    static constexpr u8 kind = 3;
+    static constexpr u8 kind = 2;
     node_id self{};
     bytes_view addresses{};
     void fields(auto list) { list(self, addresses); }
 };
 struct heartbeat {
-    static constexpr u8 kind = 4;
+    static constexpr u8 kind = 3;
     static void fields(auto) {}
 };
 struct locate {
-    static constexpr u8 kind = 5;
+    static constexpr u8 kind = 4;
     u64 group = 0;
     node_id unreachable{};
     void fields(auto list) { list(group, unreachable); }
 };
 struct located {
-    static constexpr u8 kind = 6;
+    static constexpr u8 kind = 5;
     u64 group = 0, cluster = 0, history = 0;
     instant until{};
     duration window{};
     void fields(auto list) { list(group, cluster, history, until.ns, window.ns); }
 };
 struct request {
-    static constexpr u8 kind = 7;
+    static constexpr u8 kind = 6;
     u64 group = 0, tag = 0, number = 0, answered = 0;
     instant until{};
     u32 timeout_ms = 0;
@@ -73,7 +74,7 @@ struct request {
     }
 };
 struct reply {
-    static constexpr u8 kind = 8;
+    static constexpr u8 kind = 7;
     u64 group = 0, tag = 0;
     u64 value = 0;  // After a success, the `until` for new requests. Otherwise error::detail.
     errc code{};

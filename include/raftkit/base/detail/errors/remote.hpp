@@ -28,7 +28,7 @@ inline constexpr struct remote_error_group : error_group {
     message tls_failed{"remote: TLS", "TLS failed[ with @]"};
     message disconnected{"remote: disconnected",
         "the connection [to @ ]failed or was closed",
-        "Check that the server is running, and that both sides or neither use TLS"};
+        "Check the port, that the server is running, and that both sides or neither use TLS"};
     message silent{"remote: silent",
         "[@|the peer] did not respond in time", "Check the network and the load on that host"};
     message over_limit{"remote: over a limit",
