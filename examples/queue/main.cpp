@@ -40,8 +40,10 @@ int main(int argc, char** argv) {
     const auto commands =
         or_exit(remote::serve_commands<jobs::api>(node, {.listen = listen, .tls = tls.remote}));
     const auto status = or_exit(remote::serve_status(node, status_address));
-    const auto admin = or_exit(remote::serve_admin(
-        node, {.listen = admin_address, .tls = tls.remote, .administrators = {"admin"}}));
+    const auto admin = remote::serve_admin(
+        node, {.listen = admin_address, .tls = tls.remote, .administrators = {"admin"}});
+    if (!admin) std::cerr << to_string(admin.error()) << '\n';
+    if (!admin && !admin_address.empty()) return 1;
 
     for (std::string line; std::getline(std::cin, line);)
         std::cout << jobs::execute_line(node, line) << std::endl;

@@ -122,7 +122,7 @@ void run_load(u64 seed, const std::string& addresses) {
     constexpr duration long_timeout = seconds(120);
     // The checker may have to try every order of one key's commands.
     constexpr u64 calls_per_key = 5;
-    // The last client only reads, so that blocked commands never delay all queries.
+    // The last client only reads and never times out, so it stays at a leader that serves stale data.
     std::array<recording_client, 3> clients{{{0, addresses}, {1, addresses}, {2, addresses}}};
     prng random(seed);
     u64 calls = 2 * calls_per_key;  // Queries also read the two previous keys.
@@ -131,8 +131,10 @@ void run_load(u64 seed, const std::string& addresses) {
             if (each.in_flight() >= 6) continue;
             // A short timeout can expire at any stage of a call.
             const duration short_timeout = microseconds(i64{100} << random.between(0, 10));
-            const duration timeout = random.between(0, 3) == 0 ? short_timeout : long_timeout;
-            if (&each == &clients.back() || random.between(0, 3) == 0) {
+            const bool only_reads = &each == &clients.back();
+            const duration timeout =
+                !only_reads && random.between(0, 3) == 0 ? short_timeout : long_timeout;
+            if (only_reads || random.between(0, 3) == 0) {
                 each.get(calls++ / calls_per_key - random.between(0, 2), timeout);
             } else {
                 each.append(calls++ / calls_per_key, timeout);

@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -114,6 +115,14 @@ def check_tls(shell: Shell) -> None:
     shell.call(client, QUERY, AFTER)
     assert shell.translate("127.0.0.1:7002") in shell.run(members)
     assert "administrator" in shell.run(members.replace("/admin.", "/client."), 3)
+    shell.run(issue)
+    renewed = Path(shell.folder, "certs/node-1.pem").read_text()
+    for _ in poll("the server to load its renewed certificate"):
+        # The server closes a connection whose handshake a stalled host has delayed.
+        with contextlib.suppress(ssl.SSLEOFError, ConnectionError):
+            if ssl.get_server_certificate(("127.0.0.1", int(shell.ports["8001"]))) == renewed:
+                break
+        time.sleep(0.5)
 
 
 def main() -> None:
