@@ -52,7 +52,9 @@ inline void cluster::meet_unrelated_cluster() {
             request_role(id, member_role::none);
             return world_.check.members_now().find(id) == nullptr;
         });
-        if (runs() && !removed) world_.fail(id, "I-23 the operator cannot remove this member");
+        // The restart above may have lost a voter that the quorum needed.
+        if (runs() && !removed && has_healthy_quorum())
+            world_.fail(id, "I-23 the operator cannot remove this member");
     }
     check_clusters_are_separate(running);
     correct_addresses();
