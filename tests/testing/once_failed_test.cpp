@@ -231,3 +231,15 @@ TEST_CASE("a simulated member announces its capabilities after an unrelated node
     CHECK(announces(home.net));
     CHECK_FALSE(announces(home.net));
 }
+
+TEST_CASE("an idle follower removes received snapshots that its log has overtaken") {
+    CHECK(run_or_tell(draw_swarm(19'003'343)).ok);
+}
+
+TEST_CASE("a leader with a slow disk transfers leadership although the only fit voter lags") {
+    CHECK(run_or_tell(draw_swarm(19'004'092)).ok);
+}
+
+TEST_CASE("a leader sends no pending snapshot offer to a peer that has just been downgraded") {
+    CHECK(run_or_tell(draw_swarm(19'006'792)).ok);
+}

@@ -89,6 +89,11 @@ public:
         programs_ = &known;
         touch();
     }
+    /// Returns true if `peer` has announced a version that cannot follow the configuration.
+    bool runs_older_version(node_id peer) const noexcept {
+        const about* program = programs_ != nullptr ? programs_->running_at(peer) : nullptr;
+        return program != nullptr && members().level > 1 && !can_follow(*program, members());
+    }
     /// Starts a ReadIndex read, or a lease read if that is allowed. A `read_ready` completes it.
     result<void> read(request_id id, bool lease_allowed) noexcept;
     /// Begins to transfer leadership to `target`, or to the most up-to-date follower if it is 0.

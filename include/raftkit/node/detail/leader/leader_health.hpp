@@ -165,7 +165,17 @@ private:
         const problem suspected = blocks ? problem::slow_log : problem::slow_apply;
         // A successor that announces nothing may be equally slow. The back-off covers that case.
         const node_id successor = choose_successor(state_.core->status(), suspected);
-        return successor && !denies_fitness(successor) ? suspected : problem::ok;
+        if (!successor) return problem::ok;
+        return !denies_fitness(successor) || (blocks && has_fit_voter()) ? suspected : problem::ok;
+    }
+    // A fit voter may lag only because it waits for this disk. Another leader lets it catch up.
+    bool has_fit_voter() const noexcept {
+        const core::status& now = state_.core->status();
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const core::peer_status& peer = now.peers[i];
+            if (may_campaign(peer, problem::slow_log) && claims_fitness(peer.id)) return true;
+        }
+        return false;
     }
 
     error reason_for(problem found) const noexcept {

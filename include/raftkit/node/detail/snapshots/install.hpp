@@ -78,6 +78,8 @@ public:
     /// Passes the pending offers, chunks and chunk requests to the transport.
     void send_messages() {
         for (outgoing_offer& each : shared_.actions.offers) {
+            // The peer may have been downgraded since the core last checked the transfer.
+            if (parts_.core->runs_older_version(each.mail.peer)) continue;
             // The offer carries the first index of the leader's log. That index is read as late as
             // possible, because compaction keeps raising it.
             std::get<snapshot_offer>(each.mail.body).first = parts_.core->status().first;
@@ -455,6 +457,8 @@ public:
         if (!shared_.install.runs()) quota_slot_.give();
         if (installed) shared_.needs_repair_save = false;
         shared_.saves.install_ended(installed, parts_.now, shared_.actions);
+        // If the log has overtaken the snapshot, no further write may follow to settle it.
+        if (!installed) receiver_.log_reached(parts_.core->status().stable, shared_.actions);
     }
 
     // ---- Rejection and cancellation ----
