@@ -105,13 +105,8 @@ struct log_clock {
 class table {
     using record = raftkit::detail::session_record;
     struct bucket {
-        bucket() = default;
-        bucket(const bucket& other) : records(other.records) {}
-
         u64 generation = 0;
         std::map<std::string, std::shared_ptr<record>, std::less<>> records;
-        // A direct-mapped cache of `records`, which avoids the cache misses of walking the tree.
-        std::array<decltype(records)::pointer, 32> recent{};
     };
     struct root {
         u64 generation = 0;
@@ -199,11 +194,8 @@ private:
     std::size_t runs_max() const noexcept {
         return 2 * std::size_t{bounds_.replies_a_session} + record::runs_prepaid;
     }
-    // Returns the indexes of a session in root::buckets and in bucket::recent.
-    static std::pair<std::size_t, std::size_t> slots_of(std::string_view session) noexcept {
-        constexpr std::size_t buckets = std::tuple_size_v<decltype(root::buckets)>;
-        const u32 hash = crc32c(as_bytes(session));
-        return {hash % buckets, hash / buckets % std::tuple_size_v<decltype(bucket::recent)>};
+    static std::size_t bucket_of(std::string_view session) noexcept {
+        return crc32c(as_bytes(session)) % std::tuple_size_v<decltype(root::buckets)>;
     }
     // Returns the tree node at `link` for modification. Creates it if it is missing, and copies it
     // if a frozen view may share it.
@@ -296,11 +288,8 @@ inline table::frozen table::freeze() noexcept {
 
 inline auto table::find(std::string_view session) const noexcept -> const record* {
     if (last_ != nullptr && last_session_ == session) return last_;
-    const auto [index, slot] = slots_of(session);
-    const bucket* in = root_ != nullptr ? root_->buckets[index].get() : nullptr;
+    const bucket* in = root_ != nullptr ? root_->buckets[bucket_of(session)].get() : nullptr;
     if (in == nullptr) return nullptr;
-    if (const auto* cached = in->recent[slot]; cached != nullptr && cached->first == session)
-        return cached->second.get();
     const auto found = in->records.find(session);
     return found != in->records.end() ? found->second.get() : nullptr;
 }
@@ -310,12 +299,8 @@ inline auto table::find(std::string_view session) const noexcept -> const record
 inline auto table::mutable_record(std::string_view session) -> record& {
     if (last_ != nullptr && last_session_ == session) return *last_;
     last_session_ = session;
-    const auto [index, slot] = slots_of(session);
-    bucket& in = make_writable(make_writable(root_).buckets[index]);
-    auto*& cached = in.recent[slot];
-    if (cached == nullptr || cached->first != session)
-        cached = &*in.records.try_emplace(last_session_).first;
-    std::shared_ptr<record>& link = cached->second;
+    std::shared_ptr<record>& link =
+        make_writable(make_writable(root_).buckets[bucket_of(session)]).records[last_session_];
     if (link == nullptr) bytes_ += record().bytes();
     last_ = &make_writable(link);
     if (changes_) changes_->touch(last_session_, *last_);
@@ -404,10 +389,8 @@ inline void table::drop_expired() {
         const auto& [expires, session] = *expiries_.begin();
         if (expires >= clock_.now) return;
         if (changes_) changes_->erase(session, *find(session));
-        const auto [index, slot] = slots_of(session);
-        bucket& in = make_writable(make_writable(root_).buckets[index]);
-        in.recent[slot] = nullptr;
-        bytes_ -= in.records.extract(session).mapped()->bytes();
+        auto& records = make_writable(make_writable(root_).buckets[bucket_of(session)]).records;
+        bytes_ -= records.extract(session).mapped()->bytes();
         expiries_.erase(expiries_.begin());
     }
 }
