@@ -189,7 +189,10 @@ TEST_CASE("a state that is there wins over begin_with, whose snapshot may be gon
         REQUIRE(node);
     }
     plain.begin_with = kept.begin_with;
+    plain.log = true;
+    const testing_support::stderr_capture log;
     auto again = open<words>(plain);
+    CHECK(log.text().find(kept.begin_with + " is ignored") != std::string::npos);
     REQUIRE(again.why().code == errc::ok);
     CHECK(again->begin_with_ignored());
     CHECK(*again->call("own", seconds(20)) == "own ");

@@ -83,6 +83,12 @@ public:
         if (const initial_watch& watcher = options.watcher; watcher.attach != nullptr)
             watcher.attach(*this, watcher.callback.get());
         if (warning != nullptr && log != nullptr) log->line("%s", warning);
+        if (begin_with_ignored && log != nullptr) {
+            log->line(
+                "the backup %s is ignored, because this node already has a state. To restore it, "
+                "use a new data directory",
+                options.begin_with.c_str());
+        }
         return loop_.start();
     }
 
