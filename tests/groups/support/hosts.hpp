@@ -80,7 +80,8 @@ struct replicas : std::map<u64, replicated<Machine>> {
         this->insert_or_assign(host, must(std::move(opened)));
     }
 
-    /// Calls `call(replica)` on the replica that leads. The call must be idempotent, because it is repeated after an election.
+    /// Calls `call(replica)` on the replica that leads. The call must be idempotent, because it is
+    /// repeated after an election.
     template <class Call>
     void on_leader(Call call) {
         error last;

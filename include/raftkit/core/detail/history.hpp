@@ -48,8 +48,8 @@ u64 derive_history(u64 cluster, const configuration& members, const auto& direct
     return hash >> 18 | final_history_bit;
 }
 
-/// Returns the incarnation that replaces `old` when its group is recovered or restored. Members that
-/// knew `old` can thus tell their group's successor from an unrelated cluster.
+/// Returns the incarnation that replaces `old` when its group is recovered or restored.
+/// Members that knew `old` can thus tell their group's successor from an unrelated cluster.
 constexpr u64 recovered_incarnation(u64 old) noexcept {
     return (hash_with(0, old >> 16) | 1) << 16;
 }
