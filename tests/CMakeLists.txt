@@ -163,13 +163,15 @@ else()
     if(NOT OPENSSL_FOUND)
         list(FILTER files EXCLUDE REGEX "/remote/tls_[^/]*$")
     endif()
-    # The simulation builds its nodes from test components, which needs header-only mode.
-    set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_calls_test.cpp")
-    list(REMOVE_ITEM files "${header_only}")
-    raftkit_test_program(remote_simulated remote "${header_only}")
+    # Nodes with test components and the library serving_beast need header-only mode.
+    set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_calls_test.cpp"
+        "${CMAKE_CURRENT_SOURCE_DIR}/remote/http_test.cpp")
+    list(REMOVE_ITEM files ${header_only})
+    raftkit_test_program(remote_header_only remote ${header_only})
+    target_link_libraries(raftkit_remote_header_only_tests PRIVATE $<TARGET_NAME_IF_EXISTS:serving_beast>)
     raftkit_test_program(remote "remote;threads" ${files})
     target_link_libraries(raftkit_remote_tests PRIVATE
-        raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:serving_beast> $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
+        raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
     target_sources(raftkit_remote_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples/raftctl/placement.cpp")
     target_include_directories(raftkit_remote_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
     if(TARGET raftctl AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
