@@ -506,6 +506,12 @@ class Cluster:
             node.start(override={"--election-ms": NEVER})
         for node in self.nodes:
             wait_until(lambda: node.raft()["history_id"] != "none", "node %d to become a founder" % node.id)
+        if any(node.raft()["term"] for node in self.nodes):
+            # An early leader passes its history even to a node that cannot vote until it hears from the last node.
+            for node in self.nodes:
+                node.kill()
+                shutil.rmtree(node.data)
+            return self.start_at_level_1()
         for node in self.nodes:
             assert node.stop() == 0
         for node in self.nodes[:-1]:
