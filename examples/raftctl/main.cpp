@@ -10,9 +10,9 @@
 #include "commands.hpp"
 #include "output.hpp"
 
-namespace raftctl {
-
 namespace {
+
+using namespace raftctl;
 
 struct command_row {
     const char* name;
@@ -70,7 +70,7 @@ Options:
   --durable-machine          let recover-group rely on the state machine's own files
   --voter                    make add wait for the new node, and promote it
   --shrink                   let drain remove a voter that no other host can replace
-  --stale                    let backup work without a quorum; recent writes may be missing
+  --stale                    let backup work without a quorum; writes or groups may be missing
   --cert FILE                an administrator's certificate (default: $RAFTCTL_CERT)
   --key FILE                 the certificate's private key (default: $RAFTCTL_KEY)
   --ca FILE                  the CA that signed the servers' certificates (default: $RAFTCTL_CA)
@@ -114,18 +114,16 @@ int report_failure(const arguments& args, const failure& why) {
 
 }  // namespace
 
-}  // namespace raftctl
-
 int main(int count, char** words) {
     if (count > 1 && std::string_view(words[1]) == "inspect")
         return inspect::run_command_line(count - 1, words + 1);
-    raftctl::arguments args;
+    arguments args;
     try {
-        raftctl::parse_arguments({words + 1, words + count}, args);
-        return static_cast<int>(raftctl::run_command(args));
-    } catch (const raftctl::failure& why) {
-        return raftctl::report_failure(args, why);
+        parse_arguments({words + 1, words + count}, args);
+        return static_cast<int>(run_command(args));
+    } catch (const failure& why) {
+        return report_failure(args, why);
     } catch (const std::exception& why) {
-        return raftctl::report_failure(args, {raftctl::exit_status::failed, why.what()});
+        return report_failure(args, {exit_status::failed, why.what()});
     }
 }

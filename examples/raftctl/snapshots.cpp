@@ -12,6 +12,7 @@
 #include <raftkit/remote/text.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/snapshot/store/file_layout.hpp>
 
 #include "commands.hpp"
 #include "output.hpp"
@@ -130,20 +131,38 @@ struct staging_directory {
     std::string path;
 };
 
-// No host knows all groups, so a group whose hosts are all missing would go unnoticed.
-void warn_of_missing_hosts(const selection& selected) {
+// Returns the hosts that were not reached. No host knows all groups, so this fails if there are
+// enough of them to store a group of their own.
+std::vector<json> check_missing_hosts(const arguments& args, const selection& selected) {
     std::set<u64> missing;
+    std::ptrdiff_t voters_min = raftkit::peers_max;
     for (const auto& [id, view] : selected.groups) {
         for (const member_view& each : view.members) missing.insert(each.id);
+        if (const auto voters = std::ranges::count_if(view.members, &member_view::voter))
+            voters_min = std::min(voters_min, voters);
     }
+    std::ptrdiff_t unreachable = 0;
     for (const node_view& node : selected.nodes) {
-        if (node.unreachable) warn(node.unreachable->text);
         missing.erase(node.id);
+        if (!node.unreachable) continue;
+        warn(node.unreachable->text);
+        ++unreachable;
     }
-    if (missing.empty() || std::ranges::any_of(selected.nodes, &node_view::stores_every_group))
-        return;
-    warn(std::to_string(missing.size()) + " hosts were not reached, including host " +
-         std::to_string(*missing.begin()) + ". The backup lacks any group that only they store");
+    const std::ptrdiff_t count = std::max(std::ssize(missing), unreachable);
+    if (count != 0 && std::ranges::none_of(selected.nodes, &node_view::stores_every_group)) {
+        const std::string risk =
+            std::to_string(count) + " of the hosts could not be asked for their groups";
+        if (count >= voters_min && !args.stale)
+            throw failure{
+                exit_status::failed,
+                "no backup was written, because " + risk +
+                    ". Start them and name them with -e, or accept missing groups with --stale"};
+        warn(risk + ", so the backup lacks any group that only they store");
+    }
+    std::vector<json> hosts;
+    hosts.reserve(missing.size());
+    for (const u64 id : missing) hosts.push_back(json().set("id", id));
+    return hosts;
 }
 
 }  // namespace
@@ -185,7 +204,8 @@ exit_status run_backup(const arguments& args) {
     selection selected(args);
     const staging_directory staging(target);
     fs::path complete = staging.path;
-    if (selected.covers_hosts) warn_of_missing_hosts(selected);
+    json result;
+    if (selected.covers_hosts) result.set("missing_hosts", check_missing_hosts(args, selected));
     if (!selected.covers_hosts) complete /= std::to_string(selected.only_group().group);
     table rows{{"GROUP", "INDEX", "BYTES", "DIRECTORY"}};
     std::vector<json> groups;
@@ -203,7 +223,7 @@ exit_status run_backup(const arguments& args) {
     throw_if(files.sync_directory(complete).why());
     fs::rename(complete, target);
     throw_if(files.sync_directory(target.parent_path()).why());
-    report(args, format_table(rows), json().set("groups", groups));
+    report(args, format_table(rows), result.set("groups", groups));
     return exit_status::done;
 }
 

@@ -21,7 +21,8 @@ int start_admin(std::optional<raftkit::remote::admin_server>& server, const char
         raftkit::remote::serve_admin(target..., {.listen = security.admin,
                                                  .tls = tls.for_administrators(),
                                                  .administrators = security.administrators,
-                                                 .stores_every_group = true});
+                                                 .stores_every_group = true,
+                                                 .default_timeout = flags.request});
     if (started) {
         server = *std::move(started);
         if (!security.admin.empty() && security.administrators.empty())

@@ -102,7 +102,7 @@ def test_membership():
         raftctl(nodes, "add", 4, "no address", status=FAILED)
         dead.kill()
         wait_until(lambda: dead.id not in leader.reachable_members(), "the leader to notice")
-        assert not raftctl(nodes, "status", status=FAILED)["healthy"]
+        assert "not running" in raftctl(nodes, "status", status=FAILED)["nodes"][dead.id - 1]["error"]
         assert "no quorum" in raftctl(nodes, "remove", live.id, status=FAILED)["error"]
         assert "not connected" in raftctl(nodes, "transfer", dead.id, "--timeout", 1, status=FAILED)["error"]
 
@@ -112,6 +112,7 @@ def test_membership():
             assert raftctl(nodes, "add", 4, address(new))["role"] == "learner"
         waiting = execute("-e", leader.data, "promote", 4, "--timeout", 4)
         assert waiting.returncode == FAILED and "waiting for node 4" in waiting.stderr, waiting
+        assert "its peer address" in waiting.stderr, waiting
         new.start(*new.process.args[-2:])
         assert raftctl(nodes, "add", 4, address(new), "--voter")["role"] == "voter"
         for _ in range(2):

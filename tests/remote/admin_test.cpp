@@ -197,4 +197,19 @@ TEST_CASE("raftctl's backup of a directory snapshot restores after the node's fi
     CHECK(must(restored.read([&](const tables& now) { return now.contents() == large + "last"; },
                              hang_timeout)));
 }
+
+TEST_CASE("raftctl writes no backup of hosts that could lack a whole group") {
+    hosts places(2);
+    places.use_long_election_timeouts();
+    const auto server = must(serve_admin(places.start(1)));
+    auto group = must(places[1].open<words>(group_options(7).members({1})));
+    must(group.execute("first", hang_timeout));
+    const std::string backup = places.directory(1) + "-backup";
+    const std::string command = "'" RAFTKIT_RAFTCTL "' -e '" + places.directory(1) + "," +
+                                places.directory(2) + "' backup '" + backup + "'";
+    CHECK(std::system(command.c_str()) != 0);
+    CHECK_FALSE(std::filesystem::exists(backup));
+    CHECK(std::system((command + " --stale").c_str()) == 0);
+    CHECK(open_backup(backup + "/7"));
+}
 #endif

@@ -31,6 +31,8 @@ struct admin_options {
     std::vector<std::string> administrators{};
     /// Tells raftctl that the application needs a replica of every group on every host.
     bool stores_every_group = false;
+    /// The timeout of a request that states none, such as the leadership check of `inspect export`.
+    duration default_timeout = seconds(5);
 };
 
 /// A running admin server. Destroying it closes its connections and removes its socket. Requests
@@ -46,8 +48,8 @@ public:
                                       const admin_options& options) {
         // A stopped node has unlocked its directory, whose socket may belong to another process.
         if (!is_running) return error{errc::stopped, 0, detail::node_errors.closed};
-        auto service =
-            std::make_unique<detail::admin_service>(std::move(target), options.administrators);
+        auto service = std::make_unique<detail::admin_service>(
+            std::move(target), options.administrators, options.default_timeout);
         if (const error why = service->listen(directory, options.listen, options.tls)) return why;
         result<owner> started = owner::start(std::move(service));
         if (!started) return started.why();

@@ -53,6 +53,8 @@ private:
         if (const auto* server = set_.find(id_); server != nullptr && !server->is_closed())
             return {};
         auto socket = tls_ ? tcp_socket() : admin_protocol::connect_to_data_socket(endpoint_);
+        if (socket.why().os == ECONNREFUSED)
+            return {errc::io, "the node is not running. Check its log, and start it"};
         if (!socket) return {errc::io, to_string(socket.why())};
         detail::connection& server =
             tls_ ? set_.dial(endpoint_, tls_) : set_.adopt(*std::move(socket));

@@ -70,6 +70,16 @@ void change_configuration(host_base& node, const admin_request& request,
         if (changed && request.fields.name == "remove")
             return request.succeed("configuration role=none\n");
         if (changed) return run_with_callback<members_call>(node, request.timeout, reply);
+        const node_status status = node.status();
+        for (const core::peer_status& peer : std::span(status.peers, status.peer_count)) {
+            if (request.fields.name == "promote" && changed.why().code == errc::busy &&
+                peer.id.value == request.fields.number("id") && !(peer.reachable && peer.active))
+                return request.fail(
+                    errc::busy,
+                    "node " + std::to_string(peer.id.value) +
+                        " cannot be promoted yet, because it does not respond. Check that it is "
+                        "running, and that raftctl members shows its peer address");
+        }
         if (std::string_view(changed.why().where) != core::no_majority_answers)
             return request.fail(changed.why());
         request.fail(errc::invalid_change,

@@ -22,12 +22,13 @@ public:
     static constexpr duration idle_timeout = minutes(10);
 
     template <class Target>
-    admin_service(Target target, std::vector<std::string> administrators)
+    admin_service(Target target, std::vector<std::string> administrators, duration default_timeout)
         : target_(new Target(std::move(target))),
           dispatch_([](void* erased, admin_request request, admin_handler handler) {
               static_cast<Target*>(erased)->dispatch(std::move(request), handler);
           }),
-          administrators_(std::move(administrators)) {
+          administrators_(std::move(administrators)),
+          default_timeout_(default_timeout) {
         exchange_->server = &connections_;
     }
 
@@ -98,7 +99,7 @@ private:
             return refuse(client, "too many requests are running: try again later");
         const u64 timeout_ms = std::min(fields.number("timeout"), timeout_ms_max);
         const duration timeout =
-            timeout_ms != 0 ? milliseconds(static_cast<i64>(timeout_ms)) : seconds(5);
+            timeout_ms != 0 ? milliseconds(static_cast<i64>(timeout_ms)) : default_timeout_;
         admin_request request{fields, timeout, client.id(), exchange_};
         if (fields.name == "open") release_pin(client.id());
         if (fields.name == "open" || fields.name == "snapshot") {
@@ -132,6 +133,7 @@ private:
     erased_ptr target_;
     void (*dispatch_)(void*, admin_request, admin_handler);
     std::vector<std::string> administrators_;
+    duration default_timeout_;
     connection_set connections_{
         {.connections_max = connections_max, .input_bytes_max = line_bytes_max}};
     data_socket_file socket_file_;
