@@ -51,6 +51,11 @@ target_link_libraries(groups_bench PRIVATE raftkit::compiled_groups)
 target_include_directories(groups_bench PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
 add_dependencies(raftkit_benches groups_bench)
 
+# remote_client.py starts this program.
+add_executable(remote_service support/remote_service.cpp)
+target_link_libraries(remote_service PRIVATE raftkit::compiled)
+add_dependencies(raftkit_benches remote_service)
+
 # network.py starts these programs. They do not use the library.
 foreach(program IN ITEMS link_emulator write_load)
     add_executable(${program} wan/${program}.cpp)

@@ -94,6 +94,10 @@ BENCHES = (
     Bench("availability", "Three kvd nodes: pauses after a crash and in restarts; reads at every member, and by lease.",
           ("--kills 50 --restarts 20" + EACH,), ("--starts 1 --kills 1 --restarts 1 --requests 300" + ONCE,),
           script="availability.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
+    Bench("remote_client", "The remote client's throughput, compared with kvd's pipelined SET, and its pause after a "
+          "leader's crash, compared with the cluster's own.",
+          (EACH.strip(),), ("--in-flight 16 --seconds 0.05 --kills 1" + ONCE,),
+          script="remote_client.py", server="kvd", helpers=("remote_service", "write_load")),
     Bench("kvd_expiry", "Requests to kvd while a million keys expire at once, beside the same requests before.",
           (EACH.strip(),), ("--keys 2000 --requests 300" + ONCE,),
           script="kvd_expiry.py", server="kvd", tools=("redis-benchmark", "redis-cli"), packages="redis"),
