@@ -35,7 +35,7 @@ class Run(unittest.TestCase):
 
     def test_every_bench_that_compares_is_in_the_plan(self):
         here = {name for name, ending in map(os.path.splitext, os.listdir(synthetic.BENCH)) if ending in (".cpp", ".py", ".sh")}
-        self.assertEqual(here - {"run", "sim_bench", "build_cost"}, {each.name for each in plan.BENCHES})
+        self.assertEqual(here - {"run", "charts", "sim_bench", "build_cost"}, {each.name for each in plan.BENCHES})
 
     def test_a_slow_bench_passes_and_its_rounds_are_kept(self):
         self.assertEqual(self.run_sh(recording(10), "--smoke"), (0, "1 passed, 0 failed"))
