@@ -56,8 +56,8 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
-            # The name must never change. Use "kvd" for volumes created without --cluster-name.
-            - {name: CLUSTER_NAME, value: "kvd-$(NAMESPACE)"}
+            # Give each new cluster its own name. It must never change after the first start.
+            - {name: CLUSTER_NAME, value: kvd}
             - {name: CLUSTER_DOMAIN, value: cluster.local}
           # Pod kvd-0 is node 1. Redirects use its full DNS name, which resolves in every namespace.
           command:

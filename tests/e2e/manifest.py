@@ -68,7 +68,7 @@ def test_redirects():
 
 
 def test_names():
-    """the flags match the Service, the probe and the volume, and each namespace has its own cluster name"""
+    """the flags match the Service, the probe and the volume, and the cluster name is that of the 0.3 example"""
     flags, service = flags_of(0, "shop"), OBJECTS["Service"]
     ports = {each["name"]: each["port"] for each in service["spec"]["ports"]}
     assert SET["serviceName"] == service["metadata"]["name"]
@@ -76,7 +76,7 @@ def test_names():
                                              for k in range(SET["replicas"])]
     assert flags["--client"] == ":%d" % ports["client"] == ":%d" % CONTAINER["readinessProbe"]["httpGet"]["port"]
     assert os.path.dirname(flags["--data"]) == CONTAINER["volumeMounts"][0]["mountPath"]
-    assert flags["--cluster-name"] != flags_of(0, "staging")["--cluster-name"]
+    assert flags["--cluster-name"] == "kvd"
 
 
 def test_quorum():
