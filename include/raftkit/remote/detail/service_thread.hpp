@@ -41,6 +41,7 @@ public:
             delete stopped;
         };
         state_->running && state_->id.may_be_current() ? destroy_in_background(destroy) : destroy();
+        state_ = nullptr;  // clang's analyzer destroys the value of a std::optional twice.
     }
 
     Service* operator->() const noexcept { return state_->service.get(); }

@@ -95,8 +95,8 @@ private:
         counters& counted = self.facts_.metrics.counted;
         counted.free_bytes.set(past.free_bytes);
         counted.wal_bytes.set(past.log_bytes);
-        for (u8 phase = 0; phase < std::size(past.startup); ++phase)
-            counted.on(phase_changed{node_phase{phase}, {}, past.startup[phase]});
+        for (std::size_t phase = 0; phase < std::size(past.startup); ++phase)
+            counted.on(phase_changed{static_cast<node_phase>(phase), {}, past.startup[phase]});
         self.facts_.cluster.on(role_changed{.leader = past.leader});
         for (const node_id peer : past.connected) self.on(peer_changed{peer, true});
         if (past.corruption) self.on(*past.corruption);
