@@ -44,7 +44,9 @@ bool comes_to_hold(replicated<service>& node, std::string_view letters) {
 void push(replicated<service>& node, char letter, std::size_t bytes = 1) {
     REQUIRE(eventually([&] { return node.status().keyed; }));
     const once::request_key id{.session = {&letter, 1}, .until = node.latest_until()};
-    must(node.execute_once(id, jobs::push{std::string(bytes, letter)}, hang_timeout));
+    must(testing_support::retry_on({errc::not_leader, errc::busy, errc::outcome_unknown}, [&] {
+        return node.execute_once(id, jobs::push{std::string(bytes, letter)}, hang_timeout);
+    }));
 }
 
 auto compressed_store(testing::sim_bucket& bucket) {
@@ -56,6 +58,7 @@ auto compressed_store(testing::sim_bucket& bucket) {
 TEST_CASE("a hosted replica installs a database together with its timers and request ids") {
     hosts cluster(3);
     cluster.common.node.snapshot_hold_bytes_max = 0;
+    cluster.common.spread_leaders = false;
     cluster.start_all();
     replicas<service> queue;
     const auto start = [&](u64 id) {

@@ -208,7 +208,8 @@ def test_groups():
         raftctl(nodes, "remove", 3, status=USAGE)
         raftctl(nodes, "remove", 3, "--group", 99, status=FAILED)
         raftctl(nodes, "add", 4, "127.0.0.1:%d" % free_port(), "--group", 2)
-        assert 4 in roles(nodes, "--group", 2) and 4 not in roles(nodes, "--group", 1)
+        wait_until(lambda: 4 in roles(nodes, "--group", 2), "the learner")
+        assert 4 not in roles(nodes, "--group", 1)
         assert len(raftctl(nodes, "backup", backup)["groups"]) == GROUPS
     assert execute("inspect", "verify", nodes[0].data).returncode == 0
     assert any("section changes" in execute("inspect", "show", node.data).stdout for node in nodes)

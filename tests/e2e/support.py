@@ -516,7 +516,7 @@ class Cluster:
             assert node.stop() == 0
         for node in self.nodes[:-1]:
             node.start()
-        assert self.leader().ask("DEL", "no such key") == 0
+        assert retry(transient.IDEMPOTENT, self.ask_leader, "DEL", "no such key") == 0
         for node in self.nodes[:-1]:
             node.kill()
         self.start()

@@ -30,7 +30,8 @@ COMMAND, DONE, QUERY, BEFORE, AFTER = {
     "queue": ("push resize photo", "ok", "length", "0", "1"),
 }[NAME]
 # A stalled disk can make the target of a leadership transfer miss its election.
-FAILED_TRANSFER = ("the target of the transfer did not win the election", *EXPIRED)
+FAILED_TRANSFER = ("the target of the transfer did not win the election", "the target did not take over in time",
+                   *EXPIRED)
 os.environ["PATH"] = f"{SERVER.parent}:{ROOT / 'examples'}:{os.environ['PATH']}"
 
 

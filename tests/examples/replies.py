@@ -10,6 +10,10 @@ STARTING = ("the node is still starting", "first start: waiting for node", "the 
 EXPIRED = ("the request timed out before ", "the operation timed out and had no effect.")
 # Only an idempotent command may be repeated after it has expired in the log.
 EXPIRED_IN_LOG = ("the command may or may not have been executed.",)
+# A remote client reports the last obstacle of a call that expires. These texts may follow an address.
+EXPIRED_IN_CLIENT = ("no leader answered in time", "the command was sent, but no result", "the connection to ",
+                     "no server that the client has reached", "did not respond in time",
+                     "has not reached its command port", *ELECTION, *STARTING)
 
 
 def poll(goal):

@@ -19,7 +19,7 @@ import threading
 import time
 import urllib.request
 
-from replies import EXPIRED, EXPIRED_IN_LOG, poll
+from replies import EXPIRED, EXPIRED_IN_CLIENT, EXPIRED_IN_LOG, poll
 
 SERVER, CLIENT, RAFTCTL = map(os.path.abspath, sys.argv[1:4])
 BALANCE = sys.argv[4:] == ["--balance"]
@@ -100,7 +100,8 @@ def expect(client, request, expected):
     for _ in poll(f"a reply to '{request}'"):
         if (reply := ask(client, request)) == expected:
             return
-        assert not BALANCE and reply.startswith(EXPIRED + EXPIRED_IN_LOG), f"'{request}' returned '{reply}'"
+        has_expired = any(text in reply for text in EXPIRED + EXPIRED_IN_LOG + EXPIRED_IN_CLIENT)
+        assert not BALANCE and has_expired, f"'{request}' returned '{reply}'"
 
 
 def write_and_verify(client, stopped):

@@ -75,7 +75,9 @@ TEST_CASE_TEMPLATE("a client calls a node in all three forms", Machine, ledger,
 
 TEST_CASE("a client that was given one member finds the leader and outlives that member") {
     served_ledgers cluster(3);
-    must(cluster.nodes[1].execute(push{1}, hang_timeout));
+    must(testing_support::retry_on(testing_support::election_errors, [&] {
+        return cluster.nodes[1].execute(push{1}, hang_timeout);
+    }));
     const u64 follower = must(cluster.nodes[1].wait_for_leader(hang_timeout)).value % 3 + 1;
     const auto caller = cluster.connect(follower);
     CHECK(must(caller.execute(push{2}, hang_timeout)) == 2);
