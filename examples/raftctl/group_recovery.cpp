@@ -10,11 +10,11 @@
 #include <set>
 
 #include <inspect/replace_replica.hpp>
-#include <raftkit/core/detail/history.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "commands.hpp"
 #include "output.hpp"
@@ -43,7 +43,7 @@ struct findings_to_stderr {
 };
 
 bool accepts_connections(const std::string& address) {
-    const auto resolved = raftkit::detail::addresses_of(address);
+    const auto resolved = raftkit::server_tools::addresses_of(address);
     return resolved && std::ranges::any_of(*resolved, [](const raftkit::socket_address& each) {
                const raftkit::result<raftkit::tcp_socket> socket = raftkit::connect_tcp(each);
                if (!socket) return false;
@@ -181,9 +181,9 @@ void stopped_replica::require_lost_quorum(const configuration& last_known) const
 // The upper half of a cluster id comes from the deployment's name.
 raftkit::identity stopped_replica::successor() const {
     const u64 cluster = log ? log->self.cluster : host.log->host().cluster;
-    return {
-        cluster ^ (1 + raftkit::os_random() % 0xffff'ffff), args.group, self,
-        raftkit::detail::recovered_incarnation(log ? log->self.incarnation : raftkit::os_random())};
+    return {cluster ^ (1 + raftkit::os_random() % 0xffff'ffff), args.group, self,
+            raftkit::server_tools::recovered_incarnation(log ? log->self.incarnation
+                                                             : raftkit::os_random())};
 }
 
 exit_status stopped_replica::finish(u64 cluster, const std::string& text,

@@ -24,6 +24,8 @@ using detail::may_be_address;
 using detail::listen_at;
 /// Returns the numeric address of a socket's peer without the port, or "" if it is unknown.
 using detail::remote_host;
+/// Returns all addresses of HOST:PORT, or the resolver's error. Blocks unless HOST is numeric.
+using detail::addresses_of;
 /// Resolves HOST:PORT on background threads. `ask(key, address)` starts a lookup, or fails with
 /// `busy`. When `fd()` is readable, `take()` returns pointers to the completed answers.
 using detail::resolver;
@@ -58,6 +60,8 @@ inline constexpr auto& corruption_text = detail::corruption_text;
 using detail::is_annotation;
 /// The key of the `peer_book` entry that holds the history id.
 using detail::history_key;
+/// Returns the incarnation that replaces a replica's old one when its group is recovered.
+using detail::recovered_incarnation;
 /// `history_in(value)` returns the history id in the `peer_book` entry for `history_key`.
 using detail::history_in;
 

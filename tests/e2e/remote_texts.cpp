@@ -122,7 +122,7 @@ void run_load(u64 seed, const std::string& addresses) {
     constexpr duration long_timeout = seconds(120);
     // The checker may have to try every order of one key's commands.
     constexpr u64 calls_per_key = 5;
-    // The last client only reads and never times out, so it stays at a leader that serves stale data.
+    // The last client only reads and never times out, so it stays at a deposed leader.
     std::array<recording_client, 3> clients{{{0, addresses}, {1, addresses}, {2, addresses}}};
     prng random(seed);
     u64 calls = 2 * calls_per_key;  // Queries also read the two previous keys.
