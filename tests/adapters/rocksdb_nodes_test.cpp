@@ -69,13 +69,15 @@ TEST_CASE("a hosted replica installs a database together with its timers and req
     for (const u64 id : {1U, 2U, 3U}) start(id);
     push(queue[3], 'a');
     REQUIRE(comes_to_hold(queue[3], "a"));
+    queue[3].stop();
+    const index_t missing = queue[3].status().last.next();
     queue.erase(3);
 
     push(queue[1], 'b');
     for (const u64 id : {1U, 2U}) {
         REQUIRE(comes_to_hold(queue[id], "ab"));
-        const index_t saved = must(queue[id].snapshot(hang_timeout)).at.index;
-        REQUIRE(eventually([&] { return queue[id].status().first > saved; }));
+        must(queue[id].snapshot(hang_timeout));
+        REQUIRE(eventually([&] { return queue[id].status().first > missing; }));
     }
     start(3);
     REQUIRE(eventually([&] { return queue[3].status().snapshots_installed != 0; }));
@@ -106,7 +108,7 @@ TEST_CASE("a lost database is restored from a compressed bucket, also to an earl
     open_options options;
     options.self(1).member(1, places.address(1)).data_in(places.directory(1));
     options.storage = &places.disk;
-    options.log = false;
+    options.log = options.node.snapshot_fallback = false;
     options.node.snapshot_hold_bytes_max = 0;  // The archive gets a gap, and needs the snapshot.
     const auto start = [&](const std::string& state) {
         log_archive<decltype(compressed_store(history))> archive{compressed_store(history)};
@@ -117,10 +119,11 @@ TEST_CASE("a lost database is restored from a compressed bucket, also to an earl
 
     std::optional node(start("/lost"));
     push(*node, 'a', 500'000);
-    must(node->snapshot(hang_timeout));  // The archive has now started, and pauses for a minute.
+    // After this snapshot, the archive has started and pauses for a minute.
+    const index_t missing = must(node->snapshot(hang_timeout)).at.index.next();
     push(*node, 'b');
-    const index_t saved = must(node->snapshot(hang_timeout)).at.index;
-    REQUIRE(eventually([&] { return node->status().first > saved; }));
+    must(node->snapshot(hang_timeout));
+    REQUIRE(eventually([&] { return node->status().first > missing; }));
     push(*node, 'c');
     node->stop();
     const index_t before_d = node->status().applied;

@@ -27,6 +27,7 @@
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/policy/trigger/log.hpp>
 #include <raftkit/raftkit.hpp>
+#include <raftkit/remote/service.hpp>
 #include <raftkit/snapshot/capture/copy.hpp>
 #include <raftkit/snapshot/capture/fork.hpp>
 #include <raftkit/snapshot/capture/map_image.hpp>
@@ -103,6 +104,10 @@ struct reset {};
 struct totals {};
 #include <example/include/raftkit/typed_commands.hpp>
 }  // namespace typed_machines
+
+namespace services {
+#include <example/include/raftkit/remote/service.hpp>
+}
 
 void watches(result<replicated<words>>& node) {
 #include <example/include/raftkit/watch.hpp>
