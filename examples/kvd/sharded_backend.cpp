@@ -32,8 +32,8 @@ namespace kvd {
 namespace {
 
 // Returns whether the group `number` no longer has the id `cluster`, which other groups still have.
-bool was_recovered_alone(const std::vector<raftkit::hosting::group_info>& stored, u64 number,
-                         u64 cluster) {
+bool was_recovered_alone(const std::vector<raftkit::hosting::group_info>& stored,
+                         raftkit::u64 number, raftkit::u64 cluster) {
     using raftkit::hosting::group_info;
     const auto found = std::ranges::find(stored, number, &group_info::group);
     return found != stored.end() && found->cluster != cluster &&
