@@ -14,7 +14,7 @@
 
 namespace raftctl {
 
-/// What the endpoints report about all hosts.
+/// The state of all hosts, as the endpoints report it.
 struct deployment {
     std::map<u64, group_view> groups;  ///< The leader's view of each group, or else the newest.
     std::set<u64> reached;             ///< The hosts that answer at an endpoint.

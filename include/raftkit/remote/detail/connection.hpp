@@ -40,7 +40,7 @@ public:
         std::vector<connection*> changed, unflushed;
         std::vector<std::byte> read_block = std::vector<std::byte>(128U << 10);
         u64 input_bytes_max = 0;
-        // What remains of this iteration's time for handshakes, which must not starve the others.
+        // The time left for handshakes in this iteration, so that they starve no other connection.
         duration handshake_budget{};
     };
 
