@@ -3,12 +3,17 @@ should notice. README.md says what is in the list and what a result means."""
 
 import argparse
 import hashlib
+import itertools
+import multiprocessing
 import os
+import queue
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 import watch
 
@@ -86,7 +91,10 @@ class Workshop:
         self.options = [
             "-std=c++20", "-O0", "-pthread", "-I" + self.path("include"), "-I" + self.path("tests"),
             "-I" + self.path("examples"), define("SOURCE_DIRECTORY", self.tree),
-            define("BINARY_DIRECTORY", directory), define("CMAKE_VERSION", "0")]
+            define("BINARY_DIRECTORY", directory), define("CMAKE_VERSION", "0"),
+            "-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS", "-w"]
+        has_lld = "clang" in compiler and shutil.which("ld.lld-16")
+        self.linker = [compiler, "-fuse-ld=lld-16"] if has_lld else [compiler]
         self.sound = {}  # test -> why it is not, or None
 
     def path(self, *parts):
@@ -114,8 +122,9 @@ class Workshop:
             shutil.copyfile(source, target)
 
     def compile(self, source, target, extra=()):
+        huge_pages = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
         done = subprocess.run([self.compiler, *self.options, *extra, "-c", source, "-o", target],
-                              capture_output=True, text=True, errors="replace")
+                              capture_output=True, text=True, errors="replace", env=huge_pages)
         return done.stderr if done.returncode else None
 
     def prepare(self):
@@ -138,7 +147,7 @@ class Workshop:
             if wrong:
                 return wrong
         program = os.path.join(self.directory, "test")
-        done = subprocess.run([self.compiler, *objects, *test.libraries, "-pthread", "-o", program],
+        done = subprocess.run([*self.linker, *objects, *test.libraries, "-pthread", "-o", program],
                               capture_output=True, text=True, errors="replace")
         return done.stderr if done.returncode else None
 
@@ -222,6 +231,47 @@ def judge(workshop, mutant):
     return "survived", ", ".join(test.source for test in tests)
 
 
+def run_worker(workshop: Workshop, batches: "multiprocessing.Queue[list[Mutant]]",
+               verdicts: "multiprocessing.Queue[tuple[Mutant, tuple[str, str, str]]]") -> None:
+    """Tests batches of mutants until it receives an empty batch."""
+    for number in (signal.SIGINT, signal.SIGTERM):  # The exception also kills the running test.
+        signal.signal(number, lambda *_: sys.exit(1))
+    workshop.refresh()
+    if error := workshop.prepare():
+        sys.exit(error)
+    while batch := batches.get():
+        for each in batch:
+            verdicts.put((each, (fingerprint(each, workshop.tree), *judge(workshop, each))))
+
+
+def run_in_parallel(mutants: list[Mutant],
+                    asked: argparse.Namespace) -> Iterator[tuple[Mutant, tuple[str, str, str]]]:
+    """Yields each mutant with its fingerprint, its result and the reason for that result."""
+    # One worker gets all mutants of a test, so that only this worker runs the unchanged test.
+    by_test: dict[str, list[Mutant]] = {}
+    for each in mutants:
+        by_test.setdefault(tests_of(each)[0].words, []).append(each)
+    batches, verdicts = multiprocessing.Queue(), multiprocessing.Queue()
+    batches.cancel_join_thread()  # An interrupted run leaves batches in the queue.
+    workers = []
+    for number in range(min(max(asked.jobs, 1), len(by_test))):
+        directory = os.path.abspath(os.path.join(asked.build, str(number)))
+        workshop = Workshop(directory, asked.compiler, asked.seconds)
+        workers.append(multiprocessing.Process(
+            target=run_worker, args=(workshop, batches, verdicts), daemon=True))
+        workers[-1].start()
+    for batch in [*by_test.values(), *([] for _ in workers)]:
+        batches.put(batch)
+    remaining = len(mutants)
+    while remaining:
+        try:
+            yield verdicts.get(timeout=1)
+            remaining -= 1
+        except queue.Empty:
+            if any(worker.exitcode for worker in workers):
+                sys.exit("A worker has failed. Run the command again to test the other mutants.")
+
+
 def load_results(path):
     known = {}
     if os.path.exists(path):
@@ -290,6 +340,8 @@ def main():
     # It takes half the time of g++ for this.
     fast = "clang++-16" if shutil.which("clang++-16") else "g++"
     options.add_argument("--compiler", default=os.environ.get("CXX", fast))
+    options.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)),
+                         help="number of mutants to test at once (default: one per core)")
     options.add_argument("--seconds", type=float, default=240,
                          help="of the processor for a test, and of waiting for nothing")
     asked = options.parse_args()
@@ -313,21 +365,17 @@ def main():
     os.makedirs(asked.build, exist_ok=True)
     results = os.path.join(asked.build, "results.txt")
     known = load_results(results)
-    workshop = Workshop(os.path.abspath(asked.build), asked.compiler, asked.seconds)
-    workshop.refresh()
-    wrong = workshop.prepare()
-    if wrong:
-        sys.exit(wrong)
+    pending = [each for each in chosen
+               if asked.again or known.get(each.name, ("",))[0] != fingerprint(each, ROOT)]
+    saved = [(each, None) for each in chosen if each not in pending]
 
-    begun, counts, unfit, judged = time.monotonic(), {}, [], 0
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # A normal exit stops the workers.
+    begun, counts, unfit, judged = time.monotonic(), {}, [], len(pending)
     progress = Progress(len(chosen))
-    for each in chosen:
+    for each, result in itertools.chain(saved, run_in_parallel(pending, asked)):
         progress.begin(each.name)
-        print_of = fingerprint(each, workshop.tree)
-        if asked.again or known.get(each.name, ("",))[0] != print_of:
-            verdict, how = judge(workshop, each)
-            judged += 1
-            known[each.name] = (print_of, verdict, how)
+        if result:
+            known[each.name] = result
             # After every one: an interrupted run goes on where it was.
             with open(results + ".tmp", "w", encoding="utf-8") as file:
                 for name, row in known.items():
