@@ -224,6 +224,19 @@ TEST_CASE("I-7: a core that goes by another configuration than its log's newest 
     CHECK(falls_behind.says("uses the configuration voters=1,2 instead of"));
 }
 
+TEST_CASE("I-7: a bootstrap configuration may only have addresses that the operator configured") {
+    play moved;
+    moved.lead(1, 1);
+    moved.check.on_address_configured({3}, "new:1");
+    configuration founders = voters();
+    founders.members[2].address = "new:1";
+    moved.check.check_in_force({1}, founders);
+    CHECK(moved.check.ok());
+    founders.members[1].address = "new:1";
+    moved.check.check_in_force({1}, founders);
+    CHECK(moved.says("and the address new:1 instead of"));
+}
+
 TEST_CASE(
     "I-9, I-10: applied past commit, commit past last and a gap after the snapshot are seen") {
     // Scenario D85, in every simulation after every step.

@@ -58,6 +58,12 @@ public:
     /// missing.
     void hears_all() noexcept { hears_all_ = true; }
 
+    /// Declares that the operator has configured another address for a founder. A node with an
+    /// empty data directory may then have that address in its bootstrap configuration.
+    void on_address_configured(node_id founder, const std::string& address) {
+        configured_addresses_.emplace(founder, address);
+    }
+
     /// Returns true if no rule has been violated.
     bool ok() const noexcept { return violated_rule_ == nullptr; }
     /// Returns the first violation, such as "I-1 node 3: becomes the leader twice in one term (term
@@ -288,6 +294,7 @@ private:
     bool defers_repairs_ = false;
     std::map<term_t, ghost_log> leader_logs_;  // the final log of each former leader
     std::map<place, configuration> configurations_;
+    std::set<std::pair<node_id, std::string>> configured_addresses_;
     std::vector<term_t> commit_terms_;  // the term in which each entry was committed; ascending
     std::vector<index_t> committed_membership_indexes_;
 };

@@ -177,8 +177,20 @@ inline void raft_rules::check_in_force(node_id who, const configuration& members
     if (!newest && members.members.empty()) return;
     const configuration& truth = members_of(log);
     if (truth.joint == members.joint && truth.members == members.members) return;
+    std::vector<member> expected = truth.members;
+    std::string addresses;
+    for (member& each : expected) {
+        const member* const used = members.find(each.id);
+        if (used == nullptr || used->address == each.address) continue;
+        if (!newest && configured_addresses_.contains({each.id, used->address}))
+            each.address = used->address;
+        else
+            addresses += ", and the address " + used->address + " instead of " + each.address;
+    }
+    if (truth.joint == members.joint && expected == members.members) return;
     broken(raft_rule::in_force, who,
-           "uses the configuration " + words(members) + " instead of " + words(truth), newest);
+           "uses the configuration " + words(members) + " instead of " + words(truth) + addresses,
+           newest);
 }
 
 inline void raft_rules::save_leader_log(const ghost_node& node) {

@@ -80,6 +80,7 @@ inline void host_cluster::run_visitor(node_id visitor) {
 
 inline void host_cluster::set_address(node_id id, const std::string& address) {
     world_.changed_addresses[id.value] = address;
+    for (const auto& each : groups_) each->state().check.on_address_configured(id, address);
     for (const auto& each : hosts_) {
         if (each->up() && !each->running().groups.add_peer(id, address))
             world_.fail("a host rejects the address " + address);
