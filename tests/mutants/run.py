@@ -95,7 +95,8 @@ class Workshop:
             "-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS", "-w"]
         has_lld = "clang" in compiler and shutil.which("ld.lld-16")
         self.linker = [compiler, "-fuse-ld=lld-16"] if has_lld else [compiler]
-        self.sound = {}  # test -> why it is not, or None
+        self.sound = {}  # (test, test case) -> how it fails on the unchanged code, or None
+        self.unchanged = None  # The test that the program `unchanged` was built from.
 
     def path(self, *parts):
         return os.path.join(self.tree, *parts)
@@ -137,7 +138,7 @@ class Workshop:
         return (self.compile(self.path("tests/main.cpp"), os.path.join(self.directory, "main.o")) or
                 self.compile(header, made, ["-x", "c++-header"]))
 
-    def build(self, test):
+    def build(self, test, name="test"):
         """The test's program, or what the compiler says."""
         objects = [os.path.join(self.directory, "main.o")]
         for at, source in enumerate([test.source] + test.more):
@@ -146,37 +147,45 @@ class Workshop:
             wrong = self.compile(self.path(source), objects[-1], test.optimization or self.standard)
             if wrong:
                 return wrong
-        program = os.path.join(self.directory, "test")
+        program = os.path.join(self.directory, name)
         done = subprocess.run([*self.linker, *objects, *test.libraries, "-pthread", "-o", program],
                               capture_output=True, text=True, errors="replace")
         return done.stderr if done.returncode else None
 
-    def run(self, test):
+    def run(self, test, name="test", case="*"):
         """How the test's program ended: `passed`, or how it noticed."""
         log = os.path.join(self.directory, "test.log")
         status, unending = watch.run(
-            [os.path.join(self.directory, "test"), "--abort-after=1"], log, self.seconds_max,
-            TEST_BYTES_MAX, cwd=self.directory, env={**os.environ, **test.environment})
+            [os.path.join(self.directory, name), "--abort-after=1", "--test-case=" + case], log,
+            self.seconds_max, TEST_BYTES_MAX, cwd=self.directory,
+            env={**os.environ, **test.environment})
         said = read(log).decode(errors="replace")
         if unending:
             return unending
-        if status < 0:
-            return f"ended by signal {-status}"
         if status != 0:
-            named = re.search(r"TEST CASE: +(.*)", said)
-            return "failed: " + named.group(1) if named else "failed"
+            how = f"ended by signal {-status}" if status < 0 else "failed"
+            named = re.findall(r"TEST CASE: +(.*)", said)  # Earlier cases only printed messages.
+            return f"{how}: {named[-1]}" if named and "ERROR" in said else how
         # A program in which nothing ran proves nothing.
         if re.search(r"test cases: +0 ", said):
             return "ran no test"
         return "passed"
 
-    def check(self, test):
-        """A test that fails, or runs nothing, on the tree as it is kills nothing."""
-        if test.words not in self.sound:
-            wrong = self.build(test)
-            ended = wrong.strip().splitlines()[0] if wrong else self.run(test)
-            self.sound[test.words] = None if ended == "passed" else f"{test.words}: {ended}"
-        return self.sound[test.words]
+    def check(self, test: Test, failure: str) -> str | None:
+        """Runs the test case that `failure` names, or else the entire test, on the unchanged code.
+        Returns None if it passes. Otherwise the failure says nothing about the mutant."""
+        named = re.fullmatch(r"(?:failed|ended by signal \d+): (.+)", failure)
+        case = re.sub(r"[,\\]", "?", named.group(1)) if named else "*"
+        if (test.words, case) not in self.sound:
+            error = None if self.unchanged == test.words else self.build(test, "unchanged")
+            self.unchanged = None if error else test.words
+            ended = first_error(error) if error else self.run(test, "unchanged", case)
+            self.sound[test.words, case] = None if ended == "passed" else f"{test.words}: {ended}"
+        return self.sound[test.words, case]
+
+
+def first_error(output: str) -> str:
+    return next((line for line in output.splitlines() if "error" in line), "see the compiler")
 
 
 def read(path):
@@ -212,22 +221,20 @@ def judge(workshop, mutant):
         return "does not apply", f"{original.count(before)} places in {mutant.fields['file']}"
     tests = tests_of(mutant)
     for test in tests:  # those behind the one that notices need not even be built
-        unsound = workshop.check(test)
-        if unsound:
-            return "not judged", "without the change: " + unsound
         try:
             with open(path, "w", encoding="utf-8") as file:
                 file.write(original.replace(before, after))
             wrong = workshop.build(test)
             if wrong:
-                first = next((l for l in wrong.splitlines() if "error" in l), "see the compiler")
-                return "does not compile", first
+                return "does not compile", first_error(wrong)
             ended = workshop.run(test)
-            if ended != "passed":
-                return "killed", f"{test.source}: {ended}"
         finally:
             with open(path, "w", encoding="utf-8") as file:
                 file.write(original)
+        if ended != "passed":
+            if unsound := workshop.check(test, ended):
+                return "not judged", "without the change: " + unsound
+            return "killed", f"{test.source}: {ended}"
     return "survived", ", ".join(test.source for test in tests)
 
 
