@@ -50,7 +50,8 @@ INDIRECT = [
     (r"transport/wire\.(about|message|\w+_checksum)$", "corrupt"),
 ]
 # The same kind of rule for literals that have no definition.
-INDIRECT_LITERALS = [("first start: (node|waits)", "not_leader"), ("snapshot_now$", "cancelled timed_out")]
+INDIRECT_LITERALS = [("first start: (node|waits)", "not_leader"), ("snapshot_now$", "cancelled timed_out"),
+                     ("drive/loop: the node is closed", "stopped")]
 
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 NOISE = re.compile(rf"({STRING})|//[^\n]*|/\*.*?\*/|(?<!\w)'(?:[^'\\\n]|\\.)+'", re.S)

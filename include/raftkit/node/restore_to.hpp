@@ -33,6 +33,9 @@ error restore_state(Store& from, snapshot_id id, Machine& into) {
     result<typename Store::reader> reader = from.open(id);
     if (!reader) return reader.why();
     const snapshot_manifest& whole = reader->manifest();
+    if (whole.sections.empty()) return {errc::corrupt, 0, snapshot_errors.restore_to_no_sections};
+    if (versioned_machine<Machine> && !reads_schema<Machine>(whole.schema))
+        return {errc::incompatible, 0, snapshot_errors.restore_to_schema, whole.schema};
     if (const error why = check_commands<Machine>(whole.meta.members)) return why;
     result<restore_writer_of<Machine>> writer =
         detail::load_snapshot(into, *reader, whole.meta_for_restore());

@@ -195,6 +195,10 @@ error state_replacer<Parts>::refuses(const snapshot_manifest& whole) const noexc
         return {errc::not_leader, 0, "replace_state", parts_.core->status().leader.value};
     if (job_) return {errc::busy, 0, detail::snapshot_errors.replace_running};
     if (const error why = check_manifest(whole)) return why;
+    if (whole.sections.empty())
+        return {errc::corrupt, 0, detail::snapshot_errors.replace_no_sections};
+    if (whole.sections.front().origin == section_origin::delta)
+        return {errc::incompatible, 0, detail::snapshot_errors.replace_incremental};
     if (parts_.options.command_bytes_max <= replacement_header_bytes)
         return {errc::too_large, 0, detail::snapshot_errors.replace_command_bytes};
     if (detail::has_typed_delta(whole) && (parts_.agreed_traits & core::trait_typed_deltas) == 0)

@@ -64,6 +64,8 @@ template <class Machine>
 template <class Reader>
 result<void> merge_log<Machine>::restore(Reader&& from) {
     const snapshot_manifest& whole = from.manifest();
+    if (whole.sections.empty())
+        return error{errc::corrupt, 0, detail::snapshot_errors.merge_no_sections};
     if (const error why = detail::check_commands<Machine>(whole.meta.members)) return why;
     result<restore_writer_of<Machine>> writer =
         detail::load_snapshot(machine_, from, whole.meta_for_restore());

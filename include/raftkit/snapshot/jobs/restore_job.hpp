@@ -110,9 +110,9 @@ error restore_job<Writer, Store>::open() noexcept {
     reader_.emplace(std::move(*opened));
     // A state that is empty has an empty section.
     if (reader_->manifest().sections.empty())
-        return {errc::corrupt, 0, detail::snapshot_errors.no_sections};
+        return {errc::corrupt, 0, detail::snapshot_errors.restore_no_sections};
     if (is_delta(reader_->manifest()))
-        return {errc::incompatible, 0, detail::snapshot_errors.needs_base};
+        return {errc::incompatible, 0, detail::snapshot_errors.restore_incremental};
     stage_ = stage_t::fill;
     return detail::call_machine(
         [this] { return detail::announce_manifest(*writer_, reader_->manifest()).why(); },

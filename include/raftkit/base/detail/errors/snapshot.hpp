@@ -65,6 +65,7 @@ inline constexpr struct snapshot_error_group : error_group {
         "the digest in the snapshot manifest does not match its sections"};
     cause manifest_total_bytes{"manifest: the sum of the sections' bytes",
         "the total size in the snapshot manifest does not match its sections"};
+    cause merge_no_sections{"merge_log: a snapshot without sections", copy_no_sections.text};
     cause merge_gap{"merge_log: entries are missing",
         "log entries are missing after the last merged entry"};
     cause merge_inside_replace{"merge_log: in the middle of a replaced state",
@@ -105,6 +106,10 @@ inline constexpr struct snapshot_error_group : error_group {
         "Check the network between the two nodes. The transfer will be retried"};
     cause offer_differs{"receiver: the offer and its manifest differ",
         "the manifest does not match the snapshot that the leader offered"};
+    message replace_incremental{"replace_state: a delta; its store must be chained<...>",
+        "the snapshot is incremental and cannot be restored by itself",
+        "Open the store through chained<>"};
+    cause replace_no_sections{"replace_state: a snapshot without sections", copy_no_sections.text};
     cause replace_command_bytes{"replace_state: command_bytes_max",
         "command_bytes_max is too small for replace_state"};
     message replace_no_space{"replace_state: no space for the log",
@@ -127,6 +132,13 @@ inline constexpr struct snapshot_error_group : error_group {
         "Use an application version that reads this schema"};
     cause replace_version{"replacement: written by another version of raftkit",
         "a replace_state entry was written by another version of raftkit"};
+    message restore_incremental{"restore_job: a delta; its store must be chained<...>",
+        replace_incremental.text, replace_incremental.remedy};
+    cause restore_no_sections{"restore_job: a snapshot without sections", copy_no_sections.text};
+    message restore_to_schema{"restore_to: a state of another schema",
+        "the state machine does not support snapshot schema #",
+        "Use an application version that reads this schema"};
+    cause restore_to_no_sections{"restore_to: a state without sections", copy_no_sections.text};
     cause saved_section_truncated{"save_job.verify: a section is short",
         "a section of the new snapshot was truncated when it was read back"};
     message save_no_space{"save_job: snapshot_free_min",
@@ -171,8 +183,7 @@ inline constexpr struct snapshot_error_group : error_group {
         "Use the kind of store and the codec that wrote the snapshot, or convert the snapshot with "
         "inspect export and inspect import"};
     message needs_base{"snapshot: a delta; its store must be chained<...>",
-        "the snapshot is incremental and cannot be restored by itself",
-        "Open the store through chained<>"};
+        replace_incremental.text, replace_incremental.remedy};
     message needs_exactly_once{"snapshot: it has a deduplication table",
         "the snapshot has a deduplication table for idempotent requests, which this application's "
         "state machine does not support",
@@ -187,8 +198,7 @@ inline constexpr struct snapshot_error_group : error_group {
     cause no_sections{"snapshot: no sections", copy_no_sections.text};
     cause too_many_sections{"snapshot: sections above 4096", pump_too_many_sections.text};
     message unsupported_schema{"snapshot: the machine can't read this schema",
-        "the state machine does not support snapshot schema #",
-        "Use an application version that reads this schema"};
+        restore_to_schema.text, restore_to_schema.remedy};
     cause manifest_too_large{"snapshot: the manifest",
         "the snapshot manifest is larger than 16 MiB"};
     message installing{"snapshot_now: installing",
