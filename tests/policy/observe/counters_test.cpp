@@ -35,6 +35,15 @@ TEST_CASE("the bounds of buckets rise") {
     CHECK(std::count(job_times.begin(), job_times.end(), 500 * one_ms) == 1);
 }
 
+TEST_CASE("the phase stays failed after a failed node has closed") {
+    counters counted;
+    tell(counted, phase_changed{node_phase::serving, node_phase::stopped, {}});
+    tell(counted, stopped{});
+    CHECK(counted.phase.value() == static_cast<u64>(node_phase::stopped));
+    tell(counted, stopped{error{errc::io, 0, "test"}});
+    CHECK(counted.phase.value() == static_cast<u64>(node_phase::failed));
+}
+
 TEST_CASE("a clock that went back adds nothing to a duration") {
     counters counted;
     tell(counted, apply_batch{index_t{1}, index_t{1}, nanoseconds(-5)});

@@ -48,6 +48,10 @@ struct counters {
         if (from >= recovery_ns.size()) return;
         recovery_ns[from].set(static_cast<u64>(std::max<i64>(now.took.ns, 0)));
     }
+    /// Keeps the phase `failed` after a failed node has closed, so that an alert can fire.
+    void on(const stopped& event) noexcept {
+        if (event.why) phase.set(static_cast<u64>(node_phase::failed));
+    }
     void on(const log_persisted& done) noexcept {
         wal_writes.add();
         if (done.log_bytes != 0) wal_bytes.set(done.log_bytes);
