@@ -94,6 +94,21 @@ error verify_archive(posix_files& files, result<std::vector<archived_snapshot>>&
     return {};
 }
 
+// Verifies the backup of a host, which has a subdirectory for each group that is named by its id.
+error verify_group_backups(const std::string& place, path_list names, request asked) {
+    std::erase_if(names, [](const std::string& name) {
+        return name.find_first_not_of("0123456789") != std::string::npos;
+    });
+    if (names.empty())
+        return refuse(place + " is neither a node's data directory nor a directory of snapshots");
+    std::sort(names.begin(), names.end());
+    for (const std::string& group : names) {
+        asked.words[0].assign(place).append("/").append(group);
+        if (const error why = verify(asked)) return why;
+    }
+    return {};
+}
+
 }  // namespace
 
 bool is_snapshot(const std::string& place, const path_list& names) {
@@ -139,8 +154,7 @@ error verify(const request& asked) {
     if (!snapshots) complain(store, snapshots.why());
     const bool none = snapshots && snapshots->empty();
     const bool of_node = has_log(*names) || (!none && store.starts_with(place + "/snap"));
-    if (!of_node && none)
-        return refuse(place + " is neither a node's data directory nor a directory of snapshots");
+    if (!of_node && none) return verify_group_backups(place, *names, asked);
     if (of_node) verify_log(files, place, *names, asked);
     for (std::size_t k = 0; snapshots && k < snapshots->size(); ++k)
         verify_snapshot(files, (*snapshots)[k]);

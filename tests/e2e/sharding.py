@@ -497,6 +497,11 @@ def test_wrong_backup():
                                (5, "the backup has more groups")):
             code, line = failed_start(node, **{"--data": "%s-%d" % (node.data, groups), "--groups": str(groups)})
             assert code == 3 and reason in line, line
+        code, text = inspect("verify", backup)
+        assert code == 0 and text.count(": intact") == GROUPS, text
+        os.truncate(max((backup / "5").iterdir(), key=os.path.getsize), 1)
+        code, text = inspect("verify", backup)
+        assert code == 1 and "DAMAGED %s/5/" % backup in text, text
 
 
 def test_copied_backup():
