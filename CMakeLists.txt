@@ -24,7 +24,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 option(RAFTKIT_BUILD_TESTS "Build the tests of raftkit" ${PROJECT_IS_TOP_LEVEL})
-option(RAFTKIT_BUILD_EXAMPLES "Build the example programs (hello, inspect, kvd)" ${PROJECT_IS_TOP_LEVEL})
+option(RAFTKIT_BUILD_EXAMPLES "Build the example programs" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTKIT_BUILD_RAFTCTL "Build and install raftctl, even without the examples" OFF)
 option(RAFTKIT_EXAMPLES_TOGETHER "Compile each example program as one translation unit" OFF)
 option(RAFTKIT_BUILD_BENCHMARKS "Build the benches of raftkit" OFF)

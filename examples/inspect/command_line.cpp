@@ -70,7 +70,7 @@ constexpr const char* usage_after_commands = R"(
 DIR is a node's data directory. show, list and verify also accept a directory of snapshots.
 The summary, show, list, verify and recover also accept the directory of a host with many groups.
 SNAPSHOT is a snapshot's directory, a directory of snapshots (the newest is used), or a data
-directory. For a data directory, a running kvd or sqlited takes a new snapshot.
+directory. For a data directory, a running node with an admin socket takes a new snapshot.
 
 General options:
   --key-file FILE         decrypt encrypted snapshots with the keys in FILE (default: no keys)

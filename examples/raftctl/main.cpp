@@ -77,7 +77,7 @@ Options:
   -h, --help                 print this help
 
 Exit status: 0 success, 1 rejected, failed or not ready, 2 invalid arguments, 3 no endpoint is
-available, 4 the leader is not among the endpoints, 5 the outcome is unknown.)";
+available, 4 none of the endpoints is the leader, 5 the outcome is unknown.)";
 
 exit_status run_command(const arguments& args) {
     if (args.help) {

@@ -257,7 +257,8 @@ constexpr option_row first_start_rows[] = {
 constexpr option_row storage_rows[] = {
     {"snapshot-entries", "N",
      "take a snapshot after N applied entries, or earlier if the log is large or old; 0 takes "
-     "snapshots only on request (default: 100000, once the log is as large as the last snapshot)",
+     "snapshots only on request or when the node needs one "
+     "(default: 100000, once the log is as large as the last snapshot)",
      [](options& o, const std::string& t) {
          o.snapshot_entries_given = true;
          return take_number(t, 0, no_limit, o.snapshot_entries);
@@ -270,7 +271,8 @@ constexpr option_row storage_rows[] = {
          return take_number(t, 0, no_limit, o.trailing);
      }},
     {"snapshot-free-min", "N",
-     "number of bytes that a snapshot must leave free on its volume; 0 disables the check "
+     "number of bytes that a snapshot must leave free on its volume, unless the log is short of "
+     "space; 0 disables the check "
      "(default: 134217728)",
      [](options& o, const std::string& t) {
          return take_number(t, 0, no_limit, o.snapshot_free_min);
@@ -654,9 +656,10 @@ std::string usage(const program& of) {
     text += help_entry("0", "the server was asked to stop");
     text += help_entry("1", "the server failed at run time, or lacked a resource at startup");
     text += help_entry("2", "an option is invalid");
-    text += help_entry(
-        "3",
-        "the data directory is unusable: corrupt, in use, or owned by another node or cluster");
+    text += help_entry("3",
+                       "the data directory is unusable: corrupt, in use, or owned by another node "
+                       "or cluster; or the "
+                       "backup of --begin-with is unusable");
     return text;
 }
 

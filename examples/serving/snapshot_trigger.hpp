@@ -17,7 +17,7 @@ struct snapshot_trigger {
     std::optional<raftkit::trigger::entries> by_entries;
     raftkit::trigger::standard by_growth{};
 
-    /// Applies the value of --snapshot-entries. 0 means that snapshots are taken only on request.
+    /// Applies the value of --snapshot-entries. With 0, this trigger never fires.
     void set_entry_count(raftkit::u64 count) noexcept {
         by_entries =
             raftkit::trigger::entries{.count = count != 0 ? count : raftkit::trigger::by_hand};

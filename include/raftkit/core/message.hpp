@@ -130,7 +130,8 @@ static_assert(std::is_trivially_copyable_v<envelope> &&
 namespace detail {
 
 /// The message type in the header of a frame, which is one encoded message on a connection
-/// (transport/wire.hpp). The extension messages of core/note.hpp use the numbers 13 to 17.
+/// (transport/wire.hpp). The extension messages of core/note.hpp use the numbers 13 to 17, and
+/// hosts use 18 and 19.
 enum class frame_kind : u8 {
     hello = 1,
     refusal,

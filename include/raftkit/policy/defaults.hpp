@@ -24,6 +24,7 @@ namespace trigger {
 // min_spacing<min_gap<any_of<relative_bytes, all_of<entries, relative_bytes{1, 0}>, interval,
 // on_close>>>, flat, so that each number is set by its name in the options table. The count of
 // entries stands beside a floor of bytes: alone it would save a state of 1 GiB for 16 MiB of log.
+// Unlike that combination, it staggers the members' snapshots, and a large log overrides `apart`.
 struct standard {
     trigger::relative_bytes relative_bytes{};
     trigger::entries entries{};

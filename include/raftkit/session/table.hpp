@@ -180,15 +180,15 @@ private:
     static constexpr u32 expirations_per_entry = 4;
     static constexpr std::size_t replies_when_half_full = 8;
 
-    // The size limits that apply as the table fills. At 7/8 of its capacity, the table rejects new
-    // sessions. At 15/16, it stores no additional replies or runs (ranges of consecutive requests
-    // with the same result). The rest is reserved for attempts that cancel a request
-    // (request_key::settles).
     // An application's own table may receive sessions that a node would reject. Earlier versions
     // execute those requests, so a lower limit would make the members of a mixed cluster diverge.
     static bool is_valid_session(std::string_view session) noexcept {
         return session.size() <= 255;
     }
+    // The size limits that apply as the table fills. At 7/8 of its capacity, the table rejects new
+    // sessions. At 15/16, it stores no additional replies or runs (ranges of consecutive requests
+    // with the same result). The rest is reserved for attempts that cancel a request
+    // (request_key::settles).
     u64 bytes_limit_for_sessions() const noexcept { return bounds_.table_bytes / 8 * 7; }
     u64 bytes_limit_for_runs() const noexcept { return bounds_.table_bytes / 16 * 15; }
     std::size_t runs_max() const noexcept {

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <raftkit/core/note.hpp>
+#include <raftkit/transport/detail/wire/tagged.hpp>
 #include <raftkit/transport/wire.hpp>
 
 #include <algorithm>
@@ -53,6 +54,8 @@ void check_schemas(const std::variant<Bodies...>&, std::set<u8>& kinds) {
 // The simulator compares messages by their field lists, so it would not notice a missing field.
 TEST_CASE("each message has its own frame kind, and its field list has every member once") {
     std::set<u8> kinds{raftkit::detail::kind_of<hello>, raftkit::detail::kind_of<refusal>};
+    CHECK(kinds.insert(raftkit::detail::kind_of<raftkit::detail::group_absent>).second);
+    CHECK(kinds.insert(raftkit::detail::kind_of<raftkit::detail::heartbeat_batch>).second);
     check_schemas(message{}, kinds);
     check_schemas(bulk_message{}, kinds);
     check_schemas(core::note{}, kinds);

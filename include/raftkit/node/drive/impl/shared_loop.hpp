@@ -61,7 +61,7 @@ public:
         const error failure =
             hosting::open_with_snapshots(scheduler_, posix_files{}, snapshot_root_).why();
         if (!failure && !log_->set_aside_in().empty()) {
-            monitor_.log("the log was corrupt and has been salvaged. The original is kept in " +
+            monitor_.log("the log was corrupt and has been salvaged. The corrupt files are in " +
                          log_->set_aside_in());
         }
         free_space_.report_corrupt_logs();
