@@ -39,7 +39,8 @@ TEST_CASE("a truncated listing page or another document is rejected") {
     for (const std::string& other :
          {"<html>" + whole + "</html>", "<html><body>" + not_truncated + "</body></html>",
           listing_xml(""), listing_xml("<IsTruncated>no</IsTruncated>"),
-          listing_xml(not_truncated + "<Key></Key>"),
+          listing_xml(not_truncated + "<Key></Key>"), listing_xml(not_truncated + "<Key>a"),
+          listing_xml(not_truncated + "a</Key>"), listing_xml(not_truncated + "<Key>a<Key>b</Key>"),
           std::string("<Error><Code>InternalError</Code></Error>")}) {
         CAPTURE(other);
         CHECK_FALSE(detail::parse_s3_page(other));

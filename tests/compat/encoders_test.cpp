@@ -46,7 +46,7 @@ struct encoder_row {
 
 constexpr encoder_row encoder_rows[] = {
     {"adapters/detail/rocksdb_database.hpp", 2, application_data, "the position in a database"},
-    {"adapters/detail/rocksdb_records.hpp", 1, never_written, "records need a trait of level 2"},
+    {"adapters/detail/rocksdb_journal.hpp", 1, never_written, "records need a trait of level 2"},
     {"adapters/detail/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
     {"adapters/protobuf.hpp", 2, application_data, "the application's commands, replies and state"},
     {"adapters/zstd_codec.hpp", 1, same_as_0_1, "a compressed chunk"},

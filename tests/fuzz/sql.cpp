@@ -179,6 +179,7 @@ std::vector<fuzz::seed> sql_seeds() {
         {"quotes", bytes_of("SELECT ';--' AS [;--], $a::b(';--) AS \"x\"\";\", 1 `;`; /* y */")},
         {"trigger", bytes_of("CREATE TRIGGER temp.x AFTER INSERT ON t BEGIN SELECT 1; END; --")},
         {"table", bytes_of("; CREATE TABLE IF NOT EXISTS 'temp'/**/.x(a DEFAULT (exp(1)))")},
+        {"escapes", bytes_of(R"(BEGIN; SELECT unistr('a\u000ab\\c'); COMMIT;)")},
         {"dump", bytes_of("BEGIN; CREATE VIEW v AS SELECT ';'; /* ; */ SELECT * FROM v; COMMIT;")},
         {"analyze", bytes_of("ANALYZE [temp]")},
         {"pragma", bytes_of("PRAGMA temp.user_version = 1")},

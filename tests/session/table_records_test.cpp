@@ -112,6 +112,17 @@ TEST_CASE("a missing or truncated record is detected") {
     }
 }
 
+TEST_CASE("a page that is stored under the wrong key is detected") {
+    stored_table stored;
+    stored.fill("a", 30);
+    stored.commit();
+    auto page = stored.records.extract(std::prev(stored.records.end()));
+    page.key().back() = 9;
+    stored.records.insert(std::move(page));
+    CHECK(stored.load().why().code == errc::corrupt);
+    CHECK(stored.load(false).why().code == errc::corrupt);
+}
+
 TEST_CASE("a cluster that starts from a backup erases the backup's sessions") {
     stored_table stored;
     stored.fill("a", 30);

@@ -4,19 +4,19 @@
 // therefore stored as one journal entry. When the journal is full, a batch writes the latest value
 // of each changed record and erases the journal.
 //
-//   'j' u64 number   a journal entry: (u32 size, key, u32 size, value) for each change
+//   'j' u64 number   a journal entry: the changes of one batch (rocksdb_journal.hpp)
 //   'r' key          the value of a record, unless the journal has a later change
 
 #include <algorithm>
-#include <array>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
+#include <raftkit/adapters/detail/rocksdb_journal.hpp>
 #include <raftkit/adapters/rocksdb_transaction.hpp>
 #include <raftkit/port/transactional.hpp>
 
@@ -46,10 +46,8 @@ public:
     error write(const transactional::batch& batch, rocksdb::WriteBatch& writes) {
         if (batch.begin() == batch.end()) return {};
         const std::size_t start = journal_.size();
-        for (const transactional::record record : batch) {
-            append_field(record.key);
-            append_field(record.value);
-        }
+        for (const transactional::record record : batch)
+            append_to_journal(journal_, record.key, record.value);
         if (journal_.size() > journal_bytes_max || entries_ >= journal_entries_max)
             return fold_journal(writes);
         const std::string_view entry = std::string_view(journal_).substr(start);
@@ -57,8 +55,8 @@ public:
     }
 
     error load(transactional::record_sink& records) const {
-        const result<change_map> changes = latest_changes();
-        if (!changes) return changes.why();
+        const std::optional<journal_changes> changes = decode_journal(journal_);
+        if (!changes) return database_.foreign();
         for (const auto& [key, value] : *changes)
             if (!value.empty()) records.add(key, value);
         return for_each_row(record_prefix, [&](std::string_view key, std::string_view value) {
@@ -67,35 +65,11 @@ public:
     }
 
 private:
-    using change_map = std::unordered_map<std::string_view, std::string_view>;
     static constexpr std::string_view journal_prefix = "j", record_prefix = "r";
 
-    void append_field(std::string_view field) {
-        std::array<std::byte, sizeof(u32)> size{};
-        store_le(size.data(), static_cast<u32>(field.size()));
-        journal_.append(as_text(size)).append(field);
-    }
-
-    // The value of an erased record is empty.
-    result<change_map> latest_changes() const {
-        change_map changes;
-        for (std::string_view rest = journal_; !rest.empty();) {
-            std::array<std::string_view, 2> fields;
-            for (std::string_view& field : fields) {
-                if (rest.size() < sizeof(u32)) return database_.foreign();
-                const u32 size = load_le<u32>(as_bytes(rest).data());
-                field = rest.substr(sizeof(u32), size);
-                if (field.size() != size) return database_.foreign();
-                rest.remove_prefix(sizeof(u32) + size);
-            }
-            changes[fields[0]] = fields[1];
-        }
-        return changes;
-    }
-
     error fold_journal(rocksdb::WriteBatch& writes) {
-        const result<change_map> changes = latest_changes();
-        if (!changes) return changes.why();
+        const std::optional<journal_changes> changes = decode_journal(journal_);
+        if (!changes) return database_.foreign();
         std::vector<std::pair<std::string_view, std::string_view>> sorted(changes->begin(),
                                                                           changes->end());
         std::sort(sorted.begin(), sorted.end());

@@ -42,6 +42,12 @@ inline std::optional<std::string_view> xml_element(std::string_view text, std::s
     return xml_element(text, name, at);
 }
 
+inline std::size_t count_xml_tags(std::string_view text, std::string_view tag) {
+    std::size_t count = 0;
+    for (std::size_t at = text.find(tag); at != text.npos; at = text.find(tag, at + 1)) ++count;
+    return count;
+}
+
 inline std::string xml_unescape(std::string_view text) {
     constexpr std::pair<std::string_view, char> entities[] = {
         {"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"&quot;", '"'}, {"&apos;", '\''}};
@@ -91,6 +97,10 @@ inline std::optional<s3_page> parse_s3_page(std::string_view text) {
     for (std::size_t at = 0; const auto name = xml_element(text, "Key", at);) {
         if (name->empty()) return std::nullopt;
         page.names.push_back(url_decode(*name));
+    }
+    // An unmatched tag would otherwise drop a name, or merge it with the next one.
+    for (const std::string_view tag : {"<Key>", "</Key>"}) {
+        if (count_xml_tags(text, tag) != page.names.size()) return std::nullopt;
     }
     return page;
 }

@@ -39,10 +39,11 @@ public:
     /// come from another cluster's backup. The table is then empty, and the next batch erases them.
     static result<table> load(const transactional::record_sink& stored,
                               const any_member::once::bounds& limits, bool is_enabled) {
-        const std::string bytes = to_table_bytes(stored);
+        const std::vector<transactional::record> sorted = sort_table_records(stored);
+        const std::string bytes = to_table_bytes(sorted);
         if (bytes == any_member::once::table_magic && !is_enabled) return empty(limits);
         result<table> loaded = table::decode(as_bytes(bytes), limits);
-        if (loaded.why().code == errc::corrupt)
+        if (loaded.why().code == errc::corrupt || (loaded && !matches_records(*loaded, sorted)))
             return error{errc::corrupt, 0, service_errors.records_incomplete};
         if (!loaded) return loaded;
         table cleared = empty(limits);
@@ -78,15 +79,45 @@ private:
 
     explicit table_records(transactional::batch& batch) noexcept : batch_(batch) {}
 
-    // Arranges the records in the format of table_bytes.hpp, whose decoder validates them. The
-    // counts of sessions and runs reveal a record that is missing or was not erased.
-    static std::string to_table_bytes(const transactional::record_sink& stored) {
+    static std::vector<transactional::record> sort_table_records(
+        const transactional::record_sink& stored) {
         std::vector<transactional::record> sorted;
         for (const transactional::record each : stored) {
             if (each.key == header_key || each.key.starts_with(session_prefix))
                 sorted.push_back(each);
         }
         std::sort(sorted.begin(), sorted.end(), [](auto& a, auto& b) { return a.key < b.key; });
+        return sorted;
+    }
+
+    // Returns whether writing the sessions of `loaded` gives exactly the records `sorted`. No later
+    // batch would replace or erase a run that is stored under the wrong key.
+    static bool matches_records(const table& loaded,
+                                std::span<const transactional::record> sorted) {
+        std::ptrdiff_t count = 1;  // The header is the only record that belongs to no session.
+        for (const auto& [expires, name] : loaded.expiries_) {
+            const session_record& session = *loaded.find(name);
+            table_changes all;
+            all.touch(name, session);
+            all.change_all_runs(session);
+            transactional::batch expected({});
+            table_records(expected).write_session(name, &session, all.sessions.begin()->second);
+            for (const transactional::record each : expected) {
+                const auto found =
+                    std::partition_point(sorted.begin(), sorted.end(),
+                                         [&](auto& other) { return other.key < each.key; });
+                if (found == sorted.end() || found->key != each.key || found->value != each.value)
+                    return false;
+                ++count;
+            }
+        }
+        return count == std::count_if(sorted.begin(), sorted.end(),
+                                      [](auto& each) { return !each.erased(); });
+    }
+
+    // Arranges the records in the format of table_bytes.hpp, whose decoder validates them. The
+    // counts of sessions and runs reveal a record that is missing or was not erased.
+    static std::string to_table_bytes(std::span<const transactional::record> sorted) {
         if (!sorted.empty() && sorted.front().key != header_key) return {};
         std::string bytes(any_member::once::table_magic);
         std::string_view last_page;
