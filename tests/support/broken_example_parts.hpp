@@ -170,9 +170,11 @@ public:
 
 template <class Post>
 struct post_places {
-    post_defect how{};
-    custom::post_office office{};
-    std::deque<Post> posts{};
+    // g++ 12 with -O2 reports `office` as uninitialized if this struct is an aggregate.
+    explicit post_places(post_defect defect = {}) : how(defect) {}
+    post_defect how;
+    custom::post_office office;
+    std::deque<Post> posts;
     Post& make(node_id) { return posts.emplace_back(office, how); }
     std::string address(node_id) { return {}; }
     void wait() {}
