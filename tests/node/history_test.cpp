@@ -179,6 +179,49 @@ TEST_CASE("a trusted founder stores no entry before the leader's history id is d
     CHECK(!one.status(3).last);
 }
 
+TEST_CASE("a delayed claim from before the first commit does not change a follower's history id") {
+    site one(100);
+    one.found(1);
+    one.run(seconds(2));
+    const u64 leader = one.leader(), follower = leader % 3 + 1, history = one.status(1).history;
+    const detail::history_claim outdated{.history = history ^ 2, .answer = true};
+    one.node(leader).transport().inproc_transport::send(
+        {{follower}, one.status(leader).incarnation, detail::as_message(outdated)});
+    one.run(milliseconds(10));
+    CHECK(one.status(follower).history == history);
+}
+
+TEST_CASE("a node that becomes a founder while it receives new voters keeps the founders' id") {
+    site one(100);
+    std::vector<std::pair<u64, envelope>> answers;
+    const auto send = [&](u64 from, const envelope& mail) {
+        one.node(from).transport().inproc_transport::send(mail);
+    };
+    // Node 3 receives the answers to its introductions together with its first entries.
+    bool has_new_voter = false;
+    for (const u64 id : {1U, 2U}) {
+        one.at(id).heard.carry_message = [&, id](const envelope& mail) {
+            if (mail.peer != node_id{3}) return send(id, mail);
+            const auto* introduction = std::get_if<introduce>(&mail.body);
+            const auto* append = std::get_if<append_request>(&mail.body);
+            if (introduction != nullptr && introduction->answer) {
+                answers.emplace_back(id, mail);
+            } else if (introduction != nullptr || (detail::claim_in(mail.body) && !has_new_voter)) {
+                send(id, mail);
+            } else if (has_new_voter && append != nullptr && append->entries.count != 0) {
+                for (const auto& [from, answer] : answers) send(from, answer);
+                send(id, mail);
+            }
+        };
+    }
+    one.found(1);
+    one.add_voter(4);
+    REQUIRE(!one.status(3).joined);
+    has_new_voter = true;
+    REQUIRE(one.run_until([&] { return one.node(3).members()->votes({4}); }));
+    CHECK(one.status(3).history == one.status(1).history);
+}
+
 TEST_CASE("a founder that missed the first leader accepts a later one that its peers vouch for") {
     site one(100);
     one.at(1).options.first_start = start_rule::trusted;

@@ -17,6 +17,11 @@ TEST_CASE("a cluster whose members are wiped in turn loses no write and stays av
     if (seeds.first == 6'000'001) CHECK(RAFTKIT_MARK_HITS(sim_second_cluster_contacted) > 0);
 }
 
+TEST_CASE("the founders keep one history id despite delayed messages and pauses") {
+    CHECK(run_or_tell(draw_swarm(10'000'377)).ok);
+    CHECK(run_or_tell(wiped_often(10'000'409)).ok);
+}
+
 TEST_CASE("a voter can be retired after an offline voter has been removed") {
     for (const u64 seed : {41'050'401U, 41'057'841U})
         CHECK(run_or_tell(with_unlimited_links(seed)).ok);

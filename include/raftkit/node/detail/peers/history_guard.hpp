@@ -199,8 +199,10 @@ private:
                state_.options.first_start == start_rule::trusted;
     }
 
-    // An older leader cannot give the founders a common id.
     void on_first_entries(const envelope& mail) noexcept {
+        // A node that has just become a founder fixes its id before the entries change the voters.
+        has_news_ |= own_.advance();
+        // An older leader cannot give the founders a common id.
         const contact* leader = contacts_.find(mail.peer, mail.incarnation);
         if (leader != nullptr && leader->is == relation::older && own_.id() != 0 &&
             own_.has_unmet_voter())
@@ -243,6 +245,7 @@ private:
         if ((own.empty || replaces_id || missed_founding(own, theirs)) && leads &&
             may_adopt_history(theirs, state_.self.incarnation)) {
             own_.adopt(theirs.history);
+            confirmed_term_ = {};  // The claim may have been delayed, so this node asks again.
             sender.is = relation::joined;
             sender.leads = false;
             joining_ = sender.peer;
@@ -256,7 +259,11 @@ private:
         } else if (theirs.empty) {
             if (sender.is != relation::trusted) sender.is = relation::empty;
         } else if (share_history(own, state_.self.incarnation, theirs, sender.incarnation)) {
-            if (is_leader(sender) && theirs.history != own.history) own_.adopt(theirs.history);
+            if (is_leader(sender) && theirs.history != own.history) {
+                // The leader may have sent this claim before it adopted the common id.
+                if (own.settled && !theirs.settled) return;
+                own_.adopt(theirs.history);
+            }
             // A founder drops this leader's entries until it has compared the ids.
             const bool has_dropped =
                 theirs.answer ? previous != own.history : starts_trusted() && !theirs.settled;
