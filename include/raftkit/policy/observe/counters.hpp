@@ -49,8 +49,8 @@ struct counters {
         recovery_ns[from].set(static_cast<u64>(std::max<i64>(now.took.ns, 0)));
     }
     /// Keeps the phase `failed` after a failed node has closed, so that an alert can fire.
-    void on(const stopped& event) noexcept {
-        if (event.why) phase.set(static_cast<u64>(node_phase::failed));
+    void on(const stopped& stop) noexcept {
+        if (stop.why) phase.set(static_cast<u64>(node_phase::failed));
     }
     void on(const log_persisted& done) noexcept {
         wal_writes.add();
