@@ -191,6 +191,27 @@ TEST_CASE("a delayed claim from before the first commit does not change a follow
     CHECK(one.status(follower).history == history);
 }
 
+TEST_CASE("a founder that adopted the id of several delayed claims asks the leader again") {
+    site one(100);
+    one.found_without(3);
+    const u64 leader = one.leader(), history = one.status(leader).history;
+    bool is_delayed = true;
+    one.at(leader).heard.carry_message = [&](envelope mail) {
+        if (auto claim = detail::claim_in(mail.body); claim && is_delayed && mail.peer.value == 3) {
+            claim->history = history ^ 2;
+            claim->settled = false;
+            mail.body = detail::as_message(*claim);
+        }
+        one.node(leader).transport().inproc_transport::send(mail);
+    };
+    one.cut_off(3, false);
+    one.run(seconds(3));
+    REQUIRE(one.status(3).history == (history ^ 2));
+    is_delayed = false;
+    one.run(seconds(3));
+    CHECK(one.status(3).history == history);
+}
+
 TEST_CASE("a node that becomes a founder while it receives new voters keeps the founders' id") {
     site one(100);
     std::vector<std::pair<u64, envelope>> answers;

@@ -244,8 +244,7 @@ private:
             (trusts(sender.peer, sender.incarnation) || is_history_of_cofounder(theirs.history));
         if ((own.empty || replaces_id || missed_founding(own, theirs)) && leads &&
             may_adopt_history(theirs, state_.self.incarnation)) {
-            own_.adopt(theirs.history);
-            confirmed_term_ = {};  // The claim may have been delayed, so this node asks again.
+            adopt_id(theirs);
             sender.is = relation::joined;
             sender.leads = false;
             joining_ = sender.peer;
@@ -262,7 +261,7 @@ private:
             if (is_leader(sender) && theirs.history != own.history) {
                 // The leader may have sent this claim before it adopted the common id.
                 if (own.settled && !theirs.settled) return;
-                own_.adopt(theirs.history);
+                adopt_id(theirs);
             }
             // A founder drops this leader's entries until it has compared the ids.
             const bool has_dropped =
@@ -270,12 +269,21 @@ private:
             if (state_.leads() && has_dropped && own.names(sender.incarnation))
                 state_.core->peer_changed(sender.peer, true);
             accept(sender, relation::trusted);
+            if (is_leader(sender) && theirs.settled) id_may_be_outdated_ = false;
+            if (id_may_be_outdated_) confirmed_term_ = {};
         } else {
             sender.is = relation::foreign;
             if (leads && theirs.answer) ask_cofounders();
             expected_.on_foreign(sender.peer);
             report_foreign(sender, other_history_error(sender.peer, theirs.history, own.history));
         }
+    }
+
+    // The claim may have been delayed, so this node asks again until a leader reports a commit.
+    void adopt_id(const history_claim& leader) noexcept {
+        own_.adopt(leader.history);
+        confirmed_term_ = {};
+        id_may_be_outdated_ = !leader.settled;
     }
 
     // Returns true if start_rule::trusted made this node a founder, but the cluster listed it as a
@@ -368,6 +376,7 @@ private:
     term_t confirmed_term_;
     instant ask_leader_at_ = core::long_ago;
     owned<error> replaced_;
+    bool id_may_be_outdated_ = false;
     bool holds_announcements_ = false;
     bool has_news_ = false;  // A held message may have become acceptable.
 };
