@@ -74,7 +74,7 @@ error read_all(const std::string& place, snapshot_reader_t stored, read_place& a
 // An intact delta is a usable backup only together with the snapshots that it builds on.
 void verify_bases(const std::string& place) {
     const auto newest = decrypt(open_directory(place));
-    if (has_complained() || !newest || !is_delta(newest->manifest())) return;
+    if (!newest || !is_delta(newest->manifest())) return;
     auto chain = open_snapshot(place);
     if (chain.why().code == errc::not_found)
         return complain_in_words(place, to_string(chain.why()));
@@ -94,7 +94,7 @@ error verify_archive(posix_files& files, result<std::vector<archived_snapshot>>&
     return {};
 }
 
-// Verifies the backup of a host, which has a subdirectory for each group that is named by its id.
+// Verifies the backup of a host, which has one subdirectory per group, named after the group's id.
 error verify_group_backups(const std::string& place, path_list names, request asked) {
     std::erase_if(names, [](const std::string& name) {
         return name.find_first_not_of("0123456789") != std::string::npos;
@@ -104,8 +104,14 @@ error verify_group_backups(const std::string& place, path_list names, request as
     std::sort(names.begin(), names.end());
     for (const std::string& group : names) {
         asked.words[0].assign(place).append("/").append(group);
-        if (const error why = verify(asked)) return why;
+        const error why = verify(asked);
+        if (why && *why.where != '\0') {
+            complain(asked.words[0], why);
+        } else if (why) {
+            complain_in_words(asked.words[0], "the group's snapshot is missing; copy it again");
+        }
     }
+    std::printf("  %s: groups in this backup: %zu\n", place.c_str(), names.size());
     return {};
 }
 
@@ -144,9 +150,10 @@ error verify(const request& asked) {
     if (auto archive = names && has_log(*names) ? std::nullopt : list_archive(place))
         return verify_archive(files, *archive);
     if (!names) return names.why();
+    const u64 earlier = complaint_count();
     if (is_snapshot(place, *names)) {
         verify_snapshot(files, place);
-        verify_bases(place);
+        if (complaint_count() == earlier) verify_bases(place);
         return {};
     }
     const std::string store = store_of(place);
@@ -159,7 +166,7 @@ error verify(const request& asked) {
     for (std::size_t k = 0; snapshots && k < snapshots->size(); ++k)
         verify_snapshot(files, (*snapshots)[k]);
     // For a node, verify_log() has checked that the chain which it starts from is complete.
-    if (!of_node && snapshots) verify_bases(snapshots->front());
+    if (!of_node && snapshots && complaint_count() == earlier) verify_bases(snapshots->front());
     return {};
 }
 

@@ -13,7 +13,8 @@
 namespace inspect {
 
 namespace {
-bool damaged = false, left_out = false;
+u64 complaints = 0;
+bool left_out = false;
 
 // A file that is listed and not there, or on a sector that can't be read, is damaged, too.
 bool is_damage(const error& why) {
@@ -24,11 +25,11 @@ bool is_damage(const error& why) {
 void complain(const std::string& path, u64 offset, const char* what) {
     std::printf("  DAMAGED %s: %s\n", serving::corruption_location(path, offset, what).c_str(),
                 server_tools::corruption_text(what).c_str());
-    damaged = true;
+    ++complaints;
 }
 void complain_in_words(const std::string& path, const std::string& text) {
     std::printf("  DAMAGED %s: %s\n", path.c_str(), text.c_str());
-    damaged = true;
+    ++complaints;
 }
 void complain_of_no_state(const std::string& directory, index_t upto) {
     std::printf(
@@ -36,9 +37,10 @@ void complain_of_no_state(const std::string& directory, index_t upto) {
         "stores that state in its own files (durable_index()), add --durable-machine. Otherwise a "
         "snapshot is missing\n",
         directory.c_str(), n(upto.value));
-    damaged = true;
+    ++complaints;
 }
-bool has_complained() { return damaged; }
+bool has_complained() { return complaints != 0; }
+u64 complaint_count() { return complaints; }
 void complain(const std::string& path, const error& why) {
     const bool in_words = why.os == 0 || std::strstr(why.where, ": ") != nullptr;
     if (is_damage(why) && in_words) return complain(path, server_tools::number_in(why), why.where);

@@ -21,6 +21,7 @@ void complain_in_words(const std::string& path, const std::string& text);
 // Damage, unless a durable machine has the state: the directory does not tell.
 void complain_of_no_state(const std::string& directory, index_t upto);
 bool has_complained();
+u64 complaint_count();
 // The same for what a look at `path` ended with. If it is not damaged, but may not be read, or is
 // another version's, the program ends with 3.
 void complain(const std::string& path, const error& why);

@@ -498,10 +498,12 @@ def test_wrong_backup():
             code, line = failed_start(node, **{"--data": "%s-%d" % (node.data, groups), "--groups": str(groups)})
             assert code == 3 and reason in line, line
         code, text = inspect("verify", backup)
-        assert code == 0 and text.count(": intact") == GROUPS, text
+        assert code == 0 and text.count(": intact") == GROUPS and "groups in this backup: 6" in text, text
+        shutil.rmtree(backup / "2")
+        (backup / "2").mkdir()
         os.truncate(max((backup / "5").iterdir(), key=os.path.getsize), 1)
         code, text = inspect("verify", backup)
-        assert code == 1 and "DAMAGED %s/5/" % backup in text, text
+        assert code == 1 and "DAMAGED %s/2:" % backup in text and "DAMAGED %s/5/" % backup in text, text
 
 
 def test_copied_backup():
