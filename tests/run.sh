@@ -169,7 +169,8 @@ step_asan_all() {
             -E '^(node/object.*|e2e/(command_line|beside_redis|failover|snapshots|tools|clients))$'
 }
 
-step_tsan() { build tsan raftkit_threaded_tests && run_ctest tsan -L '^threads$'; }
+# Under ThreadSanitizer the tests are limited by the CPU, so fewer of them run at a time.
+step_tsan() { build tsan raftkit_threaded_tests && run_ctest tsan -L '^threads$' -j $((jobs + 1)); }
 
 # Every test once more, built by g++ with -O2, with more seeds and all programs of earlier releases.
 step_release() {

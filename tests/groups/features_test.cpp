@@ -91,6 +91,7 @@ TEST_CASE("every member executes typed commands exactly once, reads, and sees ti
 
 TEST_CASE("the groups of a host forward more large commands at once than a connection buffers") {
     hosts site(2);
+    site.use_long_election_timeouts();  // Under a sanitizer, these commands take seconds.
     site.start_all();
     std::vector<replicas<exactly_once<byte_counter>>> groups;
     for (u64 id = 1; id <= 4; ++id)

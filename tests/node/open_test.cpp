@@ -88,7 +88,8 @@ TEST_CASE("a node whose data directory is deleted stops, and names the file") {
     }));
     CHECK_FALSE(node->status().ready());
     const std::string message = to_string(node->status().stop_cause);
-    CHECK_MESSAGE(message.find("the log file " + data) != std::string::npos, message);
+    // The file is usually the log, but a new node may still be updating its identity file.
+    CHECK_MESSAGE(message.find(data + "/") != std::string::npos, message);
 }
 
 TEST_CASE("the numbers of log, connections and node are set, and checked, through open()") {

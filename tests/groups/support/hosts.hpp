@@ -130,8 +130,8 @@ public:
         std::filesystem::remove_all(root_);
     }
 
-    /// Keeps a sole voter in its first term, even if its vote takes long to become durable. A sole
-    /// voter still elects itself at once. Call it before a host starts.
+    /// Keeps a group in its first term, even if its hosts are slow. A new group still elects a
+    /// leader at once. Call it before a host starts.
     void use_long_election_timeouts() {
         common.node.election_timeout_min = seconds(10);
         common.node.election_timeout_max = seconds(15);
