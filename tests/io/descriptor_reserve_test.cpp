@@ -84,6 +84,7 @@ TEST_CASE("the log rolls over to new segments when the process has no free descr
     for (u64 index = 1; index <= 100; ++index) {
         const u32 bytes = record_bytes(8000);
         block* owner = allocate_block(bytes);
+        RAFTKIT_ASSERT(owner != nullptr);
         std::memset(owner->bytes(), 0, bytes);
         seal_record(owner->bytes(), {{index}, {1}}, static_cast<u8>(entry_kind::command), 0, 8000);
         const run one({owner, 0, bytes, {index}, {1}, 1}, run::adopt_t{});

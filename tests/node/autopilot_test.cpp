@@ -62,12 +62,12 @@ struct autopilot_cluster : cluster {
         };
         REQUIRE(change(edit).code == errc::ok);
     }
-    error replace(u64 gone, u64 fresh, duration timeout = seconds(10), const char* address = "") {
+    error replace(u64 gone, u64 fresh, duration limit = seconds(10), const char* address = "") {
         asked<member_care::replacement> request;
         request.address = address;
         request.gone = {gone};
         request.fresh = {fresh};
-        request.deadline = now + timeout;
+        request.deadline = now + limit;
         node(elect()).replace_member(request);
         REQUIRE(run_until([&] { return request.done(); }));
         return request.how;

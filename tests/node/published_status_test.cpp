@@ -14,8 +14,8 @@ namespace {
 // A request whose callback reads the status of a node on another thread.
 template <class Request>
 struct observed_request : Request {
-    observed_request(cluster& nodes, u64 id)
-        : Request(&complete), read([&nodes, id] { return nodes.status(id); }) {}
+    observed_request(cluster& nodes, u64 observed)
+        : Request(&complete), read([&nodes, observed] { return nodes.status(observed); }) {}
     static void complete(operation& request, error why, byte_span) noexcept {
         auto& self = static_cast<observed_request&>(request);
         std::thread([&self] { self.seen = self.read(); }).join();

@@ -22,6 +22,7 @@ run entry_at(u64 index, entry_kind kind = entry_kind::command) {
     }
     const u32 bytes = record_bytes(static_cast<u32>(body.size()));
     block* owner = allocate_block(bytes);
+    RAFTKIT_ASSERT(owner != nullptr);
     std::memcpy(owner->bytes() + record_header_bytes, body.data(), body.size());
     seal_record(owner->bytes(), {{index}, {3}}, static_cast<u8>(kind), 0,
                 static_cast<u32>(body.size()));

@@ -83,9 +83,11 @@ namespace remote {
 inline tls_option mutual_tls(tls::credentials keys, std::string server_name = {}) {
     using raftkit::detail::remote_tls;
     std::string failure = keys.in_force() == nullptr ? keys.load() : "";
-    return {&raftkit::detail::remote_tls_calls,
-            std::make_shared<remote_tls>(
-                remote_tls{std::move(keys), std::move(server_name), std::move(failure)})};
+    tls_option option;
+    option.calls = &raftkit::detail::remote_tls_calls;
+    option.settings = std::make_shared<remote_tls>(
+        remote_tls{std::move(keys), std::move(server_name), std::move(failure)});
+    return option;
 }
 /// Calls mutual_tls() with credentials that are read once from `files`.
 inline tls_option mutual_tls(tls::files files, std::string server_name = {}) {

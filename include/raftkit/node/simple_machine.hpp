@@ -343,6 +343,10 @@ private:
             return Machine::write(written, into);
         }
     }
+#pragma GCC diagnostic push
+#ifndef __clang__  // With -O2, g++ 12 reports a dangling pointer when a std::map is moved here.
+#pragma GCC diagnostic ignored "-Wdangling-pointer"
+#endif
     static error read(byte_source& from, void*& made) {
         if constexpr (std::same_as<copy, std::string>) {
             made = new copy(as_text(from.read(from.left())));
@@ -353,6 +357,7 @@ private:
         }
         return {};
     }
+#pragma GCC diagnostic pop
     static constexpr detail::copy_calls copies{
         &write, &read,
         [](void* machine, void* from) {

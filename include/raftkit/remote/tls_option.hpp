@@ -35,6 +35,10 @@ namespace remote {
 /// Selects plain TCP by default, or TLS if it is the result of mutual_tls(). Its data members are
 /// for internal use.
 struct tls_option {
+    // If this were an aggregate, g++ 12 would report `settings` as uninitialized in designated
+    // initializers of the option structs that omit `tls`.
+    tls_option() = default;
+
     /// Returns true if the option selects TLS.
     explicit operator bool() const noexcept { return calls != nullptr; }
     /// Returns the reason why the credentials cannot be used, if there is one.

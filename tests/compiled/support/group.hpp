@@ -68,10 +68,15 @@ result<T> by_callback(Start start) {
     return promise->get_future().get();
 }
 
+#pragma GCC diagnostic push
+#ifndef __clang__  // g++ 12 warns if the coroutine's frame holds a file-local type.
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
 template <class Awaitable, class Result>
 detached await_into(Awaitable awaitable, std::promise<Result> promise) {
     promise.set_value(co_await awaitable);
 }
+#pragma GCC diagnostic pop
 
 /// Awaits `awaitable` in a coroutine, and returns its result.
 template <class Awaitable>

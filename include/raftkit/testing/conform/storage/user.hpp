@@ -31,6 +31,7 @@ inline configuration storage_members(u64 third) {
 inline run storage_run(u64 first, u64 term, u32 count, u8 mark, u32 body_bytes = 24) {
     const u32 each = record_bytes(body_bytes);
     block* owner = allocate_block(each * count);
+    RAFTKIT_ASSERT(owner != nullptr);
     for (u32 i = 0; i < count; ++i) {
         std::byte* at = owner->bytes() + each * i;
         std::memset(at + record_header_bytes, mark, body_bytes);
@@ -46,6 +47,7 @@ inline run storage_membership(u64 index, u64 term, u64 third, u32 level = 1) {
     next.level = level;
     encode(next, body);
     block* owner = allocate_block(record_bytes(static_cast<u32>(body.size())));
+    RAFTKIT_ASSERT(owner != nullptr);
     std::memcpy(owner->bytes() + record_header_bytes, body.data(), body.size());
     seal_record(owner->bytes(), {{index}, {term}}, static_cast<u8>(entry_kind::membership), 0,
                 static_cast<u32>(body.size()));
