@@ -70,7 +70,7 @@ build() {
         directory=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/release
     fi
     command -v ninja >/dev/null && export CMAKE_GENERATOR=Ninja
-    say "building kvd and kvload in $directory (the first build takes a minute or two)"
+    say "building kvd and kvload in $directory (the first build takes several minutes)"
     if ! { cmake --preset release -B "$directory" &&
         cmake --build "$directory" --parallel "$(nproc)" --target kvd kvload; } >"$work/build.log" 2>&1; then
         tail -n 40 "$work/build.log"
