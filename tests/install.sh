@@ -4,8 +4,8 @@
 build_packages=(clang-16 lld-16 cmake ninja-build python3 doctest-dev libssl-dev libcurl4-openssl-dev
                 libsqlite3-dev nlohmann-json3-dev libzstd-dev libsodium-dev
                 libasio-dev libboost-dev libprotobuf-dev protobuf-compiler)
-main_packages=("${build_packages[@]}" redis-tools openssl sqlite3)
-extended_packages=("${main_packages[@]}" g++ git pkgconf curl redis-server python3-redis prometheus
+main_packages=("${build_packages[@]}" redis-tools openssl sqlite3 curl)
+extended_packages=("${main_packages[@]}" g++ git pkgconf redis-server python3-redis prometheus
                    nodejs npm flake8 mypy librocksdb-dev python3-yaml)
 bench_packages=(libbenchmark-dev libraft-dev libuv1-dev golang-go golang-github-hashicorp-raft-dev
                 golang-github-hashicorp-raft-boltdb-dev iproute2)
