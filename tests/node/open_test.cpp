@@ -75,21 +75,29 @@ TEST_CASE("a machine that was opened keeps what it was told, also over a restart
     }
 }
 
-TEST_CASE("a node whose data directory is deleted stops, and names the file") {
+TEST_CASE("a node whose log or data directory is deleted stops, and names the file") {
     directory files;
     const std::string data = files.path + "/data";
+    std::string deleted, expected;
+    SUBCASE("the log file") {
+        deleted = data + "/wal-0000000000000001.log";
+        expected = "the log file " + deleted;
+    }
+    SUBCASE("the directory") {
+        deleted = data;
+        expected = data + "/";  // A new node may fail on its identity file before its log.
+    }
     auto node = open<words>(alone(data));
     REQUIRE(node);
     REQUIRE(node->call("word", hang_timeout));
     REQUIRE(loop_cluster::eventually([&] {
         std::error_code in_use;  // The log may be creating a spare segment.
-        std::filesystem::remove_all(data, in_use);
+        std::filesystem::remove_all(deleted, in_use);
         return !node->call("", hang_timeout) && node->status().stop_cause;
     }));
     CHECK_FALSE(node->status().ready());
     const std::string message = to_string(node->status().stop_cause);
-    // The file is usually the log, but a new node may still be updating its identity file.
-    CHECK_MESSAGE(message.find(data + "/") != std::string::npos, message);
+    CHECK_MESSAGE(message.find(expected) != std::string::npos, message);
 }
 
 TEST_CASE("the numbers of log, connections and node are set, and checked, through open()") {
