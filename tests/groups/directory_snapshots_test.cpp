@@ -76,7 +76,8 @@ struct table_cluster {
     }
     // Stops member 3, adds `table`, and compacts the logs of the others.
     void leave_third_behind(const std::string& table) {
-        REQUIRE(has(3, "first", "first"));
+        // The others form a quorum only if both have completed their first start.
+        for (const u64 id : ids) REQUIRE(has(id, "first", "first"));
         nodes.erase(3);
         add(table);
         for (const u64 id : {1U, 2U}) {

@@ -99,6 +99,20 @@ TEST_CASE("a node that waits to be added answers no introduction") {
     CHECK(verdicts_for(waiting, 2, replacement(2)).empty());
 }
 
+TEST_CASE("a would-be founder repeats its unanswered introduction when it registers a voter") {
+    lone starting(empty_log_with_voters(3), {}, original(1));
+    starting.node.advance({});
+    starting.hear(2, core::answer_introduction(original(1), verdict::registered, {}), original(2));
+
+    CHECK(verdicts_for(starting, 2, original(2)) == std::vector{verdict::registered});
+    CHECK(starting.sent.size() == 1);
+
+    CHECK(verdicts_for(starting, 3, original(3)) == std::vector{verdict::registered});
+    REQUIRE(starting.sent.size() == 2);
+    CHECK(starting.sent.back().peer == node_id{3});
+    CHECK_FALSE(std::get<introduce>(starting.sent.back().body).answer);
+}
+
 TEST_CASE("0.1 and 0.2 ignore a rejection, because it does not carry their incarnation") {
     for (const verdict outcome : {verdict::already_founded, verdict::other_directory}) {
         const introduce answer = core::answer_introduction(original(2), outcome, {});

@@ -312,6 +312,14 @@ inline void basic_consensus<Unused>::answer_introduction_of(node_id from,
     // names. That voter may still be waiting for the answer of a founder that is gone.
     const bool named = listed != nullptr && listed->incarnation != 0;
     if (now.index && (!now.votes(from) || (named && leads()))) answer(verdict::already_founded);
+    // The sender may commit entries once it has the answer. If it then stopped before this node's
+    // next round of introductions, this node could not become a founder and take its place in the
+    // quorum.
+    if (detail::is_among(from, waits_for())) {
+        introduce request;
+        request.term = gate_.term();
+        send_when_durable(from, request);
+    }
 }
 
 // ---- the peer book ----
