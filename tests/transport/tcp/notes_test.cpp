@@ -2,6 +2,9 @@
 // process that has exited.
 #include <raftkit/transport/detail/tcp/notes.hpp>
 
+#include <poll.h>
+#include <sys/socket.h>
+
 #include <map>
 #include <string>
 
@@ -220,6 +223,46 @@ TEST_CASE("the exit of each process is found without the reconnection delay") {
         expected += "2:" + std::to_string(process) + " ";
         REQUIRE(net.until([&] { return a.ended == expected; }));
     }
+}
+
+TEST_CASE("a probe for an exit is repeated if its SYN is dropped") {
+    network net;
+    tcp_options patient;
+    patient.reconnect_min = patient.reconnect_max = patient.greeting_max = minutes(10);
+    patient.silence_seconds_max = 600;
+    tcp_node& a = net.add(who(1), patient);
+    a.transport.announce_program(capabilities_of(100));
+    const auto dials = [&] { return a.transport.counters().dials; };
+    raw_peer b(a);
+    b.say_hello(2, 1);
+    send_version_marker(b, 2, 1);
+    send_extension_message(b, capabilities_of(200));
+    REQUIRE(net.until([&] { return a.programs.contains(2); }));
+
+    const std::string address = net.reserve_address();
+    u64 expected_dials = 2;
+    SUBCASE("a dial is in progress when the connection closes") {}
+    SUBCASE("the previous dial has failed") {
+        a.transport.pin_address({2}, address);
+        REQUIRE(net.until([&] { return dials() == 1; }));
+        for (int k = 0; k < 4; ++k) net.turn();
+        ++expected_dials;
+    }
+    // Linux drops each SYN while the listener's queue is full.
+    auto listener = detail::listen_at(address);
+    REQUIRE(listener);
+    REQUIRE(::listen(listener->fd(), 0) == 0);
+    const auto queued = connect_tcp(parse_address(address).value());
+    pollfd pending{listener->fd(), POLLIN, 0};
+    REQUIRE(net.until([&] { return ::poll(&pending, 1, 0) == 1; }));
+    if (dials() == 0) a.transport.pin_address({2}, address);
+    REQUIRE(net.until([&] { return dials() == 1; }));
+
+    b.socket().close();
+    REQUIRE(net.until([&] { return dials() == expected_dials; }));
+    CHECK(a.ended.empty());
+    listener->close();
+    CHECK(net.until([&] { return a.ended == "2:200 "; }));
 }
 
 TEST_CASE("a process does not count as exited while it is connected or its port is open") {

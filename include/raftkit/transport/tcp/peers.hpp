@@ -47,6 +47,8 @@ struct basic_link {
     tcp_connection* accepted = nullptr;
     reconnect_delay delay;
     instant retry_at{};
+    instant dialled_at{};
+    duration connect_time{};  // The duration of the last successful TCP handshake.
     bool wanted = false;
     bool resolving = false;               // A lookup of the peer's host name is in progress.
     std::vector<socket_address> untried;  // The addresses that remain in this attempt.

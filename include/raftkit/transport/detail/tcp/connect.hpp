@@ -153,6 +153,8 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
         made->called = peer.address;
         if (!parse_address(peer.address)) made->called += " (" + text_of(where) + ")";
         link.dialled = made;
+        link.dialled_at = monotonic_now();
+        if (lane == wire_lane::control) shorten_exit_probe(peer);
         return;
     }
     link.drop_parked();
@@ -224,8 +226,9 @@ void tcp_state<Stream>::on_connection_ready(tcp_connection& connection, u32 even
 
 template <class Stream>
 void tcp_state<Stream>::on_connect_completed(tcp_connection& connection) noexcept {
+    tcp_peer* const peer = peers_.find(connection.peer);
     if (const auto outcome = connect_outcome(connection.socket()); !outcome) {
-        if (tcp_peer* peer = peers_.find(connection.peer)) {
+        if (peer != nullptr) {
             record_unreachable(connection.peer, *peer,
                                about(outcome.why(), address_of(connection.peer, connection)));
             if (connection.lane == wire_lane::control)
@@ -233,10 +236,13 @@ void tcp_state<Stream>::on_connect_completed(tcp_connection& connection) noexcep
         }
         return disconnect(connection);
     }
+    if (peer != nullptr && peer->control.dialled == &connection) {
+        peer->control.connect_time = monotonic_now() - peer->control.dialled_at;
+        if (peer->repeats_probe) connection.give_up = monotonic_now() + options_.greeting_max;
+    }
     if constexpr (Stream::secures) {
         if (!connection.plain) return begin_handshake(connection);
-        if (tcp_peer* peer = peers_.find(connection.peer))
-            peer->link(connection.lane).plain_next = false;
+        if (peer != nullptr) peer->link(connection.lane).plain_next = false;
     }
     connection.phase = connection_phase::greeting;
     send_hello(connection, connection.peer);

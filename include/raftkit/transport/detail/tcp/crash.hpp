@@ -23,6 +23,19 @@ void tcp_state<Stream>::schedule_exit_probe(tcp_peer& peer) noexcept {
     peer.probe_again = now + options_.reconnect_max;
     peer.control.delay.reset();
     peer.control.retry_at = now;
+    shorten_exit_probe(peer);  // A dial that is already in progress serves as the probe.
+}
+
+// Limits the TCP handshake of a probe, if one is in progress. The kernel can drop a SYN while
+// it closes the listener, and TCP would retransmit only after a second. The dial that repeats the
+// probe has the usual timeout.
+template <class Stream>
+void tcp_state<Stream>::shorten_exit_probe(tcp_peer& peer) noexcept {
+    const tcp_link& link = peer.control;
+    if (!peer.repeats_probe || !link.untried.empty()) return;
+    if (link.dialled == nullptr || link.dialled->phase != connection_phase::connecting) return;
+    const duration timeout = milliseconds(50) + link.connect_time * 2;
+    link.dialled->give_up = earliest(link.dialled->give_up, link.dialled_at + timeout);
 }
 
 // Reports that the peer's process has exited if the dial failed with ECONNREFUSED. The report waits
