@@ -22,7 +22,8 @@ inline constexpr bool optimised = true;
 inline constexpr bool optimised = false;
 #endif
 
-inline double core_width_ns() {
+// All benchmarks must time the same machine code. Inlined copies can differ by more than the limit.
+[[gnu::noinline]] inline double core_width_ns() {
     if (!optimised) return 0;  // the time of the loop below would vary by itself
     constexpr std::uint64_t rounds = 20'000;
     std::array<std::uint64_t, 16> lanes{};
