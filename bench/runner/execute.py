@@ -67,7 +67,7 @@ def run(bench, programs, asked):
             environment[bench.server.upper()] = program
         values = {"rounds": asked.rounds, "rounds_thrice": 3 * asked.rounds, "directory": place, "away": away}
         failures = [call([command, *(word.format(**values) for word in each.split())], environment, log,
-                         120 if asked.smoke else 120 * max(asked.rounds, 5)) for each in calls]
+                         120 if asked.smoke else 400 * max(asked.rounds, 3)) for each in calls]
         failures.append(collect(records.name, result))
     why = next(filter(None, failures), None)
     if why:

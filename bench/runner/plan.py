@@ -33,10 +33,12 @@ GOOGLE = "libbenchmark-dev"
 BENCHES = (
     Bench("durable_cluster", "Processes with TCP and disk, beside a bare quorum that does the same I/O without Raft's "
           "rules (the faster of its two ways to write is the limit), and beside cowsql's C-Raft and hashicorp/raft.",
-          ("--seconds 0.8 --in-flight 1,64,1024" + EACH,
-           "--seconds 0.3 --in-flight 64 --payload 1024,8192" + EACH,
-           "--seconds 0.3 --in-flight 1024 --nodes 1,5" + EACH,
-           "--seconds 0.8 --in-flight 1024 --systems raftkit,keyed,tls" + EACH),
+          ("--seconds 10 --in-flight 1,64,1024" + EACH,
+           "--seconds 3 --in-flight 64 --payload 1024,8192" + EACH,
+           "--seconds 3 --in-flight 1024 --nodes 1,5" + EACH,
+           "--seconds 10 --in-flight 1024 --systems raftkit,keyed,tls" + EACH,
+           "--seconds 10 --in-flight 1024 --payload 4096 --systems raftkit" + EACH,
+           "--seconds 10 --in-flight 64 --payload 262144 --systems raftkit" + EACH),
           (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,raftkit,raftkit-direct,raftkit-buffered,keyed,cowsql,hashicorp" + ONCE,
            TINY_CLUSTER + " --nodes 1,5 --systems probe,raftkit" + ONCE)),
     # Rounds that a neighbour on the core disturbs don't count, so these two get three times as many.
@@ -52,7 +54,7 @@ BENCHES = (
     Bench("call_cost", "Commands at a follower, compared with the leader, and the latency of many blocking threads.",
           ("--seconds 0.5" + EACH,), ("--in-flight 16 --threads 4 --seconds 0.2 --warm-up 0.1" + ONCE,)),
     Bench("service_cost", "Typed commands beside hand-encoded ones, and how late a lease expires.",
-          ("--seconds 0.3" + EACH,), ("--nodes 1 --seconds 0.02" + ONCE,)),
+          ("--seconds 0.3" + EACH, "--seconds 0.3 --nodes 1" + EACH), ("--nodes 1 --seconds 0.02" + ONCE,)),
     Bench("cow_map_cost", "The CPU time of the copy-on-write map, compared with that of std::map.",
           ("--rounds {rounds}",), ("--entries 2000 --operations 1000 --rounds 1",)),
     Bench("typed_snapshots", "Saves and restarts of a large typed state with default options, compared with a plain "
@@ -92,7 +94,7 @@ BENCHES = (
           ("--clients 20 --strangers 5 --seconds 0.05 --report-only" + ONCE,),
           script="kvd_logins.py", server="kvd", tools=("openssl",), packages="openssl"),
     Bench("availability", "Three kvd nodes: pauses after a crash and in restarts; reads at every member, and by lease.",
-          ("--kills 50 --restarts 20" + EACH,), ("--starts 1 --kills 1 --restarts 1 --requests 300" + ONCE,),
+          ("--kills 1000 --restarts 20" + EACH,), ("--starts 1 --kills 1 --restarts 1 --requests 300" + ONCE,),
           script="availability.py", server="kvd", tools=("redis-benchmark",), packages="redis"),
     Bench("remote_client", "The remote client's throughput, compared with kvd's pipelined SET, and its pause after a "
           "leader's crash, compared with the cluster's own.",
