@@ -62,7 +62,8 @@ def libraries_chart(page: str) -> str:
     def relative_to_raftkit(system: str) -> list[float]:
         return [1 / float(row[f"Ratio to {system}"]) for row in rows]
 
-    return bar_chart("Throughput relative to raftkit", "Three nodes, 128-byte commands, fsync, raftkit with default options",
+    return bar_chart("Throughput relative to raftkit",
+                     "Three nodes, 128-byte commands, fsync, raftkit with default options",
                      [f"{row['In flight']} in flight" for row in rows],
                      [Series("Probe (no Raft)", GREY, relative_to_raftkit("the probe")),
                       Series("raftkit", BLUE, [1.0] * len(rows)),
