@@ -22,7 +22,7 @@ inline constexpr bool optimised = true;
 inline constexpr bool optimised = false;
 #endif
 
-// All benchmarks must time the same machine code. Inlined copies can differ by more than the limit.
+// The speeds of inlined copies of this function can differ by more than `width_disturbed`.
 [[gnu::noinline]] inline double core_width_ns() {
     if (!optimised) return 0;  // the time of the loop below would vary by itself
     constexpr std::uint64_t rounds = 20'000;

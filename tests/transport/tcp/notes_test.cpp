@@ -67,6 +67,50 @@ std::string frames_received_by(raw_peer& peer) {
     return all;
 }
 
+// Node 2 has connected to node 1, which does not know its address yet. The timeouts are so long
+// that only a probe for an exit makes node 1 dial again.
+struct exiting_peer : network {
+    explicit exiting_peer(duration greeting_max = minutes(10))
+        : a(add(who(1), options_with(greeting_max))), b(a) {
+        a.transport.announce_program(capabilities_of(100));
+        b.say_hello(2, 1);
+        send_version_marker(b, 2, 1);
+        send_extension_message(b, capabilities_of(200));
+        REQUIRE(until([&] { return a.programs.contains(2); }));
+    }
+    static tcp_options options_with(duration greeting_max) {
+        tcp_options options;
+        options.reconnect_min = options.reconnect_max = minutes(10);
+        options.silence_seconds_max = 600;
+        options.greeting_max = greeting_max;
+        // The first address refuses connections. connect() rejects the multicast address at once.
+        options.resolve = [](const std::string&) {
+            return std::vector<std::string>{"127.0.0.2", "127.0.0.1", "224.0.0.1"};
+        };
+        return options;
+    }
+
+    u64 dials() const { return a.transport.counters().dials; }
+    void dial(const std::string& host, u64 expected_dials) {
+        a.transport.pin_address({2}, host + address.substr(address.rfind(':')));
+        REQUIRE(until([&] { return dials() == expected_dials; }));
+    }
+    void listen() { listener = detail::listen_at(address).value(); }
+    // Linux drops each SYN while the listener's queue is full.
+    void drop_syns() {
+        listen();
+        REQUIRE(::listen(listener.fd(), 0) == 0);
+        queued = raw_peer::connected(address);
+        pollfd pending{listener.fd(), POLLIN, 0};
+        REQUIRE(::poll(&pending, 1, testing_support::hang_timeout_ms) == 1);
+    }
+
+    tcp_node& a;
+    raw_peer b;
+    std::string address = reserve_address();
+    tcp_socket listener, queued;
+};
+
 }  // namespace
 
 TEST_CASE("version 2 peers exchange announcements and extension messages, and hide the marker") {
@@ -225,44 +269,42 @@ TEST_CASE("the exit of each process is found without the reconnection delay") {
     }
 }
 
-TEST_CASE("a probe for an exit is repeated if its SYN is dropped") {
-    network net;
-    tcp_options patient;
-    patient.reconnect_min = patient.reconnect_max = patient.greeting_max = minutes(10);
-    patient.silence_seconds_max = 600;
-    tcp_node& a = net.add(who(1), patient);
-    a.transport.announce_program(capabilities_of(100));
-    const auto dials = [&] { return a.transport.counters().dials; };
-    raw_peer b(a);
-    b.say_hello(2, 1);
-    send_version_marker(b, 2, 1);
-    send_extension_message(b, capabilities_of(200));
-    REQUIRE(net.until([&] { return a.programs.contains(2); }));
-
-    const std::string address = net.reserve_address();
+TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit is repeated if its SYN is dropped") {
     u64 expected_dials = 2;
-    SUBCASE("a dial is in progress when the connection closes") {}
-    SUBCASE("the previous dial has failed") {
-        a.transport.pin_address({2}, address);
-        REQUIRE(net.until([&] { return dials() == 1; }));
-        for (int k = 0; k < 4; ++k) net.turn();
-        ++expected_dials;
+    SUBCASE("a dial is in progress when the connection closes") {
+        drop_syns();
+        dial("127.0.0.1", 1);
     }
-    // Linux drops each SYN while the listener's queue is full.
-    auto listener = detail::listen_at(address);
-    REQUIRE(listener);
-    REQUIRE(::listen(listener->fd(), 0) == 0);
-    const auto queued = connect_tcp(parse_address(address).value());
-    pollfd pending{listener->fd(), POLLIN, 0};
-    REQUIRE(net.until([&] { return ::poll(&pending, 1, 0) == 1; }));
-    if (dials() == 0) a.transport.pin_address({2}, address);
-    REQUIRE(net.until([&] { return dials() == 1; }));
-
+    SUBCASE("the previous dial has failed") {
+        dial("127.0.0.1", 1);
+        for (int k = 0; k < 4; ++k) turn();
+        drop_syns();
+        expected_dials = 3;
+    }
     b.socket().close();
-    REQUIRE(net.until([&] { return dials() == expected_dials; }));
+    REQUIRE(until([&] { return dials() == expected_dials; }));
     CHECK(a.ended.empty());
-    listener->close();
-    CHECK(net.until([&] { return a.ended == "2:200 "; }));
+    listener.close();
+    CHECK(until([&] { return a.ended == "2:200 "; }));
+}
+
+TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit covers every address of a host name") {
+    dial("several", 3);
+    drop_syns();
+    b.socket().close();
+    // The probe tries all three addresses, and its repetition waits at the second.
+    CHECK(until([&] { return dials() == 3 + 3 + 2; }));
+}
+
+TEST_CASE("a probe for an exit has the usual timeout once it is connected") {
+    exiting_peer net(seconds(2));
+    net.listen();
+    const instant begun = monotonic_now();
+    net.dial("127.0.0.1", 1);
+    for (int k = 0; k < 4; ++k) net.turn();
+    net.b.socket().close();
+    REQUIRE(net.until([&] { return net.dials() > 1; }));
+    CHECK(monotonic_now() - begun >= seconds(2));
 }
 
 TEST_CASE("a process does not count as exited while it is connected or its port is open") {

@@ -46,10 +46,11 @@ public:
     // Facts that the transport keeps here.
     connection_phase phase;
     wire_lane lane = wire_lane::control;
-    node_id peer;             // dialled: whom we want; accepted: none until its hello
-    node_id rejected_peer;    // Replaces `peer` while the answer to a rejection is awaited.
-    std::string called;       // what was dialled, as people write it
-    u64 incarnation = 0;      // of the peer, from its hello
+    node_id peer;           // dialled: whom we want; accepted: none until its hello
+    node_id rejected_peer;  // Replaces `peer` while the answer to a rejection is awaited.
+    std::string called;     // what was dialled, as people write it
+    u64 incarnation = 0;    // of the peer, from its hello
+    instant created{};
     instant give_up = never;  // while not open
     instant opened{};         // when it was
     u64 large_bytes = 0;      // of the last frame that some peers might refuse for its size

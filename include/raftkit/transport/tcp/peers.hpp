@@ -47,7 +47,6 @@ struct basic_link {
     tcp_connection* accepted = nullptr;
     reconnect_delay delay;
     instant retry_at{};
-    instant dialled_at{};
     duration connect_time{};  // The duration of the last successful TCP handshake.
     bool wanted = false;
     bool resolving = false;               // A lookup of the peer's host name is in progress.
@@ -95,7 +94,7 @@ struct basic_peer {
     u64 process = 0;
     instant opened_last{}, probe_again{};
     u64 probed_process = 0;      // The process to which `probe_again` applies.
-    bool repeats_probe = false;  // If the next dial fails, another one follows at once.
+    bool repeats_probe = false;  // If the next attempt fails at every address, retry at once.
 
     void moved_to(const std::string& where) {
         if (address == where) return;

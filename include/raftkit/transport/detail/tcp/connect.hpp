@@ -22,7 +22,7 @@ template <class Stream>
 void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
     for (const auto& each : connections_) {
-        if (each->is_closed() || each->give_up > now) continue;
+        if (each->is_closed() || handshake_deadline(*each) > now) continue;
         record_failed_dial(*each);
         disconnect(*each);
     }
@@ -49,7 +49,7 @@ instant tcp_state<Stream>::next_due() const noexcept {
     instant due = acceptor_.resumes_at();
     for (const auto& each : connections_) {
         if (each->is_closed()) continue;
-        due = earliest(due, each->give_up);
+        due = earliest(due, handshake_deadline(*each));
         if (Stream::secures && each->is_paused())
             due = earliest(due, acceptor_.budget_available_at());
     }
@@ -153,11 +153,10 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
         made->called = peer.address;
         if (!parse_address(peer.address)) made->called += " (" + text_of(where) + ")";
         link.dialled = made;
-        link.dialled_at = monotonic_now();
-        if (lane == wire_lane::control) shorten_exit_probe(peer);
         return;
     }
     link.drop_parked();
+    if (lane == wire_lane::control && std::exchange(peer.repeats_probe, false)) link.retry_at = {};
     if (!why) return;
     record_unreachable(id, peer, why);
     if (lane == wire_lane::control) report_exit_if_refused(id, peer, why);
@@ -204,7 +203,8 @@ auto tcp_state<Stream>::adopt(tcp_socket socket, bool dialled) noexcept -> tcp_c
         auto& connection = static_cast<tcp_connection&>(source);
         static_cast<tcp_state*>(connection.owner)->on_connection_ready(connection, events);
     };
-    made->give_up = monotonic_now() + options_.greeting_max;
+    made->created = monotonic_now();
+    made->give_up = made->created + options_.greeting_max;
     if (!made->watch()) return nullptr;
     connections_.push_back(std::move(made));
     rearm_timer();
@@ -226,9 +226,8 @@ void tcp_state<Stream>::on_connection_ready(tcp_connection& connection, u32 even
 
 template <class Stream>
 void tcp_state<Stream>::on_connect_completed(tcp_connection& connection) noexcept {
-    tcp_peer* const peer = peers_.find(connection.peer);
     if (const auto outcome = connect_outcome(connection.socket()); !outcome) {
-        if (peer != nullptr) {
+        if (tcp_peer* peer = peers_.find(connection.peer)) {
             record_unreachable(connection.peer, *peer,
                                about(outcome.why(), address_of(connection.peer, connection)));
             if (connection.lane == wire_lane::control)
@@ -236,10 +235,9 @@ void tcp_state<Stream>::on_connect_completed(tcp_connection& connection) noexcep
         }
         return disconnect(connection);
     }
-    if (peer != nullptr && peer->control.dialled == &connection) {
-        peer->control.connect_time = monotonic_now() - peer->control.dialled_at;
-        if (peer->repeats_probe) connection.give_up = monotonic_now() + options_.greeting_max;
-    }
+    tcp_peer* const peer = peers_.find(connection.peer);
+    if (peer != nullptr)
+        peer->link(connection.lane).connect_time = monotonic_now() - connection.created;
     if constexpr (Stream::secures) {
         if (!connection.plain) return begin_handshake(connection);
         if (peer != nullptr) peer->link(connection.lane).plain_next = false;

@@ -5,6 +5,8 @@
 
 #include <errno.h>
 
+#include <algorithm>
+
 #include <raftkit/transport/detail/tcp/state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -23,19 +25,20 @@ void tcp_state<Stream>::schedule_exit_probe(tcp_peer& peer) noexcept {
     peer.probe_again = now + options_.reconnect_max;
     peer.control.delay.reset();
     peer.control.retry_at = now;
-    shorten_exit_probe(peer);  // A dial that is already in progress serves as the probe.
 }
 
-// Limits the TCP handshake of a probe, if one is in progress. The kernel can drop a SYN while
-// it closes the listener, and TCP would retransmit only after a second. The dial that repeats the
-// probe has the usual timeout.
+// Returns the time at which a connection is closed unless it has opened. A probe has little time
+// for its TCP handshake, because the kernel can drop a SYN while it closes the listener, and TCP
+// would retransmit only after a second. The attempt that repeats the probe has the usual timeout.
 template <class Stream>
-void tcp_state<Stream>::shorten_exit_probe(tcp_peer& peer) noexcept {
-    const tcp_link& link = peer.control;
-    if (!peer.repeats_probe || !link.untried.empty()) return;
-    if (link.dialled == nullptr || link.dialled->phase != connection_phase::connecting) return;
-    const duration timeout = milliseconds(50) + link.connect_time * 2;
-    link.dialled->give_up = earliest(link.dialled->give_up, link.dialled_at + timeout);
+instant tcp_state<Stream>::handshake_deadline(const tcp_connection& connection) const noexcept {
+    if (connection.phase != connection_phase::connecting) return connection.give_up;
+    const tcp_peer* peer = peers_.find(connection.peer);
+    if (peer == nullptr || !peer->repeats_probe || peer->control.dialled != &connection)
+        return connection.give_up;
+    const duration timeout =
+        std::min(milliseconds(50) + peer->control.connect_time * 2, milliseconds(500));
+    return earliest(connection.give_up, connection.created + timeout);
 }
 
 // Reports that the peer's process has exited if the dial failed with ECONNREFUSED. The report waits

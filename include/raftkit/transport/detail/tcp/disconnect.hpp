@@ -46,7 +46,8 @@ void tcp_state<Stream>::detach(tcp_connection& connection, connection_phase next
         if (opened) link.untried.clear();
         if (!link.untried.empty()) link.retry_at = {};  // Try the next address immediately.
         // An exiting process may close its listener last, which resets the probe for its exit.
-        if (&link == &peer->control && std::exchange(peer->repeats_probe, false) && !opened)
+        if (&link == &peer->control && link.untried.empty() &&
+            std::exchange(peer->repeats_probe, false) && !opened)
             link.retry_at = {};
         link.drop_parked();
     }

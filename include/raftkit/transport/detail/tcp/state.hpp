@@ -195,7 +195,7 @@ private:
 
     // ---- crash.hpp
     void schedule_exit_probe(tcp_peer& peer) noexcept;
-    void shorten_exit_probe(tcp_peer& peer) noexcept;
+    instant handshake_deadline(const tcp_connection& connection) const noexcept;
     void report_exit_if_refused(node_id id, tcp_peer& peer, const error& why) noexcept;
 
     // ---- send.hpp
