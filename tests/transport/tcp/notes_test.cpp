@@ -67,7 +67,7 @@ std::string frames_received_by(raw_peer& peer) {
     return all;
 }
 
-// Node 2 has connected to node 1, which does not know its address yet. The timeouts are so long
+// Node 2 has connected to node 1, which does not know node 2's address yet. The timeouts are so long
 // that only a probe for an exit makes node 1 dial again.
 struct exiting_peer : network {
     explicit exiting_peer(duration greeting_max = minutes(10))
@@ -83,9 +83,10 @@ struct exiting_peer : network {
         options.reconnect_min = options.reconnect_max = minutes(10);
         options.silence_seconds_max = 600;
         options.greeting_max = greeting_max;
-        // The first address refuses connections. connect() rejects the multicast address at once.
-        options.resolve = [](const std::string&) {
-            return std::vector<std::string>{"127.0.0.2", "127.0.0.1", "224.0.0.1"};
+        // Only 127.0.0.1 can have a listener. connect() rejects a multicast address at once.
+        options.resolve = [](const std::string& host) {
+            return std::vector<std::string>{"127.0.0.2", "127.0.0.1",
+                                            host == "multicast" ? "224.0.0.1" : "127.0.0.3"};
         };
         return options;
     }
@@ -94,6 +95,7 @@ struct exiting_peer : network {
     void dial(const std::string& host, u64 expected_dials) {
         a.transport.pin_address({2}, host + address.substr(address.rfind(':')));
         REQUIRE(until([&] { return dials() == expected_dials; }));
+        for (int k = 0; k < 4; ++k) turn();
     }
     void listen() { listener = detail::listen_at(address).value(); }
     // Linux drops each SYN while the listener's queue is full.
@@ -277,7 +279,6 @@ TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit is repeated if its SYN is d
     }
     SUBCASE("the previous dial has failed") {
         dial("127.0.0.1", 1);
-        for (int k = 0; k < 4; ++k) turn();
         drop_syns();
         expected_dials = 3;
     }
@@ -288,12 +289,26 @@ TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit is repeated if its SYN is d
     CHECK(until([&] { return a.ended == "2:200 "; }));
 }
 
-TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit covers every address of a host name") {
+TEST_CASE_FIXTURE(exiting_peer,
+                  "a dropped SYN at one of several addresses does not count as an exit") {
     dial("several", 3);
     drop_syns();
     b.socket().close();
-    // The probe tries all three addresses, and its repetition waits at the second.
-    CHECK(until([&] { return dials() == 3 + 3 + 2; }));
+    // The probe times out at the second address, where its repetition waits.
+    REQUIRE(until([&] { return dials() >= 3 + 2 + 2; }));
+    CHECK(a.ended.empty());
+    listener.close();
+    // The repetition outlasts the probe's deadline, until the retransmitted SYN is refused.
+    REQUIRE(until([&] { return a.ended == "2:200 "; }));
+    CHECK(dials() == 3 + 2 + 3);
+}
+
+TEST_CASE_FIXTURE(exiting_peer, "a probe that ends at an unreachable address is repeated once") {
+    dial("multicast", 3);
+    b.socket().close();
+    REQUIRE(until([&] { return dials() >= 3 + 3 + 3; }));
+    for (int k = 0; k < 20; ++k) turn();
+    CHECK(dials() == 3 + 3 + 3);
 }
 
 TEST_CASE("a probe for an exit has the usual timeout once it is connected") {
@@ -301,7 +316,6 @@ TEST_CASE("a probe for an exit has the usual timeout once it is connected") {
     net.listen();
     const instant begun = monotonic_now();
     net.dial("127.0.0.1", 1);
-    for (int k = 0; k < 4; ++k) net.turn();
     net.b.socket().close();
     REQUIRE(net.until([&] { return net.dials() > 1; }));
     CHECK(monotonic_now() - begun >= seconds(2));

@@ -23,6 +23,10 @@ void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
     for (const auto& each : connections_) {
         if (each->is_closed() || handshake_deadline(*each) > now) continue;
+        // The short deadline of an exit probe ends the entire attempt. The peer may be alive at
+        // this address, so a refusal at the next address would not show that the peer has exited.
+        if (tcp_peer* peer = peers_.find(each->peer); peer != nullptr && each->give_up > now)
+            peer->control.untried.clear();
         record_failed_dial(*each);
         disconnect(*each);
     }

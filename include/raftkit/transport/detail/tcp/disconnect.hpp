@@ -45,7 +45,8 @@ void tcp_state<Stream>::detach(tcp_connection& connection, connection_phase next
         if (opened && !link.dropped) link.delay.reset();
         if (opened) link.untried.clear();
         if (!link.untried.empty()) link.retry_at = {};  // Try the next address immediately.
-        // An exiting process may close its listener last, which resets the probe for its exit.
+        // An exiting process may close its listener last, so the probe for its exit can time out or
+        // receive a TCP reset. Repeat the probe once.
         if (&link == &peer->control && link.untried.empty() &&
             std::exchange(peer->repeats_probe, false) && !opened)
             link.retry_at = {};
