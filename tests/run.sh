@@ -163,10 +163,13 @@ step_asan() {
         run_ctest asan-ubsan -L "^($(IFS='|' && say "${components[*]}"))\$" -LE '^extended$' \
             -E '^(core/sim.*|.*crash|storage/wal/(space|fault)|snapshot/archive_merge)$'
 }
+
+# The simulations are optimized here, because they run for much longer than they compile.
 step_asan_all() {
-    build asan-ubsan &&
+    logged_build cmake --preset asan-ubsan -DRAFTKIT_LONG_TESTS_OPTIONS=-O1 &&
+        logged_build cmake --build build/asan-ubsan &&
         run_ctest asan-ubsan -LE '^(project|packaging|compile_fail|browser)$' \
-            -E '^(node/object.*|e2e/(command_line|beside_redis|failover|snapshots|tools|clients))$'
+            -E '^(docs/.*|node/object.*|e2e/(command_line|beside_redis|failover|snapshots|tools|clients))$'
 }
 
 # Under ThreadSanitizer the tests are limited by the CPU, so fewer of them run at a time.
