@@ -17,6 +17,7 @@ struct rot {
     bool everything = false;
     errc shows = errc::corrupt;
     std::vector<snapshot_id> set_aside;
+    std::optional<snapshot_id> missing{};  // This snapshot is listed, but cannot be opened.
 };
 
 class rotting_snapshots : public memory_snapshots {
@@ -36,6 +37,7 @@ public:
         error why_;
     };
     result<reader> open(snapshot_id id) noexcept {
+        if (by_->missing == id) return error{errc::not_found, 0, "rot"};
         result<memory_snapshots::reader> inner = memory_snapshots::open(id);
         if (!inner) return inner.why();
         const bool rotten =
@@ -165,6 +167,25 @@ TEST_CASE("without the log behind an older snapshot a node stops, and says where
         CHECK(one.kept() == std::vector{newest, older});
         CHECK(one.bad.set_aside.empty());
     }
+}
+
+// A store quarantines all snapshots that share a corrupt file.
+TEST_CASE("a start names the corrupt snapshot if the fallback was quarantined together with it") {
+    lonely one;
+    one.start_serving();
+    one.fill(40);
+    const snapshot_id older = one.save(1);
+    one.fill(60);
+    const snapshot_id newest = one.save(1);
+    REQUIRE(one.run_until([&] { return one.disk.base.at.index > index_t{}; }));
+    one.bad.ids = {newest};
+    one.bad.missing = older;
+    one.start();
+    REQUIRE(one.run_until([&] { return one.up->closed(); }));
+    CHECK(one.heard.failed == 2);
+    CHECK(one.up->status().stop_cause.code == errc::corrupt);
+    REQUIRE(one.up->found() != nullptr);
+    CHECK(one.up->found()->first == newest.at.index);
 }
 
 TEST_CASE("a snapshot that the disk does not give is not passed over") {

@@ -9,6 +9,13 @@
 
 using namespace cluster_runs;
 
+// Few seeds detect these mutants. A change to the simulator can make other seeds necessary.
+TEST_CASE("the seeds that depend on rarely used rules of member identity pass") {
+    CHECK(run_or_tell(wiped_often(6'000'210)).ok);  // replayed_configuration_rejects_the_leader
+    CHECK(run_or_tell(wiped_often(6'000'324)).ok);  // sleeper_rejects_the_replacement
+    CHECK(run_or_tell(wiped_often(6'000'716)).ok);  // backup_counts_as_a_promise
+}
+
 TEST_CASE("a cluster whose members are wiped in turn loses no write and stays available") {
     const seed_range seeds = seeds_from(6'000'001, RAFTKIT_TEST_SANITIZED ? 40 : 1500, 8);
     const auto total = run_seeds(seeds, wiped_often);

@@ -183,6 +183,16 @@ TEST_CASE("a voter that missed a replacement votes for it only if the candidate'
     CHECK(sleeper.node.status().voted_for == node_id{3});
 }
 
+TEST_CASE("a wiped node follows a leader whose former directory is in its replayed configuration") {
+    core::recovered found = founder_with(voters_with_incarnations(3));
+    found.peers.newcomer = true;
+    found.peers.joined = false;
+    lone wiped(std::move(found), {}, replacement(1));
+    wiped.node.advance({});
+    wiped.hear(3, append_of(5, {{9}, {4}}, {}, 9), replacement(3));
+    CHECK(wiped.node.leader() == node_id{3});
+}
+
 TEST_CASE("a follower accepts an unknown leader only while its own configuration is not current") {
     for (const u64 unknown : {3U, 7U}) {  // a replaced member, and a non-member
         CAPTURE(unknown);

@@ -247,6 +247,9 @@ TEST_CASE_FIXTURE(finite_host,
     };
     CHECK(std::ranges::count_if(disk.paths(), is_spare) == 1);
     restart();
+    wait(1);
+    CHECK(std::ranges::count_if(disk.paths(), is_spare) == 0);
+    CHECK(free_bytes() >= segment_bytes);
     wait(50);
     check_writes_continue(segment_bytes);
 }
