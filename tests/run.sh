@@ -61,13 +61,14 @@ logged_build() { # command...
     return 1
 }
 
+configure_options=()  # A step can override settings of its preset.
 build() { # preset, targets...
     local preset=$1
     shift
-    logged_build cmake --preset "$preset" || return
+    logged_build cmake --preset "$preset" "${configure_options[@]}" || return
     # If the directory was made with another compiler, CMake has just dropped the preset's other settings.
     if grep -q 'require your cache to be deleted' "$logs/$step.build.log"; then
-        logged_build cmake --preset "$preset" || return
+        logged_build cmake --preset "$preset" "${configure_options[@]}" || return
     fi
     logged_build cmake --build "build/$preset" --target "${@:-all}"
 }
@@ -166,10 +167,10 @@ step_asan() {
 
 # The simulations are optimized here, because they run for much longer than they compile.
 step_asan_all() {
-    logged_build cmake --preset asan-ubsan -DRAFTKIT_LONG_TESTS_OPTIONS=-O1 &&
-        logged_build cmake --build build/asan-ubsan &&
+    local configure_options=(-DRAFTKIT_LONG_TESTS_OPTIONS=-O1)
+    build asan-ubsan &&
         run_ctest asan-ubsan -LE '^(project|packaging|compile_fail|browser)$' \
-            -E '^(docs/.*|node/object.*|e2e/(command_line|beside_redis|failover|snapshots|tools|clients))$'
+            -E '^(node/object.*|e2e/(command_line|beside_redis|failover|snapshots|tools|clients))$'
 }
 
 # Under ThreadSanitizer the tests are limited by the CPU, so fewer of them run at a time.

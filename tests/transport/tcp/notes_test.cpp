@@ -67,7 +67,7 @@ std::string frames_received_by(raw_peer& peer) {
     return all;
 }
 
-// Node 2 has connected to node 1, which does not know node 2's address yet. The timeouts are so long
+// Node 2 has connected to node 1, which cannot dial node 2 yet. The timeouts are so long
 // that only a probe for an exit makes node 1 dial again.
 struct exiting_peer : network {
     explicit exiting_peer(duration greeting_max = minutes(10))
@@ -294,13 +294,13 @@ TEST_CASE_FIXTURE(exiting_peer,
     dial("several", 3);
     drop_syns();
     b.socket().close();
-    // The probe times out at the second address, where its repetition waits.
-    REQUIRE(until([&] { return dials() >= 3 + 2 + 2; }));
+    // The probe tries all three addresses, and its repetition waits at the second.
+    REQUIRE(until([&] { return dials() >= 3 + 3 + 2; }));
     CHECK(a.ended.empty());
     listener.close();
     // The repetition outlasts the probe's deadline, until the retransmitted SYN is refused.
     REQUIRE(until([&] { return a.ended == "2:200 "; }));
-    CHECK(dials() == 3 + 2 + 3);
+    CHECK(dials() == 3 + 3 + 3);
 }
 
 TEST_CASE_FIXTURE(exiting_peer, "a probe that ends at an unreachable address is repeated once") {

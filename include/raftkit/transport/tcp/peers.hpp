@@ -50,6 +50,7 @@ struct basic_link {
     duration connect_time{};  // The duration of the last successful TCP handshake.
     bool wanted = false;
     bool resolving = false;               // A lookup of the peer's host name is in progress.
+    bool timed_out = false;               // An address did not answer in this attempt.
     std::vector<socket_address> untried;  // The addresses that remain in this attempt.
     bool dropped = false;  // The last dialled connection closed soon after it had opened.
     u32 taken_over = 0;    // How often a new connection has recently replaced a live one.

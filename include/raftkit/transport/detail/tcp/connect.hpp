@@ -23,10 +23,8 @@ void tcp_state<Stream>::tick(instant now) noexcept {
     if (!open_) return;
     for (const auto& each : connections_) {
         if (each->is_closed() || handshake_deadline(*each) > now) continue;
-        // The short deadline of an exit probe ends the entire attempt. The peer may be alive at
-        // this address, so a refusal at the next address would not show that the peer has exited.
-        if (tcp_peer* peer = peers_.find(each->peer); peer != nullptr && each->give_up > now)
-            peer->control.untried.clear();
+        tcp_peer* called = each->dialled() ? peers_.find(each->peer) : nullptr;
+        if (called != nullptr) called->link(each->lane).timed_out = true;
         record_failed_dial(*each);
         disconnect(*each);
     }
@@ -75,6 +73,7 @@ void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant
         link.retry_at = now + link.delay.last();
         return dial_next(id, peer, lane);
     }
+    link.timed_out = false;
     link.retry_at = now + link.delay.next(options_, random_);
     const auto numeric = parse_address(peer.address);
     if (numeric) {

@@ -42,11 +42,12 @@ instant tcp_state<Stream>::handshake_deadline(const tcp_connection& connection) 
 }
 
 // Reports that the peer's process has exited if the dial failed with ECONNREFUSED. The report waits
-// until all addresses of the peer have been tried, because another one may still answer.
+// until all addresses of the peer have been tried, because another one may still answer. If an
+// address has timed out, the peer may be alive there, so the attempt reports nothing.
 template <class Stream>
 void tcp_state<Stream>::report_exit_if_refused(node_id id, tcp_peer& peer,
                                                const error& why) noexcept {
-    if (why.os != ECONNREFUSED || !peer.control.untried.empty()) return;
+    if (why.os != ECONNREFUSED || !peer.control.untried.empty() || peer.control.timed_out) return;
     if (peer.process == 0 || peer.has_open_connection()) return;
     events_.add_exit(id, std::exchange(peer.process, 0));
 }
