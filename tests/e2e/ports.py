@@ -21,8 +21,12 @@ def _candidate_blocks():
 
 
 def _can_listen(port):
+    """The probe only binds. A child that another thread is starting holds a copy of each socket until its exec,
+    and a copy of a listening socket would keep the server from binding the port."""
     try:
-        socket.create_server(("127.0.0.1", port)).close()
+        with socket.socket() as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind(("127.0.0.1", port))
         return True
     except OSError:
         return False
