@@ -134,6 +134,7 @@ def test_reset_while_reconnecting():
         with socket.create_server(("127.0.0.1", leader.client)) as listener, listener.accept()[0] as connection:
             assert connection.recv(1)
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            listener.shutdown(socket.SHUT_RDWR)  # A child that another test is starting may hold a copy.
         cluster.leader()
         leader.start()
         writers.go_on(modes)
