@@ -97,6 +97,28 @@ struct exiting_peer : network {
         REQUIRE(until([&] { return dials() == expected_dials; }));
         for (int k = 0; k < 4; ++k) turn();
     }
+    // Answers a dial of node 1 with a hello, but with no announcement.
+    raw_peer open_second_connection() {
+        listen();
+        dial("127.0.0.1", 1);
+        pollfd pending{listener.fd(), POLLIN, 0};
+        REQUIRE(::poll(&pending, 1, testing_support::hang_timeout_ms) == 1);
+        raw_peer second(accept_tcp(listener).value());
+        listener.close();
+        REQUIRE(until([&] { return second.listen() && !second.received.empty(); }));
+        second.received.clear();
+        second.say_hello(2, 1);
+        REQUIRE(until([&] { return second.listen() && !second.received.empty(); }));
+        return second;
+    }
+    void receive_chunk() {
+        raw_peer bulk(a);
+        bulk.say_hello(2, 1, wire_lane::bulk);
+        const std::string chunk = "chunk";
+        const snapshot_piece piece{{1}, {}, 0, 0, bytes_view::of(as_bytes(chunk)), errc::ok};
+        bulk.put_frame(bulk_envelope{{1}, 0, piece});
+        REQUIRE(until([&] { return a.bulk_bytes == chunk.size(); }));
+    }
     void listen() { listener = detail::listen_at(address).value(); }
     // Linux drops each SYN while the listener's queue is full.
     void drop_syns() {
@@ -269,6 +291,36 @@ TEST_CASE("the exit of each process is found without the reconnection delay") {
         expected += "2:" + std::to_string(process) + " ";
         REQUIRE(net.until([&] { return a.ended == expected; }));
     }
+}
+
+TEST_CASE_FIXTURE(exiting_peer, "an exit is detected while a second connection is opening") {
+    open_second_connection().socket().close();
+    b.socket().close();
+    CHECK(until([&] { return a.ended == "2:200 "; }));
+}
+
+// The sender may be a new process that holds a lease, which the old one's exit must not end.
+TEST_CASE_FIXTURE(exiting_peer, "no exit is reported after a message from an unannounced process") {
+    raw_peer next = open_second_connection();
+    send_version_marker(next, 2, 1);
+    SUBCASE("AppendEntries") {
+        next.put_frame(envelope{{1}, 0, append_request{}});
+        REQUIRE(until([&] { return a.has("append"); }));
+    }
+    SUBCASE("a snapshot chunk") { receive_chunk(); }
+    next.socket().close();
+    b.socket().close();
+    REQUIRE(until([&] { return a.states.ends_with("2-"); }));
+    for (int k = 0; k < 10; ++k) turn();
+    CHECK(dials() == 1);
+    CHECK(a.ended.empty());
+}
+
+TEST_CASE_FIXTURE(exiting_peer, "the exit of a process that has sent a snapshot is detected") {
+    dial("127.0.0.1", 1);
+    receive_chunk();
+    b.socket().close();
+    CHECK(until([&] { return a.ended == "2:200 "; }));
 }
 
 TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit is repeated if its SYN is dropped") {

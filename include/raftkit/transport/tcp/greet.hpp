@@ -105,10 +105,7 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     from.accepts_tags = is_host() && from.lane == wire_lane::bulk;
     if (plain != nullptr) disconnect(*plain);
     if (from.lane == wire_lane::control && from.dialled() && !from.plain) peer->bulk.trial_at = {};
-    if (from.lane == wire_lane::control) {
-        peer->opened_last = from.opened;
-        peer->process = 0;
-    }
+    if (from.lane == wire_lane::control) peer->opened_last = from.opened;
     send_version_marker(from);
     if (from.is_closed()) return;
     update_reachability(greeting.from, *peer);

@@ -91,8 +91,10 @@ struct basic_peer {
     instant large_again{};               // The earliest time to send such a frame again.
     std::optional<core::about> program;  // The capabilities that were last reported to the node.
     std::string metadata;                // The last announcement, which outlives the connection.
-    // The process id from the newest connection, or 0 if it is unknown or its exit was reported.
+    // The process id from the newest connection that has delivered an announcement or a Raft
+    // message, or 0 if the id is unknown or the exit was reported.
     u64 process = 0;
+    instant process_since{};  // The time at which the connection that set `process` opened.
     instant opened_last{}, probe_again{};
     u64 probed_process = 0;      // The process to which `probe_again` applies.
     bool repeats_probe = false;  // If the next attempt fails at every address, retry at once.

@@ -56,7 +56,10 @@ void tcp_state<Stream>::handle_capabilities(tcp_connection& from,
     const bool is_first = !from.said;
     from.said = theirs;
     tcp_peer& peer = peer_for(from.peer);
-    if (from.opened == peer.opened_last) peer.process = theirs.process;
+    if (from.opened >= peer.process_since) {
+        peer.process = theirs.process;
+        peer.process_since = from.opened;
+    }
     report_capabilities(from.peer, peer);
     if (!is_host() || !is_first) return;
     from.accepts_tags = true;

@@ -107,12 +107,14 @@ void tcp_state<Stream>::handle_frame(tcp_connection& from, wire_frame& frame, Si
                 return disconnect_for_invalid_data(from);
             if (const auto theirs = marker_in(mail)) return handle_version_marker(from, *theirs);
             if (from.speaks == 0) handle_version_marker(from, {wire_version, wire_version});
+            if (!from.said) on_unannounced_message(from);
             ++counters_.frames_received;
             if (std::holds_alternative<append_request>(mail.body)) choose_reply_connection(from);
             sink(mail);
         },
         [&](const bulk_envelope& mail) {
             if (awaits_hello) return disconnect_for_invalid_data(from);
+            if (!from.said) on_unannounced_message(from);
             ++counters_.frames_received;
             sink(mail);
         }};

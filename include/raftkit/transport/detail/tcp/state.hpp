@@ -194,6 +194,7 @@ private:
     void write_extension_message(tcp_connection& connection, const core::note& body) noexcept;
 
     // ---- crash.hpp
+    void on_unannounced_message(const tcp_connection& from) noexcept;
     void schedule_exit_probe(tcp_peer& peer) noexcept;
     instant handshake_deadline(const tcp_connection& connection) const noexcept;
     void report_exit_if_refused(node_id id, tcp_peer& peer, const error& why) noexcept;
