@@ -32,16 +32,18 @@ MEMBERSHIP = (*transient.PROMOTION, *transient.REPLACEMENT, *transient.LEVEL, *t
 # Only time-outs and the size of files differ from what a reader gets.
 BEFORE = r"""
 set -e
+RAFTCTL_FAILURES=$PWD/raftctl-failures; : > "$RAFTCTL_FAILURES"
 kvd() {  # as start() calls it: $4 is the id. A directory that was moved to the larger disk is a link.
     [[ $1 != --new-* ]] || { "$KVD" "$@"; return; }
     [ -L data$4 ] || export LD_PRELOAD=$KVD_FAULTS_LIBRARY KVD_FAULTS=$PWD/full$4
     exec "$KVD" --election-ms $ELECTION --request-ms 30000 --segment-bytes 65536 --replace-after %d "$@"
 }
-raftctl() { "$RAFTCTL" "$@"; }
+raftctl() { "$RAFTCTL" "$@" || { local code=$?; echo $code >> "$RAFTCTL_FAILURES"; return $code; }; }
+logged() { while read -r line; do echo "$line" >&2; echo "$line"; done; }  # Copies a pipe's data to the log.
 inspect() { "$KVD_INSPECT" "$@"; }
 kvload() { "$KVLOAD" "$@"; }
 has_voters() { [ "$(cli $1 RAFT MEMBERS | grep -v learner | cut -d' ' -f1 | xargs)" = "$2" ]; }
-has_value() { [ "$(printf 'READONLY\nGET done\n' | cli $1 | tail -1)" = "$2" ]; }
+has_value() { [ "$(printf 'READONLY\nGET done\n' | cli $1 | logged | tail -1)" = "$2" ]; }
 check() { for member in $1; do retry has_voters $member "$1"; retry has_value $member "$2"; done; }
 """ % (3 * SLOW)
 
@@ -55,7 +57,7 @@ healthy() { curl -s 127.0.0.1:610$1/overview.json | grep -q '"state":"ok"'; }
 FILL = r"""
 leads() { [ "$(cli 1 RAFT LEADER)" = $1 ]; }
 has_handed_over() { leads 1 || leads 3; }
-is_refused() { cli 2 SET filler $(printf %020000d 0) 2>&1 | grep -q 'ERR no space for the log'; }
+is_refused() { cli 2 SET filler $(printf %020000d 0) 2>&1 | logged | grep -q 'ERR no space for the log'; }
 finds_no_room() { "$@" 2>&1 | grep -E '^raftctl: .*space'; }
 leads 2 || retry cli 1 RAFT TRANSFER 2
 retry leads 2
@@ -101,7 +103,7 @@ def script(sections, voters_after):
 
 
 def follow(commands, election=TIMED, allowed=()):
-    """The pages repeat a command after any error, so this function checks afterwards which errors kvd has returned."""
+    """The pages repeat a command after any error, so this function checks afterwards which errors occurred."""
     # The guides' `retry` polls less often here, and for as long as any other wait.
     commands, count = re.subn(r'\{1\.\.\d+\}(; do "\$@" && return; sleep) 0\.1', r"{1..%d}\1 0.25" % (4 * DEADLINE),
                               commands)
@@ -116,6 +118,11 @@ def follow(commands, election=TIMED, allowed=()):
     with open(output.name, errors="replace") as log:
         for error in ERROR_REPLY.findall(log.read()):
             is_accepted(Error(error), transient.IDEMPOTENT + transient.STOPPING + allowed)
+    # The pages repeat only raftctl's queries, while a node is not ready (1), not running (3) or without a leader (4).
+    # `grep -q` can close its pipe early (141).
+    with open(os.path.join(place, "raftctl-failures")) as failures:
+        codes = set(failures.read().split())
+    assert codes <= {"1", "3", "4", "141"}, "raftctl exited with %s" % sorted(codes)
 
 
 def test_guide():
@@ -140,7 +147,7 @@ def test_group_page():
     """one group is recovered and grows again, and all groups keep their data"""
     ports = {"610": port_prefix(), "710": port_prefix()}
     steps = ["echo 'groups = 3' > kvd.conf", CLIENTS, sections_of("runbook.md", RUNBOOK)["Set up a practice cluster"],
-             """has() { [ "$(printf 'READONLY\\nGET %s\\n' $2 | cli $1 | tail -1)" = kept ]; }""",
+             """has() { [ "$(printf 'READONLY\\nGET %s\\n' $2 | cli $1 | logged | tail -1)" = kept ]; }""",
              "for key in a b c; do retry cli 1 SET $key kept; retry has 1 $key; done",  # One key in each group.
              *sections_of("recovering-a-group.md", ["Recover the group", "Grow the group again"]).values(),
              "retry raftctl status; for key in a b c; do retry has 3 $key; done; stop 1; stop 2; stop 3"]
