@@ -111,13 +111,10 @@ struct exiting_peer : network {
         REQUIRE(until([&] { return second.listen() && !second.received.empty(); }));
         return second;
     }
-    void receive_chunk() {
-        raw_peer bulk(a);
-        bulk.say_hello(2, 1, wire_lane::bulk);
-        const std::string chunk = "chunk";
-        const snapshot_piece piece{{1}, {}, 0, 0, bytes_view::of(as_bytes(chunk)), errc::ok};
-        bulk.put_frame(bulk_envelope{{1}, 0, piece});
-        REQUIRE(until([&] { return a.bulk_bytes == chunk.size(); }));
+    void append_before_announcing(raw_peer& from) {
+        send_version_marker(from, 2, 1);
+        from.put_frame(envelope{{1}, 0, append_request{}});
+        REQUIRE(until([&] { return a.has("append"); }));
     }
     void listen() { listener = detail::listen_at(address).value(); }
     // Linux drops each SYN while the listener's queue is full.
@@ -302,12 +299,14 @@ TEST_CASE_FIXTURE(exiting_peer, "an exit is detected while a second connection i
 // The sender may be a new process that holds a lease, which the old one's exit must not end.
 TEST_CASE_FIXTURE(exiting_peer, "no exit is reported after a message from an unannounced process") {
     raw_peer next = open_second_connection();
-    send_version_marker(next, 2, 1);
-    SUBCASE("AppendEntries") {
-        next.put_frame(envelope{{1}, 0, append_request{}});
-        REQUIRE(until([&] { return a.has("append"); }));
+    append_before_announcing(next);
+    SUBCASE("the older connection is silent") {}
+    SUBCASE("the older connection delivers a late announcement") {
+        core::about late = capabilities_of(200);
+        late.commands_max = 7;
+        send_extension_message(b, late);
+        REQUIRE(until([&] { return a.programs[2] == late; }));
     }
-    SUBCASE("a snapshot chunk") { receive_chunk(); }
     next.socket().close();
     b.socket().close();
     REQUIRE(until([&] { return a.states.ends_with("2-"); }));
@@ -316,11 +315,14 @@ TEST_CASE_FIXTURE(exiting_peer, "no exit is reported after a message from an una
     CHECK(a.ended.empty());
 }
 
-TEST_CASE_FIXTURE(exiting_peer, "the exit of a process that has sent a snapshot is detected") {
-    dial("127.0.0.1", 1);
-    receive_chunk();
+TEST_CASE_FIXTURE(exiting_peer, "an exit is detected if the announcement followed a message") {
+    raw_peer next = open_second_connection();
+    append_before_announcing(next);
+    send_extension_message(next, capabilities_of(300));
+    REQUIRE(until([&] { return a.programs[2].process == 300; }));
+    next.socket().close();
     b.socket().close();
-    CHECK(until([&] { return a.ended == "2:200 "; }));
+    CHECK(until([&] { return a.ended == "2:300 "; }));
 }
 
 TEST_CASE_FIXTURE(exiting_peer, "a probe for an exit is repeated if its SYN is dropped") {

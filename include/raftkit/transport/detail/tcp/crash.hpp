@@ -14,15 +14,13 @@ namespace detail {
 
 // Handles a Raft message on a connection that has not announced its process. If the connection is
 // newer than the last announcement, the sender may be a new process that takes a lease, so the old
-// process's exit must not be reported. A bulk connection carries no announcements, and counts as
-// part of the newest control connection.
+// process's exit must not be reported. No lease depends on a snapshot chunk.
 template <class Stream>
 void tcp_state<Stream>::on_unannounced_message(const tcp_connection& from) noexcept {
     tcp_peer& peer = peer_for(from.peer);
-    const instant opened = from.lane == wire_lane::control ? from.opened : peer.opened_last;
-    if (opened <= peer.process_since) return;
+    if (from.opened < peer.process_since) return;
     peer.process = 0;
-    peer.process_since = opened;
+    peer.process_since = from.opened;
 }
 
 // Schedules an immediate dial if the peer's last connection has closed, to find out whether its

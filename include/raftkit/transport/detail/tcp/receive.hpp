@@ -114,7 +114,6 @@ void tcp_state<Stream>::handle_frame(tcp_connection& from, wire_frame& frame, Si
         },
         [&](const bulk_envelope& mail) {
             if (awaits_hello) return disconnect_for_invalid_data(from);
-            if (!from.said) on_unannounced_message(from);
             ++counters_.frames_received;
             sink(mail);
         }};
