@@ -2,6 +2,7 @@
 // a time. The rest is read as requests by both parsers, and as responses.
 #include "fuzz.hpp"
 
+#include <raftkit/remote/http/browser_rules.hpp>
 #include <raftkit/remote/http/response.hpp>
 
 #include <remote/http_messages.hpp>
@@ -24,6 +25,17 @@ std::string write_request(const http_test::message& request) {
     return text + size + request.body + "\r\n0\r\n\r\n";
 }
 
+// No combination of other headers lets a request from another site's page pass.
+void check_browser_rules(const http_test::message& request) {
+    http::sender_headers sender;
+    for (const auto& [name, value] : request.fields) sender.record_header(name, value);
+    const http::rejection found = http::check_browser_request(sender, false, {".example.com"});
+    FUZZ_PROPERTY((found.status == 0) == found.reason.empty());
+    if (sender.site == "cross-site") FUZZ_PROPERTY(found.status != 0);
+    sender.record_header("Origin", "http://foreign.example.org");
+    FUZZ_PROPERTY(http::check_browser_request(sender, true, {".example.com"}).status != 0);
+}
+
 void check_request(auto make_parser, const http_test::message& request) {
     FUZZ_PROPERTY(http::is_standard_method(request.method));
     FUZZ_PROPERTY(request.target.starts_with('/') || request.target == "*");
@@ -31,6 +43,7 @@ void check_request(auto make_parser, const http_test::message& request) {
         FUZZ_PROPERTY(http::is_token(name) && http::trim_whitespace(value) == value);
         FUZZ_PROPERTY(value.find_first_of(std::string_view("\r\n\0", 3)) == std::string::npos);
     }
+    check_browser_rules(request);
     if (!request.is_complete) return;
     http_test::transcript again = http_test::read_all(make_parser(), write_request(request));
     FUZZ_PROPERTY(again.is_idle && again.messages.size() == 1);
@@ -113,6 +126,10 @@ std::vector<fuzz::seed> http_seeds() {
         {"length", input(7, post + "Expect: 100-continue\r\nContent-Length: 2\r\n\r\n[]")},
         {"chunked", input(1, post + "Transfer-Encoding: chunked\r\n\r\n1;a=\"b\"\r\n[\r\n"
                                     "01\r\n]\r\n0;c\r\nDigest: d\r\n\r\n")},
+        {"browser",
+         input(5,
+               "GET / HTTP/1.1\r\nHost: DB.example.com.:80\r\nOrigin: http://db.example.com\r\n"
+               "Sec-Fetch-Site: cross-site\r\nUser-Agent: Mozilla/5.0\r\n\r\n")},
         {"ambiguous", input(3, post + "Content-Length: 5\r\nProxy-Connection: close\r\n"
                                       "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n")},
         {"responses", input(2,
