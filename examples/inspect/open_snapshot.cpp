@@ -39,6 +39,7 @@ result<snapshot_reader_t> with_bases(result<snapshot_reader_t> newest, const std
     if (has_keys()) newest = decrypt(std::move(newest));
     if (!newest || !is_delta(newest->manifest())) return newest;
     return snapshot_reader_t::wrap(snapshot_disk::open_chain(path, [&](const std::string& link) {
+        // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): the path of a base never equals `path`.
         return link == path ? std::move(newest) : decrypt(open_pinned(link));
     }));
 }
