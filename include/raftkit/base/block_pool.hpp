@@ -31,12 +31,6 @@ struct block {
 // A chunk of a snapshot, and the frame around it.
 inline constexpr u32 block_bytes = 260u << 10;
 
-#if defined(__clang_analyzer__)
-// Clang's static analyzer does not model the reference count, so with the definitions it would
-// report false leaks and uses after free wherever a block is shared.
-block* allocate_block(u32 capacity) noexcept;
-void free_block(block* gone) noexcept;
-#else
 // Returns null if the allocator has none; callers turn that into `busy`, never into UB.
 inline block* allocate_block(u32 capacity) noexcept {
     void* memory = std::malloc(sizeof(block) + capacity);
@@ -49,7 +43,6 @@ inline void free_block(block* gone) noexcept {
     gone->~block();
     std::free(gone);
 }
-#endif
 
 // The spare blocks of one pool, apart from it: blocks may outlive the pool (a peer in the same
 // process, a machine that kept a command), and then the last one frees this.

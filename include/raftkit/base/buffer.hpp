@@ -43,6 +43,7 @@ public:
         return made == nullptr ? buffer{} : buffer{made, made->bytes(), size};
     }
     static buffer copy_of(byte_span bytes, u32 headroom = 0) noexcept {
+        // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the returned buffer owns the block.
         buffer made = allocate(static_cast<u32>(bytes.size()), headroom);
         if (made.valid() && !bytes.empty()) std::memcpy(made.data(), bytes.data(), bytes.size());
         return made;
@@ -81,6 +82,7 @@ public:
         return detail::lean_exchange(block_, nullptr);
     }
     void reset() noexcept {
+        // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer ignores the reference count.
         if (block_ != nullptr) release_block(block_);
         block_ = nullptr;
         data_ = nullptr;

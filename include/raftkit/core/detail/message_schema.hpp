@@ -101,6 +101,7 @@ auto dispatch_on_kind(u8 kind, const Visitor& visitor) noexcept {
 
 /// Copies two byte strings into one buffer. The buffer is invalid if memory is exhausted.
 inline buffer concatenate(bytes_view first, bytes_view second) noexcept {
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the returned buffer owns the block.
     buffer both = buffer::allocate(first.size + second.size);
     if (!both.valid()) return both;
     byte_writer out({both.data(), both.size()});

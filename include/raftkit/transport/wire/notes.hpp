@@ -79,6 +79,7 @@ struct note_writer : frame_writer {
 inline buffer with_metadata_record(byte_span records, std::string_view metadata) noexcept {
     if (metadata.empty()) return buffer::copy_of(records);
     const u64 size = records.size() + round_up(metadata.size() + 4, 8);
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the returned buffer owns the block.
     buffer all = buffer::allocate(static_cast<u32>(size));
     if (!all.valid()) return all;
     byte_writer out({all.data(), all.size()});

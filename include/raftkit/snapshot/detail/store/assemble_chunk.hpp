@@ -26,6 +26,7 @@ result<chunk> assemble_chunk(const snapshot_manifest& manifest, u32 section, u64
                              u32 bytes_max, Fill&& fill) {
     const result<read_range> range = read_range_of(manifest, section, offset, bytes_max);
     if (!range) return range.why();
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the returned chunk owns the block.
     chunk made{section, offset, buffer::allocate(range->size), range->end_of_section, range->end};
     if (!made.bytes.valid())
         return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", range->size};

@@ -71,6 +71,7 @@ inline void fill(mutable_byte_span into, u64 seed) noexcept {
 inline own_message mail_with_entries(u64 number, u32 count, u32 bytes) {
     own_message made;
     const u32 each = record_bytes(bytes);
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the returned message owns the block.
     buffer block = buffer::allocate(each * count);
     for (u32 i = 0; i < count; ++i) {
         std::byte* at = block.data() + u64{each} * i;
