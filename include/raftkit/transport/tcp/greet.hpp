@@ -99,13 +99,13 @@ void tcp_state<Stream>::handle_hello(tcp_connection& from, const hello& greeting
     if (!from.dialled() && !link.dropped)
         link.retry_at = earliest(link.retry_at, monotonic_now() + options_.reconnect_min);
     // A founder must reach the peer at its address, so the first connection triggers a dial.
-    if (!from.dialled() && from.lane == wire_lane::control && peer->opened_last == instant{})
+    if (!from.dialled() && from.lane == wire_lane::control && !peer->was_connected)
         link.retry_at = {};
     from.phase = connection_phase::open;
     from.accepts_tags = is_host() && from.lane == wire_lane::bulk;
     if (plain != nullptr) disconnect(*plain);
     if (from.lane == wire_lane::control && from.dialled() && !from.plain) peer->bulk.trial_at = {};
-    if (from.lane == wire_lane::control) peer->opened_last = from.opened;
+    if (from.lane == wire_lane::control) peer->was_connected = true;
     send_version_marker(from);
     if (from.is_closed()) return;
     update_reachability(greeting.from, *peer);

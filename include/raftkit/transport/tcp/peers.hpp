@@ -83,6 +83,7 @@ struct basic_peer {
     bool listed = false;  // The peer is in the configuration.
     u64 incarnation = 0;  // The expected incarnation, or 0 to accept any.
     bool reachable = false;
+    bool was_connected = false;  // A control connection has been open at some time.
     tcp_link control, bulk;
     instant unreached_since = never, unreached_reported = never;
     // An older release closes the connection if a frame exceeds its own size limit.
@@ -95,7 +96,7 @@ struct basic_peer {
     // message, or 0 if the id is unknown or the exit was reported.
     u64 process = 0;
     instant process_since{};  // The time at which the connection that set `process` opened.
-    instant opened_last{}, probe_again{};
+    instant probe_again{};
     u64 probed_process = 0;      // The process to which `probe_again` applies.
     bool repeats_probe = false;  // If the next attempt fails at every address, retry at once.
 

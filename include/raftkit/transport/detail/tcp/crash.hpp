@@ -14,7 +14,8 @@ namespace detail {
 
 // Handles a Raft message on a connection that has not announced its process. If the connection is
 // newer than the last announcement, the sender may be a new process that takes a lease, so the old
-// process's exit must not be reported. No lease depends on a snapshot chunk.
+// process's exit must not be reported. Snapshot chunks need no such handling, because they neither
+// start nor extend a lease.
 template <class Stream>
 void tcp_state<Stream>::on_unannounced_message(const tcp_connection& from) noexcept {
     tcp_peer& peer = peer_for(from.peer);
