@@ -6,7 +6,7 @@
 # --against compiles a program from both checkouts in turn, and prints ratios: above 1 means that the
 # older one costs more.
 # Medians of 3 rounds. One compiler at a time, no cache; a machine that does other things shows it.
-# Exit code 1 if something did not compile. Needs g++ and python3.
+# Exit code 1 if something did not compile. Needs g++, python3, libssl-dev and libzstd-dev.
 set -uo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -119,6 +119,10 @@ for level in -O0 -O2; do
         "${kit[@]}" $level -DRAFTKIT_COMPILED @/examples/hello.cpp
     row "hello.cpp $level, as a hosted group" @/include/raftkit/groups.hpp 'no groups.hpp' \
         "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/bench/build_cost/hosted_hello.cpp"
+    row "hello.cpp $level, precompiled, TLS" @/include/raftkit/open_custom.hpp 'too old' \
+        "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/bench/build_cost/tls_hello.cpp"
+    row "hello.cpp $level, precompiled, zstd and deltas" @/include/raftkit/open_custom.hpp 'too old' \
+        "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/bench/build_cost/deltas_hello.cpp"
     # This version of the example has no network servers, so the row measures typed commands alone.
     row "locks/main.cpp of 0.3 $level, precompiled mode" @/examples/locks/main.cpp 'not there' \
         "${kit[@]}" $level -DRAFTKIT_COMPILED "$here/tests/compat/programs/0.3/examples/locks/main.cpp"

@@ -16,10 +16,10 @@ template <class Machine>
 constexpr std::size_t group_bytes() {
     using namespace raftkit::detail;
     using namespace raftkit::hosting;
-    using parts = raftkit::node_parts<group_log, group_transport, machine_proxy,
-                                      precompiled_snapshots, policies_proxy>;
-    return sizeof(typed_node<group_log, group_transport, machine_proxy, precompiled_snapshots,
-                             policies_proxy>) +
+    using parts =
+        raftkit::node_parts<group_log, group_transport, machine_proxy, store_proxy, policies_proxy>;
+    return sizeof(
+               typed_node<group_log, group_transport, machine_proxy, store_proxy, policies_proxy>) +
            sizeof(snapshots_of<parts>) +
            sizeof(raftkit::node<group_log, group_transport, adapted_machine<Machine>,
                                 raftkit::file_snapshots, raftkit::hosting::policies>) +

@@ -9,7 +9,7 @@
 #include <iostream>
 
 #include <raftkit/exactly_once.hpp>
-#include <raftkit/open_custom.hpp>
+#include <raftkit/open.hpp>
 #include <raftkit/remote/admin.hpp>
 #include <raftkit/remote/commands.hpp>
 #include <raftkit/remote/status.hpp>

@@ -5,8 +5,7 @@
 //   auto second = open_host(options.with(my_storage()));
 //   auto group = host->open<word_set>(group_options(17).with(incremental_snapshots{}));
 //
-// In precompiled mode, a custom Storage or Stream does not affect how groups are compiled. The
-// translation unit that opens a group with a custom SnapshotStore compiles that group's whole node.
+// In precompiled mode, none of these calls compiles a node.
 
 #include <memory>
 #include <type_traits>

@@ -14,4 +14,14 @@
 #include <raftkit/policy/impl/execute.hpp>
 #include <raftkit/policy/impl/thread_executor.hpp>
 
-template class raftkit::detail::basic_erased_node<raftkit::wal, raftkit::tcp_transport>;
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template class basic_erased_node<wal, tcp_proxy>;
+template tcp_proxy::tcp_proxy(tcp_transport);
+template erased_store erase_store(file_snapshots);
+template erased_open_store erase_open_store(file_snapshots);
+template tcp_options derive_tcp_options(const open_options&, buffer_demand);
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

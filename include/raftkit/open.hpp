@@ -31,11 +31,12 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Creates and starts the object that owns a node and its event loop. Moves from all three
+// Creates and starts the object that owns a node and its event loop. Moves from all
 // arguments. Defined in impl/host.hpp for header-only mode, and in impl/open_compiled.hpp for
 // precompiled mode.
-template <class Machine, class Policies>
-result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies);
+template <class Machine, class Policies, class Components>
+result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
+                                    Components& components);
 
 // Opens a host whose node is compiled in the calling translation unit. Defined in impl/host.hpp.
 template <class Machine>
@@ -47,21 +48,15 @@ result<replicated<Machine>> handle_of(result<host_base*> host) {
     return replicated<Machine>(**host);
 }
 
+template <class Machine, class Policies>
+result<host_base*> open_with_defaults(open_options& options, Machine& machine, Policies& policies) {
+    open_components<> defaults;
+    return detail::open_single_node(options, machine, policies, defaults);
+}
 template <class Machine, class Policies, class Components>
 result<host_base*> open_with_components(options_with<Policies, Components>& chosen,
                                         Machine& machine) {
-    if constexpr (std::is_same_v<Components, open_components<>>) {
-        return detail::open_single_node(chosen.options, machine, chosen.policies);
-    } else if constexpr (requires { sizeof(typed_host<Machine>); }) {
-        return typed_host<Machine>::open(chosen.options, machine, chosen.policies,
-                                         chosen.components);
-    } else {
-        static_assert(
-            sizeof(Machine) == 0,
-            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with TLS or a custom "
-            "Storage, Transport or SnapshotStore needs #include <raftkit/open_custom.hpp>");
-        return error{errc::invalid_option};
-    }
+    return detail::open_single_node(chosen.options, machine, chosen.policies, chosen.components);
 }
 
 }  // namespace detail
@@ -80,7 +75,7 @@ result<host_base*> open_with_components(options_with<Policies, Components>& chos
 template <detail::movable_machine Machine, class Policies = default_policies>
 result<replicated<Machine>> open(open_options options, Machine machine = {},
                                  Policies policies = {}) {
-    return detail::handle_of<Machine>(detail::open_single_node(options, machine, policies));
+    return detail::handle_of<Machine>(detail::open_with_defaults(options, machine, policies));
 }
 
 /// Starts a node as open(options, machine, policies) does, with the options, policies and
@@ -99,7 +94,7 @@ template <detail::immovable Machine, class Options>
 result<replicated<Machine>> open(Options options, detail::pinned<Machine> machine = {}) {
     if constexpr (std::is_base_of_v<open_options, Options>) {
         default_policies policies{};
-        return detail::handle_of<Machine>(detail::open_single_node(options, machine, policies));
+        return detail::handle_of<Machine>(detail::open_with_defaults(options, machine, policies));
     } else {
         return detail::handle_of<Machine>(detail::open_with_components(options, machine));
     }

@@ -1,33 +1,11 @@
 #pragma once
-// open() with incremental snapshots, TLS, or a custom Storage, Transport or SnapshotStore:
+// In precompiled mode, open() needs this header for no_snapshots or a custom Storage or Transport:
 //
-//   auto first = open<word_set>(options.with(incremental_snapshots{}));
 //   auto second = open<words>(options.with(my_storage(), my_transport(), my_store()));
 //
-// The translation unit that makes such a call compiles the whole node, even in precompiled mode. In
-// header-only mode, only incremental_snapshots needs this header.
-
-#include <utility>
+// The translation unit that makes such a call compiles the whole node.
 
 #include <raftkit/impl/host.hpp>
+#include <raftkit/incremental_snapshots.hpp>
 #include <raftkit/node/typed.hpp>
 #include <raftkit/open.hpp>
-#include <raftkit/snapshot/store/chained.hpp>
-
-RAFTKIT_NAMESPACE_BEGIN
-
-/// An argument of open_options::with() that makes the node save deltas between full snapshots, in
-/// its data directory. The state machine must have capture_delta(), or a typed state that holds
-/// copy-on-write containers. `Merge` is the optional second argument of `chained`. See
-/// docs/guides/snapshot-stores.md.
-template <class Merge = no_merge>
-struct incremental_snapshots {
-    /// Tells open() to call wrap().
-    static constexpr bool wraps_default_store = true;
-    /// Returns the store that the node uses instead of `files`.
-    static auto wrap(file_snapshots files) {
-        return chained<file_snapshots, Merge>(std::move(files));
-    }
-};
-
-RAFTKIT_NAMESPACE_END

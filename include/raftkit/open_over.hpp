@@ -1,6 +1,6 @@
 #pragma once
 // An alternative spelling of open(options.with(setup)), where `setup` configures a stream layer
-// such as TLS. The calling translation unit compiles the whole node, even in precompiled mode.
+// such as TLS. It includes the definitions that a custom stream or Storage needs in precompiled mode.
 
 #include <type_traits>
 #include <utility>
@@ -24,7 +24,7 @@ result<replicated<Machine>> open(open_options options, Setup setup, Machine mach
     detail::open_components<detail::default_component, detail::default_component, Setup> components{
         {}, {}, std::move(setup)};
     return detail::handle_of<Machine>(
-        detail::typed_host<Machine>::open(options, machine, policies, components));
+        detail::open_single_node(options, machine, policies, components));
 }
 
 /// Starts a node over a stream layer, with the options, policies and components that
@@ -38,7 +38,7 @@ result<replicated<Machine>> open(detail::options_with<Policies, Components> chos
     detail::open_components<decltype(log), decltype(store), Setup> components{
         std::move(log), std::move(store), std::move(setup)};
     return detail::handle_of<Machine>(
-        detail::typed_host<Machine>::open(chosen.options, machine, chosen.policies, components));
+        detail::open_single_node(chosen.options, machine, chosen.policies, components));
 }
 
 }  // namespace tcp_streams

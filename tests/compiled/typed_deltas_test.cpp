@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include <raftkit/open_custom.hpp>
+#include <raftkit/incremental_snapshots.hpp>
 
 #include <compiled/support/group.hpp>
 #include <compiled/support/numbered_notes.hpp>

@@ -129,6 +129,7 @@ struct word_set {
 };
 void opens_custom_components(const open_options& options, memory_storage (&my_storage)(),
                              tcp_transport (&my_transport)(), memory_snapshots (&my_store)()) {
+#include <example/include/raftkit/incremental_snapshots.hpp>
 #include <example/include/raftkit/open_custom.hpp>
 }
 void administers(result<replicated<word_set>>& node) {

@@ -235,10 +235,10 @@ elseif(CASE STREQUAL "compiled_by_hand")  # one more source file on the command 
     run(${compile} -DRAFTKIT_COMPILED -c "${user}/main.cpp" -o main.o)
     run_in_vain("with_RAFTKIT_COMPILED" ${compile} main.o "${user}/other.cpp" impl.o -o mixed)
     # Other parts than those of impl.cpp need the bodies of the templates.
-    run_in_vain("SnapshotStore needs #include <raftkit/node/typed.hpp>" ${compile} -DRAFTKIT_COMPILED
+    run_in_vain("Transport needs #include <raftkit/node/typed.hpp>" ${compile} -DRAFTKIT_COMPILED
         -c "${user}/typed_parts.cpp" -o typed.o)
-    run_in_vain("SnapshotStore needs #include <raftkit/open_custom.hpp>" ${compile}
-        -DRAFTKIT_COMPILED -fsyntax-only "${user}/custom_store.cpp")
+    run_in_vain("Transport needs #include <raftkit/open_custom.hpp>" ${compile}
+        -DRAFTKIT_COMPILED -fsyntax-only "${user}/custom_storage.cpp")
     run(${LAUNCHER} ${compile} -DRAFTKIT_COMPILED -DFIXED -c "${user}/typed_parts.cpp" -o typed.o)
     run(${compile} typed.o impl.o -o typed)
     run("${WORK}/typed" "${WORK}/chain")

@@ -7,6 +7,7 @@
 
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/base/detail/errors/snapshot.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
@@ -112,6 +113,8 @@ template <class Machine>
 inline constexpr u32 commands_of<Machine> = Machine::commands;
 template <class Machine>
 concept maybe_keyed = keyed_machine<Machine> || is_proxy<Machine>;
+template <class Machine>
+concept maybe_incremental = incremental_machine<Machine> || is_proxy<Machine>;
 // A state machine that declares timers. The node runs it inside a timer_adapter (timers.hpp).
 template <class Machine>
 concept has_timers = requires(Machine& machine, const command& entry) { machine.on_due(entry); };
@@ -154,6 +157,7 @@ struct machine_capabilities {
     bool commits_batches;         ///< The node calls commit_batch() after each batch of entries.
     bool captures_typed_deltas;   ///< Deltas need core::trait_typed_deltas.
     bool applies_off_loop;        ///< The node turns on node_options::apply_off_loop.
+    bool captures_deltas;         ///< The state machine has capture_delta().
 };
 template <class Machine>
 inline constexpr machine_capabilities declared_capabilities{
@@ -172,7 +176,8 @@ inline constexpr machine_capabilities declared_capabilities{
     .check_command = command_check_of<Machine>,
     .commits_batches = transactional_machine<Machine>,
     .captures_typed_deltas = typed_delta_machine<Machine>,
-    .applies_off_loop = off_loop_machine<Machine>};
+    .applies_off_loop = off_loop_machine<Machine>,
+    .captures_deltas = incremental_machine<Machine>};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
 constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {
@@ -248,13 +253,44 @@ std::optional<Position> position_of(const Image& image) noexcept {
 
 // ---- Stores ----
 
+/// Describes the optional capabilities of a store that change what the node does.
+struct store_capabilities {
+    bool keeps_metadata_only;  ///< The store belongs to a witness.
+    bool keeps_deltas;         ///< A save may write a delta.
+    bool merges_chains;        ///< A finished chain of deltas can be merged.
+    bool measures_space;       ///< free_bytes() reports the free space.
+    bool forgets_staged;       ///< forget_staged() deletes the data of an aborted install.
+    bool reuses_chunks;        ///< An install can copy chunks from stored snapshots.
+    bool reuses_leftovers;     ///< An install can copy chunks from an aborted install.
+    bool links_files;          ///< A writer can link an immutable file instead of copying it.
+    bool exposes_files;        ///< A reader can provide the path of an immutable file.
+};
+template <class Store>
+inline constexpr store_capabilities declared_store_capabilities{
+    .keeps_metadata_only = metadata_store<Store>,
+    .keeps_deltas = chaining_store<Store>,
+    .merges_chains = merging_store<Store>,
+    .measures_space = measured_store<Store>,
+    .forgets_staged = forgetting_store<Store>,
+    .reuses_chunks = reusing_store<Store>,
+    .reuses_leftovers = need::leftover_store<Store>,
+    .links_files = requires {requires shares_files<typename Store::writer>;
+}  // namespace detail
+, .exposes_files = requires { requires shares_files<typename Store::reader>; }
+}
+;
+/// Returns the capabilities of `store`, which never change. Thread-safe.
+template <class Store>
+constexpr const store_capabilities& store_capabilities_of(const Store& store) noexcept {
+    if constexpr (is_proxy<Store>) {
+        return store.capabilities();
+    } else {
+        return declared_store_capabilities<Store>;
+    }
+}
 template <class Store>
 constexpr bool keeps_metadata_only(const Store& store) noexcept {
-    if constexpr (is_proxy<Store>) {
-        return store.keeps_metadata_only();
-    } else {
-        return metadata_store<Store>;
-    }
+    return detail::store_capabilities_of(store).keeps_metadata_only;
 }
 
 // ---- Policies ----

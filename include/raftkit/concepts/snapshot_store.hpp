@@ -126,6 +126,10 @@ concept locating_store = requires(S& s, snapshot_id id, u32 section) {  // for p
 // lists and opens is whole all the same.
 template <class S>
 concept chaining_store = snapshot_store<S> && requires { requires S::keeps_deltas; };
+/// A chaining_store that can merge a chain of deltas into one full snapshot.
+template <class S>
+concept merging_store =
+    chaining_store<S> && requires { typename S::merge::template image<typename S::reader>; };
 // Memory remembers what a disk may have lost: who wants to know asks the disk.
 template <class R>
 concept doubting_reader = snapshot_reader<R> && requires(R& r) {

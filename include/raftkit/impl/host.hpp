@@ -184,9 +184,9 @@ struct typed_host {
         constexpr const char* warning = store_warning<adapted, Store>();
         if (const error why = options.watcher.check_type<Machine>()) return why;
         if (const error why = list_members(options)) return why;
-        constexpr bool default_store = std::is_same_v<Store, default_component>;
+        constexpr bool uses_default_store = std::is_same_v<Store, default_component>;
         if constexpr (!std::is_same_v<Storage, default_component> &&
-                      (default_store || store_wrapper<Store>)) {
+                      (uses_default_store || store_wrapper<Store>)) {
             if (const error why = create_data_directory(posix_files{}, options.directory))
                 return why;
         }
@@ -206,10 +206,10 @@ struct typed_host {
 };
 
 #if RAFTKIT_BODIES
-template <class Machine, class Policies>
-result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies) {
-    open_components<> defaults;
-    return typed_host<Machine>::open(options, machine, policies, defaults);
+template <class Machine, class Policies, class Components>
+result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
+                                    Components& components) {
+    return typed_host<Machine>::open(options, machine, policies, components);
 }
 #endif
 

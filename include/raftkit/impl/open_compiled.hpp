@@ -1,13 +1,15 @@
 #pragma once
-// open() in precompiled mode. The caller's translation unit erases the types of the state machine
-// and the policies, and passes them to impl.cpp, which creates the host.
+// open() in precompiled mode. The caller's translation unit erases the types of the state machine,
+// the policies, the store and the TCP transport, and passes them to impl.cpp, which creates the host.
 
 #include <type_traits>
 #include <utility>
 
 #include <raftkit/node/compiled/policies.hpp>
 #include <raftkit/node/detail/compiled/machine.hpp>
+#include <raftkit/node/detail/compiled/node.hpp>
 #include <raftkit/node/detail/handle/admin_calls.hpp>
+#include <raftkit/node/detail/startup/select_components.hpp>
 #include <raftkit/open.hpp>
 #if RAFTKIT_BODIES
 #include <raftkit/impl/host.hpp>
@@ -38,27 +40,84 @@ erased_policies erase_policies(Policies& policies) {
             &find_policy_in<Policies>};
 }
 
+// An erased store, with the two functions that only open() needs.
+struct erased_open_store : type_erased_proxy {
+    using decoder = result<reader_proxy> (*)(void* store, result<file_snapshots::reader>&& stored,
+                                             const std::string& directory);
+    erased_store store;
+    decltype(admin_calls::open_snapshot) open_snapshot;
+    decoder decode_backup;
+};
+
+template <class Store>
+erased_open_store erase_open_store(Store store) {
+    const auto decode = [](void* self, result<file_snapshots::reader>&& stored,
+                           const std::string& directory) -> result<reader_proxy> {
+        auto decoded =
+            detail::decode_backup(*static_cast<Store*>(self), std::move(stored), directory);
+        if (!decoded) return decoded.why();
+        return detail::make_reader_proxy(std::move(*decoded));
+    };
+    return {{}, detail::erase_store(std::move(store)), &typed_opening<Store>::start, decode};
+}
+extern template erased_open_store erase_open_store(file_snapshots);
+
+using erased_components = open_components<default_component, erased_open_store, tcp_proxy>;
+
 result<host_base*> open_erased(open_options& options, erased_machine machine,
-                               erased_policies policies);
+                               erased_policies policies, erased_components& components);
 // This overload spares the caller from compiling the function table of the default policies.
 result<host_base*> open_erased(open_options& options, erased_machine machine,
-                               default_policies& policies);
+                               default_policies& policies, erased_components& components);
 
 #if !RAFTKIT_BODIES
-template <class Machine, class Policies>
-result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies) {
+extern template tcp_options derive_tcp_options(const open_options&, buffer_demand);
+
+template <class Machine, class Policies, class Store, class Network>
+result<host_base*> open_precompiled(open_options& options, Machine& machine, Policies& policies,
+                                    Store& chosen_store, Network& network) {
     using adapted = adapted_machine<Machine>;
+    using store = store_for<adapted, Store>;
+    static_assert(diagnose_custom_store<store>());
     if constexpr (state_machine<Machine>) static_assert(diagnose_state_machine<Machine>::checked);
+    if constexpr (!std::is_same_v<store, file_snapshots> ||
+                  !std::is_same_v<Policies, default_policies>)
+        static_assert(diagnose_together<adapted, store, Policies>::checked);
     if (const error why = options.watcher.check_type<Machine>()) return why;
+    if (const error why = list_members(options)) return why;
+
     erased_machine erased{erased_ptr(new adapted(std::move(machine))), &machine_calls_of<adapted>,
-                          store_warning<adapted, default_component>()};
+                          store_warning<adapted, Store>()};
+    erased_components components{
+        {},
+        detail::erase_open_store(store(detail::select_store(chosen_store, default_store(options)))),
+        tcp_proxy(detail::select_transport(network, derive_tcp_options(options)))};
     if constexpr (std::is_same_v<Policies, default_policies>) {
-        return open_erased(options, std::move(erased), policies);
+        return open_erased(options, std::move(erased), policies, components);
     } else {
         static_assert(diagnose_policies<Policies>::checked && diagnose_loop<Policies>::checked);
+        return open_erased(options, std::move(erased), erase_policies(policies), components);
+    }
+}
+
+template <class Machine, class Policies, class Components>
+result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
+                                    Components& components) {
+    using network = decltype(Components::network);
+    if constexpr (std::is_same_v<decltype(Components::storage), default_component> &&
+                  (std::is_same_v<network, default_component> ||
+                   stream_setup<network>)&&are_precompiled<wal, tcp_transport,
+                                                           decltype(Components::store)>) {
+        return detail::open_precompiled(options, machine, policies, components.store,
+                                        components.network);
+    } else if constexpr (requires { sizeof(typed_host<Machine>); }) {
+        return typed_host<Machine>::open(options, machine, policies, components);
+    } else {
         static_assert(
-            diagnose_together<adapted, open_store<adapted, file_snapshots>, Policies>::checked);
-        return open_erased(options, std::move(erased), erase_policies(policies));
+            sizeof(Machine) == 0,
+            "raftkit: in precompiled mode (RAFTKIT_COMPILED), open() with no_snapshots or a "
+            "custom Storage or Transport needs #include <raftkit/open_custom.hpp>");
+        return error{errc::invalid_option};
     }
 }
 #else
@@ -66,44 +125,61 @@ result<host_base*> open_single_node(open_options& options, Machine& machine, Pol
 class owning_node : machine_holder<erased_machine>, public erased_node {
 public:
     using machine_type = erased_machine;
-    using store_type = file_snapshots;
+    using store_type = erased_open_store;
 
-    owning_node(node_options options, wal log, tcp_transport transport, erased_machine machine,
-                file_snapshots snapshots, erased_policies policies)
+    owning_node(node_options options, wal log, tcp_proxy transport, erased_machine machine,
+                erased_open_store snapshots, erased_policies policies)
         : machine_holder{std::move(machine)},
           erased_node(std::move(options), std::move(log), std::move(transport),
-                      {held_machine.object.get(), *held_machine.calls}, std::move(snapshots),
+                      {held_machine.object.get(), *held_machine.calls}, std::move(snapshots.store),
                       {policies.object.get(), *policies.calls}),
+          decode_backup_(snapshots.decode_backup),
           policies_(std::move(policies)) {}
+
+    result<bool> bootstrap_if_new(backup_source<file_snapshots::reader>& backup) {
+        auto open_snapshot = [&] { return backup.open_backup_for(*this); };
+        return erased_node::bootstrap_if_new(open_snapshot);
+    }
+    result<reader_proxy> decode_backup(result<file_snapshots::reader> stored,
+                                       const std::string& directory) {
+        return decode_backup_(store_object(), std::move(stored), directory);
+    }
 
     void* find_policy(type_token type) noexcept {
         return policies_.find(policies_.object.get(), type);
     }
 
+    admin_calls admin{};
+
 private:
+    erased_open_store::decoder decode_backup_;
     // Destroyed first, so that the executors join their threads while the node still exists.
     erased_policies policies_;
 };
 
 RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
-                                              erased_policies policies) {
+                                              erased_policies policies,
+                                              erased_components& components) {
     void* const object = machine.object.get();
     const bool deduplicates = machine.calls->latest_until != nullptr;
     const char* const warning = machine.warning;
     presets::log_lines* const log = policies.log;
-    open_components<> defaults;
-    if (const error why = list_members(options)) return why;
-    auto opened = make_owned<host<owning_node, erased_loop>>(options, machine, policies, defaults);
+    admin_calls admin = admin_calls_of<owning_node>;
+    admin.open_snapshot = components.store.open_snapshot;
+    auto opened =
+        make_owned<host<owning_node, erased_loop>>(options, machine, policies, components);
     opened->machine = object;
     opened->deduplicates = deduplicates;
-    opened->admin = &admin_calls_of<owning_node>;
+    opened->typed().admin = admin;
+    opened->admin = &opened->typed().admin;
     if (const error why = opened->start(options, log, warning).why()) return why;
     return opened.release();
 }
 RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
-                                              default_policies& policies) {
+                                              default_policies& policies,
+                                              erased_components& components) {
     logged_policies logged = add_log(options.node.who.self, options.log, policies);
-    return open_erased(options, std::move(machine), erase_policies(logged));
+    return open_erased(options, std::move(machine), erase_policies(logged), components);
 }
 #endif
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -18,7 +19,7 @@ template <class Machine>
 result<image_of<Machine>> image_since(Machine& machine, const image_of<Machine>* since,
                                       index_t at = {}) noexcept {
     const auto capture = [&]() -> result<image_of<Machine>> {
-        if constexpr (incremental_machine<Machine>) {
+        if constexpr (detail::maybe_incremental<Machine>) {
             if (since != nullptr) {
                 if (auto delta = machine.capture_delta(*since)) return delta;
             }
@@ -30,7 +31,7 @@ result<image_of<Machine>> image_since(Machine& machine, const image_of<Machine>*
 }
 template <class Machine>
 std::optional<image_of<Machine>> state_of(Machine& machine, index_t at = {}) noexcept {
-    if constexpr (incremental_machine<Machine>) {
+    if constexpr (detail::maybe_incremental<Machine>) {
         if (auto made = image_since(machine, nullptr, at)) return std::move(*made);
     }
     return std::nullopt;
@@ -44,6 +45,9 @@ template <class Machine>
 std::optional<image_of<Machine>> delta_base_after(Machine& machine,
                                                   const image_of<Machine>& captured,
                                                   index_t at) noexcept {
+    if constexpr (is_proxy<Machine>) {
+        if (!captured.provides_delta_base()) return state_of(machine, at);
+    }
     if constexpr (requires { captured.next_delta_base(); }) {
         return captured.next_delta_base();
     } else {

@@ -85,7 +85,7 @@ struct open_options {
     /// policies that no other argument replaces, and its set() is applied to the copy of `node`.
     ///
     /// The node still logs to standard error unless an argument is or has an observer. In
-    /// precompiled mode, a component or a TLS setup needs <raftkit/open_custom.hpp>.
+    /// precompiled mode, a Storage or a Transport needs <raftkit/open_custom.hpp>.
     template <class... Policy>
     [[nodiscard]] auto with(Policy... each) const;
 };

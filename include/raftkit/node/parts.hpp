@@ -34,8 +34,7 @@ struct node_parts : detail::node_state {
         is_witness = declared.keeps_no_state;
         machine_needs_time = declared.needs_time;
         machine_has_timers = declared.keeps_clock;
-        wants_typed_deltas = declared.captures_typed_deltas && incremental_machine<StateMachine> &&
-                             chaining_store<SnapshotStore>;
+        wants_typed_deltas = declared.captures_typed_deltas && saves_deltas();
         check_command = declared.check_command;
         awaits_agreement = machine_has_timers || check_command != nullptr;
         reply_converter = detail::reply_codec_of(machine);
@@ -53,6 +52,10 @@ struct node_parts : detail::node_state {
         const u32 bounded = static_cast<u32>(std::min<u64>(bytes, 1U << 30));
         return policies.throttle.admit({use, bounded, log_busy()}, now);
     }
+    bool saves_deltas() const noexcept {
+        return detail::capabilities_of(machine).captures_deltas &&
+               detail::store_capabilities_of(snapshots).keeps_deltas;
+    }
     bool log_busy() const noexcept { return now - appended_at < milliseconds(50); }
     void notify(const auto& what) noexcept { detail::notifier<Policies>{policies, feed}(what); }
 
@@ -68,7 +71,7 @@ struct node_parts : detail::node_state {
     StateMachine machine;
     SnapshotStore snapshots;
     Policies& policies;
-    applier<StateMachine> queue{machine, chaining_store<SnapshotStore>, &listeners};
+    applier<StateMachine> queue{machine, saves_deltas(), &listeners};
 };
 
 RAFTKIT_NAMESPACE_END

@@ -1,6 +1,6 @@
 #pragma once
-// Include this header in precompiled mode (RAFTKIT_COMPILED) if a node has a custom Storage,
-// Transport or SnapshotStore. It provides the definitions of the node's templates, so the including
+// Include this header in precompiled mode (RAFTKIT_COMPILED) if a node has no_snapshots or a custom
+// Storage or Transport. It provides the definitions of the node's templates, so the including
 // translation unit compiles the whole node. Header-only mode does not need it.
 
 #include <raftkit/node/drive/impl/loop.hpp>

@@ -17,11 +17,4 @@ struct opened_snapshot : snapshot_ticket {
     std::optional<typename Store::reader> reader;  // result; none if there is no snapshot at all
 };
 
-namespace detail {
-template <class Store>
-struct asked_of {
-    using store = Store;
-};
-}  // namespace detail
-
 RAFTKIT_NAMESPACE_END

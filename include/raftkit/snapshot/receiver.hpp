@@ -377,7 +377,7 @@ private:
         return install_->stored() ? install_stage::restoring : install_stage::fetching;
     }
     bool uses_leftovers() const noexcept {
-        return need::leftover_store<Store> && options_.snapshot_reuse;
+        return detail::store_capabilities_of(*store_).reuses_leftovers && options_.snapshot_reuse;
     }
 
     [[gnu::cold]] void begin_install(const accept_snapshot& effect, offered_snapshot offered,
@@ -396,7 +396,7 @@ private:
             // A request to a disconnected peer would be lost, which would cost a timeout.
             detail::drop_few(holders_,
                              [this](node_id each) { return !detail::is_among(each, connected_); });
-            if (options_.snapshot_reuse && chunk_reuse<Store>::possible)
+            if (options_.snapshot_reuse && detail::store_capabilities_of(*store_).reuses_chunks)
                 plan_ = plan_copies(manifest_, kept);
         }
         install_->enter(phase_t::asking);
@@ -728,7 +728,8 @@ private:
         if (install_->stored()) pins_->closed(id());
         if (job_) {
             job_->cancel();
-            if constexpr (forgetting_store<Store>) has_staged_data_ |= phase() >= phase_t::creating;
+            if (detail::store_capabilities_of(*store_).forgets_staged)
+                has_staged_data_ |= phase() >= phase_t::creating;
             if (phase() >= phase_t::creating && !job_->forget) leftover_ = id();
             if (job_->running) {
                 out.add(order::expedite_job{job_.get()});

@@ -5,8 +5,10 @@
 
 #include <concepts>
 #include <string>
+#include <utility>
 
 #include <raftkit/base/result.hpp>
+#include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -68,6 +70,37 @@ error commit_error_of(const Writer& writer) noexcept {
 /// itself, because a class that derives from it may change the bytes, and must not inherit this.
 template <class T>
 concept shares_files = std::same_as<typename T::file_sharing_type, T>;
+
+/// Takes a corrupt snapshot off the store's list, and keeps its data if the store can.
+template <class Store>
+result<void> quarantine_or_remove(Store& store, snapshot_id id) {
+    if constexpr (quarantining_store<Store>) {
+        return store.quarantine(id);
+    } else {
+        return store.remove(id);
+    }
+}
+
+/// Undoes the compression, encryption or deduplication that `store` applies to its snapshots.
+template <class Store, class Reader>
+auto decode_backup([[maybe_unused]] Store& store, result<Reader> stored,
+                   [[maybe_unused]] const std::string& directory) {
+    if constexpr (requires { store.decode_backup(std::move(stored), directory); }) {
+        return store.decode_backup(std::move(stored), directory);
+    } else {
+        return stored;
+    }
+}
+
+/// Calls the argument of node::bootstrap_if_new(). A backup_source needs the node's store.
+template <class Source, class Store>
+auto open_import(Source& source, [[maybe_unused]] Store& store) {
+    if constexpr (requires { source.open_backup_for(store); }) {
+        return source.open_backup_for(store);
+    } else {
+        return source();
+    }
+}
 
 }  // namespace detail
 

@@ -48,7 +48,7 @@ archive_numbers numbers_of(const Archive& archive) noexcept {
 template <class Archive, class Store>
 archive_work_owner make_archive_work(Archive& archive, Store& from, completion_port to) {
     if constexpr (is_proxy<Archive>) {
-        return archive.template make_work<archive_work_owner>(from.files(), to);
+        return archive.template make_work<archive_work_owner>(from, to);
     } else {
         using into = bare<decltype((archive.store))>;
         static_assert(diagnose_snapshot_store<into>::checked);

@@ -7,11 +7,11 @@
 
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
+#include <raftkit/node/detail/compiled/store_proxy.hpp>
 #include <raftkit/node/detail/event_index.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/detail/parts.hpp>
 #include <raftkit/policy/execute.hpp>
-#include <raftkit/snapshot/store/file.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -64,7 +64,7 @@ struct policy_calls {
     void (*log_synced)(void*, duration took, instant now) noexcept;
     erased_ptr (*slot)(void*, bulk_use, completion_port);
     const slot_calls* quota_slot;
-    archive_work* (*archive_work_new)(void*, file_snapshots& from, completion_port);
+    archive_work* (*archive_work_new)(void*, store_proxy& from, completion_port);
     void (*archive_work_delete)(archive_work*) noexcept;
     duration (*archive_every)(const void*) noexcept;
     u64 (*archive_piece_bytes)(const void*) noexcept;
@@ -169,7 +169,7 @@ struct archive_proxy : policy_proxy {
     // Creates the job that writes to the archive, and returns it in the owning pointer `Owner`. The
     // pointer is null if the policies have no archive.
     template <class Owner>
-    Owner make_work(file_snapshots& from, completion_port to) {
+    Owner make_work(store_proxy& from, completion_port to) {
         if (calls->archive_work_new == nullptr) return {nullptr, nullptr};
         return {calls->archive_work_new(policies, from, to), calls->archive_work_delete};
     }
@@ -317,8 +317,8 @@ constexpr void policy_table<Policies>::add_refinements(policy_calls& calls) noex
 template <class Policies>
 constexpr void policy_table<Policies>::add_archive(policy_calls& calls) noexcept {
     using archive_store = bare<decltype((std::declval<Policies&>().archive.store))>;
-    using job = archive_job<archive_store, file_snapshots>;
-    calls.archive_work_new = [](void* self, file_snapshots& from,
+    using job = archive_job<archive_store, store_proxy>;
+    calls.archive_work_new = [](void* self, store_proxy& from,
                                 completion_port to) -> archive_work* {
         return new job(of(self).archive.store, from, to);
     };

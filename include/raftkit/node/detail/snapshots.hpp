@@ -392,7 +392,7 @@ private:
 
     // The periodic measurement runs only if the observer or a subscriber wants its result.
     bool measures_disk() const noexcept {
-        return measured_store<store> &&
+        return detail::store_capabilities_of(parts_.snapshots).measures_space &&
                (observes_event<disk_measured>(parts_.policies.observer) ||
                 parts_.feed.has_subscribers()) &&
                !shared_.closing();

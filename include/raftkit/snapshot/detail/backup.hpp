@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/detail/chain_reader.hpp>
@@ -16,17 +17,6 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
-
-/// Undoes the compression, encryption or deduplication that `store` applies to its snapshots.
-template <class Store, class Reader>
-auto decode_backup([[maybe_unused]] Store& store, result<Reader> stored,
-                   [[maybe_unused]] const std::string& directory) {
-    if constexpr (requires { store.decode_backup(std::move(stored), directory); }) {
-        return store.decode_backup(std::move(stored), directory);
-    } else {
-        return stored;
-    }
-}
 
 /// Opens the snapshot in `directory` together with the snapshots that it builds on, which must be
 /// in the same parent directory. `open(path)` returns a result with the reader of one snapshot.
@@ -55,11 +45,6 @@ result<chain_reader<Reader>> open_chain(const std::string& directory, Open open)
 /// The argument of node::bootstrap_if_new() that implements `begin_with`.
 template <class Reader>
 struct backup_source {
-    /// Opens the backup for a precompiled node, whose store has nothing to decode.
-    auto operator()() const {
-        was_opened = true;
-        return detail::open_chain(directory, open_stored);
-    }
     template <class Store>
     auto open_backup_for(Store& store) const {
         was_opened = true;

@@ -14,6 +14,7 @@
 
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/detail/file_sections.hpp>
 
@@ -73,7 +74,8 @@ public:
         if constexpr (possible) {
             if (!prepare_base(from)) range_.base = {};
             if constexpr (detail::shares_files<Writer>) {
-                if (may_link(into)) return verify_and_link(into);
+                if (detail::store_capabilities_of(from).links_files && may_link(into))
+                    return verify_and_link(into);
             }
             while (!ended() && copied < step_bytes) {
                 const u64 chunk = range_.chunk++;

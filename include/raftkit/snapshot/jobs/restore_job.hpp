@@ -18,6 +18,7 @@
 
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/port/detail/file_sections.hpp>
@@ -125,6 +126,7 @@ error restore_job<Writer, Store>::open() noexcept {
 template <class Writer, class Store>
 void restore_job<Writer, Store>::offer_shared_file() noexcept {
     if constexpr (detail::shares_files<typename Store::reader>) {
+        if (!detail::store_capabilities_of(*store_).exposes_files) return;
         const section_meta& section = reader_->manifest().sections[place_.section];
         if (place_.offset != 0 || !detail::is_shared_file(section)) return;
         const bool linked =

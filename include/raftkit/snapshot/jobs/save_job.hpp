@@ -225,11 +225,7 @@ error save_job<Image, Store>::verify_saved() noexcept {
     const snapshot_id id = published_->meta.id;
     const auto refuse = [&](error why) {
         reader_.reset();
-        if constexpr (quarantining_store<Store>) {
-            (void)store_->quarantine(id);
-        } else {
-            (void)store_->remove(id);
-        }
+        (void)detail::quarantine_or_remove(*store_, id);
         return why;
     };
     if (!reader_) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <raftkit/base/ring.hpp>
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
@@ -70,7 +71,8 @@ private:
             case store_request::kind::list: return {};
             case store_request::kind::remove: return store_->remove(outcome.asked.id).why();
             case store_request::kind::settle: return store_->settle(outcome.asked.id).why();
-            case store_request::kind::quarantine: return quarantine();
+            case store_request::kind::quarantine:
+                return detail::quarantine_or_remove(*store_, outcome.asked.id).why();
             case store_request::kind::forget: return forget();
             case store_request::kind::measure: return measure();
             case store_request::kind::open: return open();
@@ -81,9 +83,12 @@ private:
         result<typename Store::reader> opened = store_->open(outcome.asked.id);
         if (opened.why().code == errc::not_found) opened = open_successor(opened.why());
         if (!opened) return opened.why();
-        static_cast<opened_snapshot<typename detail::asked_of<Store>::store>&>(
-            *outcome.asked.ticket)
-            .reader.emplace(std::move(*opened));
+        snapshot_ticket& request = *outcome.asked.ticket;
+        if constexpr (detail::is_proxy<Store>) {
+            opened->move_into(request);
+        } else {
+            static_cast<opened_snapshot<Store>&>(request).reader.emplace(std::move(*opened));
+        }
         return {};
     }
     // A chain that was merged meanwhile has the same state under another name.
@@ -98,14 +103,6 @@ private:
         }
         return gone;
     }
-    error quarantine() noexcept {
-        if constexpr (quarantining_store<Store>) {
-            return store_->quarantine(outcome.asked.id).why();
-        } else {
-            return store_->remove(outcome.asked.id).why();
-        }
-    }
-
     error forget() noexcept {
         if constexpr (forgetting_store<Store>) return store_->forget_staged().why();
         return {};

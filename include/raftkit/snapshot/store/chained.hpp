@@ -25,6 +25,7 @@
 
 #include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/snapshot/chain.hpp>
+#include <raftkit/snapshot/detail/chain_image.hpp>
 #include <raftkit/snapshot/detail/store/inner_recovery.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
 

@@ -28,6 +28,7 @@ public:
         // The next two pointers are null unless the image satisfies image_of_files.
         std::string (*immutable_file)(void*) = nullptr;
         u64 (*skip_immutable_file)(void*) = nullptr;
+        image_proxy (*next_delta_base)(const void*) = nullptr;  // Null if the image lacks it.
     };
 
     image_proxy(erased_ptr image, const calls& table) noexcept
@@ -40,6 +41,9 @@ public:
         return calls_->immutable_file != nullptr ? calls_->immutable_file(image_.get()) : "";
     }
     u64 skip_immutable_file() { return calls_->skip_immutable_file(image_.get()); }
+    bool provides_delta_base() const noexcept { return calls_->next_delta_base != nullptr; }
+    image_proxy next_delta_base() const { return calls_->next_delta_base(image_.get()); }
+    const void* object() const noexcept { return image_.get(); }
 
 private:
     erased_ptr image_;
@@ -92,6 +96,7 @@ struct machine_calls {
     detail::timer_state (*timer_state)(const void*) = nullptr;
     result<void> (*commit_batch)(void*, transactional::batch&) = nullptr;
     error (*reload_wrappers)(void*, u32 traits) = nullptr;
+    result<image_proxy> (*capture_delta)(void*, const void* since) = nullptr;
 };
 
 // A non-owning, type-erased reference to a state machine. The proxy has every optional member
@@ -107,6 +112,9 @@ public:
     // This overload is declared only to satisfy the state_machine concept, and is never called.
     result<void> apply(const command_range& batch, reply_sink& replies);
     result<image_proxy> capture() { return calls_->capture(machine_); }
+    result<image_proxy> capture_delta(const image_proxy& since) {
+        return calls_->capture_delta(machine_, since.object());
+    }
     result<writer_proxy> restore(const snapshot_meta& meta) {
         return calls_->restore(machine_, meta);
     }
@@ -152,6 +160,9 @@ inline error apply_commands(machine_proxy& machine, const run_view& commands, re
 // ---- The function tables, which the user's translation unit instantiates ----
 
 template <class Image>
+image_proxy make_image_proxy(Image image);
+
+template <class Image>
 constexpr image_proxy::calls make_image_calls() noexcept {
     image_proxy::calls calls{
         [](void* self, std::span<std::byte> chunk) {
@@ -165,6 +176,11 @@ constexpr image_proxy::calls make_image_calls() noexcept {
         };
         calls.skip_immutable_file = [](void* self) {
             return static_cast<Image*>(self)->skip_immutable_file();
+        };
+    }
+    if constexpr (requires(const Image& image) { image.next_delta_base(); }) {
+        calls.next_delta_base = [](const void* self) {
+            return make_image_proxy<Image>(static_cast<const Image*>(self)->next_delta_base());
         };
     }
     return calls;
@@ -209,11 +225,11 @@ struct machine_table {
                        machine_call* failed) {
         return raftkit::apply_commands(of(self), commands, replies, failed);
     }
-    static result<image_proxy> capture(void* self) {
-        result<image_of<Machine>> object = of(self).capture();
-        if (!object) return object.why();
-        return make_image_proxy(std::move(*object));
+    static result<image_proxy> erase(result<image_of<Machine>> image) {
+        if (!image) return image.why();
+        return make_image_proxy(std::move(*image));
     }
+    static result<image_proxy> capture(void* self) { return erase(of(self).capture()); }
     static result<writer_proxy> restore(void* self, const snapshot_meta& meta) {
         result<restore_writer_of<Machine>> object = of(self).restore(meta);
         if (!object) return object.why();
@@ -221,6 +237,11 @@ struct machine_table {
     }
     static constexpr machine_calls make() noexcept {
         machine_calls calls{&apply, &capture, &restore, declared_capabilities<Machine>};
+        if constexpr (incremental_machine<Machine>) {
+            calls.capture_delta = [](void* self, const void* since) {
+                return erase(of(self).capture_delta(*static_cast<const image_of<Machine>*>(since)));
+            };
+        }
         if constexpr (keyed_machine<Machine>) {
             calls.latest_until = [](const void* self) noexcept { return of(self).latest_until(); };
             calls.reply_encoding = [](const void* self) noexcept {

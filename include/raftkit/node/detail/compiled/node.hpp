@@ -1,17 +1,20 @@
 #pragma once
 // The implementation of raftkit::node in precompiled mode (RAFTKIT_COMPILED). The user's
-// translation unit compiles only the state machine and the policies. Everything else is in
-// `erased_node`, which impl.cpp compiles and which calls those two through function tables.
+// translation unit compiles only the state machine, the policies, and any store or TCP stream that
+// is not the default. Everything else is in `erased_node`, which impl.cpp compiles.
 //
-//   precompiled_node: state machine, policies ◀── tables ── erased_node: log, transport, driver
+//   state machine, policies, store, TCP transport ◀── function tables ── erased_node: log, driver
 
 #include <utility>
 
+#include <raftkit/concepts/detail/diagnose/snapshot_store.hpp>
 #include <raftkit/fwd.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/compiled/policies.hpp>
 #include <raftkit/node/detail/compiled/machine.hpp>
 #include <raftkit/node/detail/compiled/reader.hpp>
+#include <raftkit/node/detail/compiled/store_table.hpp>
+#include <raftkit/node/detail/compiled/tcp.hpp>
 #include <raftkit/node/detail/node_access.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/status.hpp>
@@ -34,9 +37,8 @@ namespace detail {
 template <class Storage, class Transport>
 class basic_erased_node {
 public:
-    // If `machine` keeps no state, the node is a witness and stores only snapshot metadata.
     basic_erased_node(node_options&& options, Storage&& log, Transport&& transport,
-                      machine_proxy machine, file_snapshots snapshots, policies_proxy policies);
+                      machine_proxy machine, erased_store snapshots, policies_proxy policies);
     basic_erased_node(basic_erased_node&&) = delete;
     ~basic_erased_node();
 
@@ -89,6 +91,9 @@ public:
     void watch_sleep() noexcept;
     void before_wait(void (*callback)(void*) noexcept, void* context) noexcept;
 
+protected:
+    void* store_object() const noexcept { return store_; }
+
 private:
     friend class erased_loop;
     friend class erased_manual;
@@ -99,15 +104,13 @@ private:
                                         void* context);
     void replace_state_proxy(reader_proxy snapshot, operation& request) noexcept;
 
+    void* store_;  // `impl_` owns the store.
     impl* impl_;
 };
-using erased_node = basic_erased_node<wal, tcp_transport>;
+using erased_node = basic_erased_node<wal, tcp_proxy>;
 
-inline file_snapshots underlying_files(file_snapshots store) noexcept { return store; }
-template <class Store>
-file_snapshots underlying_files(const metadata_snapshots<Store>& store) noexcept {
-    return store.inside();
-}
+template <class Transport>
+using erased_transport = std::conditional_t<is_tcp_transport<Transport>, tcp_proxy, Transport>;
 
 // Holds the state machine of a precompiled_node. It is the first base class, so the state machine
 // is constructed before the erased_node that uses it, and destroyed after it.
@@ -118,18 +121,34 @@ struct machine_holder {
 
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>
 class precompiled_node : machine_holder<StateMachine>,
-                         public basic_erased_node<Storage, Transport> {
+                         public basic_erased_node<Storage, erased_transport<Transport>> {
+    using erased = basic_erased_node<Storage, erased_transport<Transport>>;
+
 public:
     precompiled_node(node_options options, Storage log, Transport transport, StateMachine machine,
                      SnapshotStore snapshots, Policies policies)
         : machine_holder<StateMachine>{StateMachine(std::move(machine))},
-          basic_erased_node<Storage, Transport>(
-              std::move(options), std::move(log), std::move(transport),
-              machine_proxy(&this->held_machine, machine_calls_of<StateMachine>),
-              underlying_files(std::move(snapshots)),
-              policies_proxy(&policies_, precompiled_calls_of(&policies_))),
+          erased(std::move(options), std::move(log),
+                 erased_transport<Transport>(std::move(transport)),
+                 machine_proxy(&this->held_machine, machine_calls_of<StateMachine>),
+                 detail::erase_store(std::move(snapshots)),
+                 policies_proxy(&policies_, precompiled_calls_of(&policies_))),
           policies_(std::move(policies)) {}
 
+    template <class Source>
+    result<bool> bootstrap_if_new(Source& source) {
+        auto& store = *static_cast<SnapshotStore*>(this->store_object());
+        auto open_snapshot = [&] { return detail::open_import(source, store); };
+        return erased::bootstrap_if_new(open_snapshot);
+    }
+
+    Transport& transport() noexcept {
+        if constexpr (is_tcp_transport<Transport>) {
+            return *static_cast<Transport*>(erased::transport().object());
+        } else {
+            return erased::transport();
+        }
+    }
     StateMachine& machine() noexcept { return this->held_machine; }
     const StateMachine& machine() const noexcept { return this->held_machine; }
     Policies& policies() noexcept { return policies_; }
@@ -147,22 +166,38 @@ class typed_node;
 template <class Storage, class Transport, class SnapshotStore>
 struct diagnose_typed_parts;
 
+// True if some translation unit instantiates basic_erased_node<Storage, Transport>.
+template <class Storage, class Transport>
+inline constexpr bool is_instantiated = false;
+template <>
+inline constexpr bool is_instantiated<wal, tcp_proxy> = true;
+template <>
+inline constexpr bool is_instantiated<hosting::group_log, hosting::group_transport> = true;
+
+// A faulty store counts as precompiled, so that the first error names its fault.
 template <class Storage, class Transport, class SnapshotStore>
-inline constexpr bool are_precompiled =
-    ((std::is_same_v<Storage, wal> && std::is_same_v<Transport, tcp_transport>) ||
-     (std::is_same_v<Storage, hosting::group_log> &&
-      std::is_same_v<Transport, hosting::group_transport>)) &&
-    (std::is_same_v<SnapshotStore, file_snapshots> ||
-     std::is_same_v<SnapshotStore, metadata_snapshots<file_snapshots>>);
+inline constexpr bool are_precompiled = is_instantiated<Storage, erased_transport<Transport>> &&
+                                        !requires { requires SnapshotStore::keeps_none; };
+
+template <class Store>
+constexpr bool diagnose_custom_store() noexcept {
+    if constexpr (!std::is_same_v<Store, file_snapshots>)
+        return diagnose_snapshot_store<Store>::checked && diagnose_owned_store<Store>::checked;
+    return true;
+}
+
+template <class Storage, class Transport, class SnapshotStore>
+concept can_be_compiled = are_precompiled<Storage, Transport, SnapshotStore> || requires {
+    sizeof(diagnose_typed_parts<Storage, Transport, SnapshotStore>);
+};
 
 template <class Storage, class Transport, class SnapshotStore>
 struct diagnose_parts {
     static_assert(
-        are_precompiled<Storage, Transport, SnapshotStore> ||
-            requires { sizeof(diagnose_typed_parts<Storage, Transport, SnapshotStore>); },
-        "raftkit: in precompiled mode (RAFTKIT_COMPILED), a node with a custom Storage, Transport "
-        "or SnapshotStore needs #include <raftkit/node/typed.hpp>");
-    static constexpr bool checked = true;
+        can_be_compiled<Storage, Transport, SnapshotStore>,
+        "raftkit: in precompiled mode (RAFTKIT_COMPILED), a node with no_snapshots or a custom "
+        "Storage or Transport needs #include <raftkit/node/typed.hpp>");
+    static constexpr bool checked = diagnose_custom_store<SnapshotStore>();
 };
 
 template <class Storage, class Transport, class StateMachine, class SnapshotStore, class Policies>

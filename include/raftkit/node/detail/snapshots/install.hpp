@@ -518,7 +518,7 @@ public:
     void listed(const std::vector<snapshot_manifest>& listing) {
         // open() may have queued the restore already, but the applier has not run yet.
         if (at_startup_) look_up_schema();
-        if constexpr (forgetting_store<typename context::store>)
+        if (detail::store_capabilities_of(parts_.snapshots).forgets_staged)
             receiver_.assume_staged_data(parts_.now);
         if (listing.empty() || !listing.front().meta.installing) return;
         interrupted_ = listing.front().meta.id;

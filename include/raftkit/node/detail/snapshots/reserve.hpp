@@ -41,7 +41,7 @@ public:
     /// Compares the free space with the reserve, if either may have changed. `applies` is false if
     /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
     bool update(bool applies) noexcept {
-        if (!is_supported || !applies) {
+        if (!is_supported || !applies || !store_capabilities_of(parts_.snapshots).measures_space) {
             is_low_ = is_reached_ = false;
             return false;
         }
@@ -85,7 +85,6 @@ private:
 
     // The shared log of a host has a budget instead.
     static constexpr bool is_supported =
-        measured_store<typename Parts::store_type> &&
         need::storage_ready_for<typename Parts::storage_type> &&
         !need::storage_ready_despite_budget<typename Parts::storage_type>;
     static constexpr u64 padding_bytes_max = 512;  // A commit is padded to a whole sector.

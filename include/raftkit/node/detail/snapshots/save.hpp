@@ -87,7 +87,7 @@ public:
         if (job_) shared_.cancel(*job_);
     }
     void cancel_merge() {
-        if constexpr (merging_store<store>) {
+        if constexpr (may_merge) {
             if (merge_) shared_.cancel(*merge_);
         }
     }
@@ -101,7 +101,7 @@ public:
 
     /// Continues after a step of `job`. Returns false if the job belongs to another object.
     bool try_continue(const operation* job) {
-        if constexpr (merging_store<store>) {
+        if constexpr (may_merge) {
             if (merge_ && job == &*merge_) {
                 merge_stepped();
                 return true;
@@ -121,8 +121,11 @@ public:
 private:
     using job_t = save_job<image, store>;
     struct unused {};
+    // With proxies, these two features are compiled, and the capabilities decide at run time.
     static constexpr bool incremental =
-        incremental_machine<typename context::machine> && chaining_store<store>;
+        maybe_incremental<typename context::machine> && (chaining_store<store> || is_proxy<store>);
+    static constexpr bool may_merge = merging_store<store> || is_proxy<store>;
+    using merge_job = std::conditional_t<is_proxy<store>, job_t, consolidate_job<store>>;
     static constexpr u64 vote_reserve_bytes = u64{4} << 20;
     static constexpr u64 urgent_reserve_bytes = u64{256} << 10;
 
@@ -258,16 +261,25 @@ private:
     // Merges a chain that can take no more deltas into one full snapshot. If a new snapshot is
     // started during the merge, it is written in full and the merge is cancelled.
     void merge_finished_chain() {
-        if constexpr (merging_store<store>) {
+        if constexpr (may_merge) {
+            if (!store_capabilities_of(parts_.snapshots).merges_chains) return;
             const kept_snapshots::entry* newest = shared_.saves.kept().newest();
             if (merge_ || shared_.closing() || newest == nullptr) return;
             const snapshot_manifest& chain = newest->manifest;
             if (deltas_in(chain).deltas == 0 || can_extend_chain(chain)) return;
             if (const error why = detail::capabilities_of(parts_.machine).check_snapshot(chain))
                 return report_merge_failure(why);
-            merge_.emplace(parts_.snapshots, chain_image<store>(parts_.snapshots, chain.meta.id),
-                           in_place_of(chain), parts_.options.for_snapshots(), parts_.port());
+            merge_.emplace(parts_.snapshots, merged_image(chain.meta.id), in_place_of(chain),
+                           parts_.options.for_snapshots(), parts_.port());
             shared_.run_now(*merge_);
+        }
+    }
+
+    auto merged_image(snapshot_id chain) {
+        if constexpr (is_proxy<store>) {
+            return parts_.snapshots.merged_image(chain);
+        } else {
+            return chain_image<store>(parts_.snapshots, chain);
         }
     }
 
@@ -299,7 +311,7 @@ private:
     // snapshot.
     snapshot_id delta_of_;
     [[no_unique_address]] std::conditional_t<incremental, delta_states<image>, unused> bases_;
-    lean_optional<std::conditional_t<merging_store<store>, consolidate_job<store>, unused>> merge_;
+    lean_optional<std::conditional_t<may_merge, merge_job, unused>> merge_;
 };
 
 }  // namespace detail

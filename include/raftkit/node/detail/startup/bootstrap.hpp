@@ -58,7 +58,7 @@ public:
             if (import_error_) return import_error_;
             if (disk_->has_state()) return false;
         }
-        auto snapshot = open_import(open_snapshot);
+        auto snapshot = detail::open_import(open_snapshot, parts_.snapshots);
         if (snapshot) return disk_ ? import_if_empty(*snapshot, false) : import_snapshot(*snapshot);
         return import_error_ = snapshot.why();
     }
@@ -129,14 +129,6 @@ private:
         const u64 entries = start.last.index.value - base.index.value;
         return entries == 0 ||
                (entries == start.term_runs.size() && start.peers.find(history_key) != 0);
-    }
-
-    auto open_import(auto& source) {
-        if constexpr (requires { source.open_backup_for(parts_.snapshots); }) {
-            return source.open_backup_for(parts_.snapshots);
-        } else {
-            return source();
-        }
     }
 
     [[gnu::cold]] snapshot_manifest imported_manifest(const snapshot_manifest& original) const {

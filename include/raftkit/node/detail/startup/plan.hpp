@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
 #include <raftkit/node/startup/recovered.hpp>
@@ -36,15 +37,6 @@ void report_damage(Parts& parts, const std::vector<damage>& found) {
     for (const damage& each : found) parts.notify(damage_found{each, damage_verdict::refuse});
 }
 
-template <class Store>
-result<void> set_aside(Store& store, snapshot_id id) {
-    if constexpr (quarantining_store<Store>) {
-        return store.quarantine(id);
-    } else {
-        return store.remove(id);
-    }
-}
-
 // Damage that a reader would find; an error: the disk can't be read.
 template <class Store>
 result<std::optional<damage>> corruption_in(Store& store, snapshot_id id, u32 chunk_bytes) {
@@ -64,7 +56,7 @@ result<bool> set_aside_first(Store& store, std::vector<snapshot_manifest>& listi
                              std::size_t count) {
     if (count == 0) return false;
     for (std::size_t each = 0; each < count; ++each) {
-        const result<void> done = set_aside(store, listing[each].meta.id);
+        const result<void> done = quarantine_or_remove(store, listing[each].meta.id);
         if (!done && done.why().code != errc::not_found) return done.why();
     }
     const snapshot_id expected = count < listing.size() ? listing[count].meta.id : snapshot_id{};

@@ -102,7 +102,7 @@ constexpr const char* store_warning() noexcept {
     if (!std::is_same_v<Store, default_component> || !incremental_machine<Machine>) return nullptr;
     if (typed_delta_machine<Machine>) return nullptr;
     return "the state machine has capture_delta(), but this node saves only full snapshots. "
-           "To save incremental snapshots, include <raftkit/open_custom.hpp> and pass "
+           "To save incremental snapshots, include <raftkit/incremental_snapshots.hpp> and pass "
            "options.with(raftkit::incremental_snapshots{}) to open()";
 }
 

@@ -1,12 +1,11 @@
 #pragma once
 // The definition of basic_erased_node, which only impl.cpp and impl_groups.cpp compile. It is a
-// typed_node with built-in components, and with type-erased proxies for the state machine and the
-// policies.
+// typed_node with type-erased proxies for the state machine, the store and the policies.
 
 #include <utility>
 
-#include <raftkit/node/detail/compiled/impl/snapshots.hpp>
 #include <raftkit/node/detail/compiled/node.hpp>
+#include <raftkit/node/detail/compiled/store_proxy.hpp>
 #include <raftkit/node/impl/node.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -15,9 +14,8 @@ namespace detail {
 
 template <class Storage, class Transport>
 struct basic_erased_node<Storage, Transport>::impl
-    : typed_node<Storage, Transport, machine_proxy, precompiled_snapshots, policies_proxy> {
-    using typed_node<Storage, Transport, machine_proxy, precompiled_snapshots,
-                     policies_proxy>::typed_node;
+    : typed_node<Storage, Transport, machine_proxy, store_proxy, policies_proxy> {
+    using typed_node<Storage, Transport, machine_proxy, store_proxy, policies_proxy>::typed_node;
     // drive::loop and drive::manual expect the following members, which raftkit::node also has.
     using transport_type = Transport;
     using policies_type = policies_proxy;
@@ -32,12 +30,11 @@ struct basic_erased_node<Storage, Transport>::impl
 
 RAFTKIT_ERASED_MEMBER
 RAFTKIT_ERASED::basic_erased_node(node_options&& options, Storage&& log, Transport&& transport,
-                                  machine_proxy machine, file_snapshots snapshots,
+                                  machine_proxy machine, erased_store snapshots,
                                   policies_proxy policies)
-    : impl_(new impl(
-          std::move(options), std::move(log), std::move(transport), machine,
-          precompiled_snapshots(std::move(snapshots), machine.capabilities().keeps_no_state),
-          policies)) {}
+    : store_(snapshots.object.get()),
+      impl_(new impl(std::move(options), std::move(log), std::move(transport), machine,
+                     store_proxy(std::move(snapshots)), policies)) {}
 RAFTKIT_ERASED_MEMBER
 RAFTKIT_ERASED::~basic_erased_node() { delete impl_; }
 

@@ -1,5 +1,5 @@
 // In precompiled mode, this file must be rejected with a message that names the missing header.
-#include <raftkit/snapshot/store/memory.hpp>
+#include <raftkit/storage/memory_storage.hpp>
 
 #include "words.hpp"
 
@@ -7,6 +7,6 @@ auto open_words(const raftkit::open_options& options) {
 #ifdef FIXED  // The lint run checks this variant.
     return raftkit::open<word_list>(options);
 #else
-    return raftkit::open<word_list>(options.with(raftkit::memory_snapshots()));
+    return raftkit::open<word_list>(options.with(raftkit::memory_storage()));
 #endif
 }
