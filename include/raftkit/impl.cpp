@@ -21,6 +21,7 @@ template class basic_erased_node<wal, tcp_proxy>;
 template tcp_proxy::tcp_proxy(tcp_transport);
 template erased_store erase_store(file_snapshots);
 template erased_open_store erase_open_store(file_snapshots);
+template erased_policies erase_policies(logged_policies&);
 template tcp_options derive_tcp_options(const open_options&, buffer_demand);
 
 }  // namespace detail

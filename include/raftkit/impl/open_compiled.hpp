@@ -39,6 +39,7 @@ erased_policies erase_policies(Policies& policies) {
     return {erased_ptr(object), &policy_calls_of<Policies>, added_log(*object),
             &find_policy_in<Policies>};
 }
+extern template erased_policies erase_policies(logged_policies&);
 
 // An erased store, with the two functions that only open() needs.
 struct erased_open_store : type_erased_proxy {
