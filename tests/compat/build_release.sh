@@ -14,28 +14,18 @@ cd "$into"
 git -C "$kit" archive "$commit" include examples/kvd examples/serving | tar -x
 # No test needs TLS or Boost. From 0.4 on, examples/serving has subfolders, which ** also matches.
 shopt -s globstar
-rm -f examples/serving/**/{certificates,handshakes,http_beast_parser}.cpp
+rm -f examples/serving/**/{certificates,handshakes,*beast_parser}.cpp
 
-include() { printf '#include "%s"\n' "$@"; }
-
-# Large unoptimized translation units build in a fraction of the time. From 0.3 on, file-local names are
-# unique within a folder. Before 0.3, the names of a few files clash, so those are compiled separately.
+# One unoptimized translation unit parses and instantiates raftkit's headers only once. Before 0.3, a few
+# file-local names would clash in it, so they are renamed or qualified.
 if [[ $commit == ac834ba || $commit == c5f929ca ]]; then
-    sources=(together.cpp examples/kvd/resp.cpp examples/kvd/local_commands.cpp)
-    for source in examples/serving/{overview_page,users}.cpp; do
-        if [[ -e $source ]]; then sources+=("$source"); fi
-    done
-    for source in examples/kvd/*.cpp examples/serving/*.cpp; do
-        [[ " ${sources[*]} " == *" $source "* ]] || include "$source"
-    done >together.cpp
-else
-    sources=(kvd.cpp serving.cpp)
-    include examples/kvd/*.cpp >kvd.cpp
-    include examples/serving/**/*.cpp >serving.cpp
+    sed -i 's/parse_integer/&_local/' examples/kvd/resp.cpp
+    sed -E -i 's/\bsyntax( =|\))/syntax_local\1/' examples/kvd/local_commands.cpp
 fi
-objects=()
-for source in "${sources[@]}"; do
-    objects+=("${source//\//_}.o")
-    "$@" -std=c++20 -DNDEBUG -Iinclude -Iexamples -c "$source" -o "${objects[-1]}"
-done
-"${@: -1}" "${objects[@]}" -pthread -lcrypt -o kvd
+if [[ $commit == c5f929ca ]]; then
+    sed -E -i 's/([^._[:alnum:]](number|time_text))\(/\1_local(/g' examples/serving/overview_page.cpp
+    sed -i '/^using .*::trimmed;/d; s/\btrimmed(/raftkit::detail::&/g' examples/serving/users.cpp
+fi
+printf '#include "%s"\n' examples/kvd/*.cpp examples/serving/**/*.cpp >kvd.cpp
+"$@" -std=c++20 -O0 -w -DNDEBUG -Iinclude -Iexamples -c kvd.cpp -o kvd.o
+"${@: -1}" kvd.o -pthread -lcrypt -o kvd
