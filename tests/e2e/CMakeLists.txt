@@ -85,8 +85,8 @@ if(TARGET kvd_judge)
 endif()
 # Among the first, for it compiles: beside tests that mostly wait.
 if(TARGET kvd_judge)
-    set(upgrade_suites upgrade upgrade_from_0_2 upgrade_from_0_3)
-    set(upgrade_commits ac834ba c5f929ca c94a52c6)
+    set(upgrade_suites upgrade upgrade_from_0_2 upgrade_from_0_3 upgrade_from_0_4)
+    set(upgrade_commits ac834ba c5f929ca c94a52c6 f7617836)
     foreach(name commit IN ZIP_LISTS upgrade_suites upgrade_commits)
         add_test(NAME e2e/${name}
             COMMAND bash "${PROJECT_SOURCE_DIR}/tests/compat/upgrade.sh" ${name} "${CMAKE_CURRENT_BINARY_DIR}/${commit}"

@@ -1,4 +1,4 @@
-"""Rolling upgrades from the kvd of 0.3, with one group and with many."""
+"""Rolling upgrades from the kvd of 0.3, with one group and with many. upgrade_from_0_4.py reuses them."""
 
 import transient
 from exports import inspect, keys_of
@@ -20,7 +20,7 @@ def start_old(cluster):
 
 
 def test_one_group():
-    """0.3 and this version install each other's snapshots under load, and keep expiry times and sessions"""
+    """old and new nodes install each other's snapshots under load, and keep expiry times and sessions"""
     with Cluster(3, ("--snapshot-entries", 300, "--trailing", 0, "--segment-bytes", 65536), start=False) as cluster:
         start_old(cluster)
         assert retry(transient.LEVEL, cluster.ask_leader, "RAFT", "LEVEL", 2) == "OK"
@@ -48,8 +48,8 @@ def test_socket_of_0_3():
         assert "before 0.4" in raftctl([node], "status", status=UNREACHABLE)["error"]
 
 
-def test_old_quorum_of_0_3():
-    """a quorum on hosts of 0.3 does not affect a recovered group, and those hosts can rejoin it"""
+def test_old_quorum():
+    """a quorum on hosts of the old release does not affect a recovered group, and those hosts can rejoin it"""
     with Sharded(start=False) as hosts:
         one, two, three = hosts.nodes
         two.program = three.program = OLD
@@ -126,11 +126,11 @@ def local_values(node):
 
 
 def test_many_groups():
-    """hosts of 0.3 and of this version replicate every group, and install each other's snapshots"""
+    """old and new hosts replicate every group, and install each other's snapshots"""
     with Sharded(3, ("--trailing", 0, "--segment-bytes", 262144), start=False) as cluster:
         start_old(cluster)
         first, second, third = cluster.nodes
-        # Only hosts of 0.3 can send snapshots in the first step, and only newer hosts in the third step.
+        # Only old hosts can send snapshots in the first step, and only new hosts in the third step.
         for step, (node, program) in enumerate(((first, KVD), (second, KVD), (third, OLD), (third, KVD))):
             assert node.stop() == 0
             for group in KEY:
