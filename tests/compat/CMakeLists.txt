@@ -1,16 +1,26 @@
 # What was written against earlier releases. The tests of formats and messages (*_test.cpp) are built
 # by ../CMakeLists.txt.
 
-if(TARGET kvd AND TARGET kvload)
-    add_test(NAME compat/servers COMMAND bash "${PROJECT_SOURCE_DIR}/tests/e2e/run.sh"
-        ../compat/servers "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>")
-    set_tests_properties(compat/servers PROPERTIES LABELS compat COST 60 SKIP_RETURN_CODE 77)
-    foreach(program IN ITEMS kvd kvload sqlited inspect backup)
-        if(TARGET ${program} AND TARGET raftkit_layer_compat)
-            add_dependencies(raftkit_layer_compat ${program})
-        endif()
-    endforeach()
-    foreach(program IN ITEMS sqlited inspect backup)
+# Gives a test the environment that the helpers in ../e2e need.
+function(raftkit_use_e2e_helpers test)
+    set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/e2e"
+        "KVD=$<TARGET_FILE:kvd>" "KVLOAD=$<TARGET_FILE:kvload>" "INSPECT=$<TARGET_FILE:inspect>" ${ARGN})
+endfunction()
+
+function(raftkit_stored_data_test name labels cost) # VARIABLE=value...
+    add_test(NAME compat/${name} COMMAND bash "${PROJECT_SOURCE_DIR}/tests/e2e/run.sh"
+        ../compat/${name} "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>")
+    set_tests_properties(compat/${name} PROPERTIES LABELS "${labels}" COST ${cost} SKIP_RETURN_CODE 77)
+    raftkit_use_e2e_helpers(compat/${name} ${ARGN})
+endfunction()
+
+if(TARGET kvd)
+    raftkit_stored_data_test(servers_sample compat 10)
+    if(TARGET raftkit_layer_compat)
+        add_dependencies(raftkit_layer_compat kvd kvload inspect)
+    endif()
+    raftkit_stored_data_test(servers "compat;extended" 60)
+    foreach(program IN ITEMS sqlited backup)
         if(TARGET ${program})
             string(TOUPPER ${program} variable)
             set_property(TEST compat/servers APPEND PROPERTY ENVIRONMENT
@@ -77,3 +87,34 @@ raftkit_kept_program(0.3/services "${release_0_3}/services.cpp" --
     "cmake -E tar xf '${services}.tar.zst' && ../program more . >first && ../program read . >second && \
      diff first second && grep -vx 'note later=yes' second | diff '${services}.txt' - && grep -cx 'note later=yes' second"
     "3")
+
+set(release_0_4 "${CMAKE_CURRENT_SOURCE_DIR}/programs/0.4")
+foreach(name IN ITEMS containers handle)
+    raftkit_kept_program(0.4/${name} "${release_0_4}/${name}.cpp")
+endforeach()
+if(NOT TARGET kvd)
+    return()
+endif()
+
+include("${PROJECT_SOURCE_DIR}/examples/queue/rocksdb.cmake")
+add_executable(compat_queues "${release_0_4}/queues/main.cpp")
+target_link_libraries(compat_queues PRIVATE raftkit::compiled $<TARGET_NAME_IF_EXISTS:raftkit_rocksdb>)
+target_compile_options(compat_queues PRIVATE -w)  # The source never changes, so a warning could not be fixed.
+raftkit_stored_data_test(queues "compat;extended" 20
+    "QUEUES=$<TARGET_FILE:compat_queues>" "QUEUES_HAVE_ROCKSDB=$<TARGET_EXISTS:raftkit_rocksdb>")
+
+add_test(NAME compat/0.4/raftctl CONFIGURATIONS Long
+    COMMAND python3 -B "${release_0_4}/raftctl.py" "$<TARGET_FILE:raftctl>" "$<TARGET_FILE:kvd>")
+set_tests_properties(compat/0.4/raftctl PROPERTIES LABELS "compat;extended" COST 30)
+raftkit_use_e2e_helpers(compat/0.4/raftctl)
+
+find_package(OpenSSL 3.0 QUIET)
+if(OPENSSL_FOUND)
+    raftkit_kept_program(0.4/shards_client "${release_0_4}/examples/shards/client.cpp" -- "echo built" "built")
+    raftkit_kept_program(0.4/shards "${release_0_4}/examples/shards/main.cpp" --
+        "python3 -B '${CMAKE_CURRENT_SOURCE_DIR}/shards.py' ../program ../../shards_client/program \
+         '$<TARGET_FILE:raftctl>' >&2 && echo passed" "passed")
+    set_tests_properties(compat/0.4/shards_client PROPERTIES FIXTURES_SETUP shards_client_0_4)
+    set_tests_properties(compat/0.4/shards PROPERTIES FIXTURES_REQUIRED shards_client_0_4)
+    raftkit_use_e2e_helpers(compat/0.4/shards)
+endif()

@@ -19,9 +19,14 @@ for name in zstd curl; do
     fi
     libraries+=("-l$name")
 done
+definitions=()
+if grep -q tls_directory.hpp "$source"; then
+    definitions+=(-DEXAMPLES_TLS)
+    libraries+=(-lssl -lcrypto)
+fi
 rm -rf "$place"
 mkdir -p "$place/run"
-"${compiler[@]}" -std=c++20 -I "$include" -c "$source" -o "$place/program.o" &&
+"${compiler[@]}" -std=c++20 "${definitions[@]}" -I "$include" -c "$source" -o "$place/program.o" &&
     "${compiler[-1]}" "$place/program.o" -o "$place/program" -pthread "${libraries[@]}" || exit 1
 # Some programs have fixed ports, so only one of them runs on a host at a time. The lock is on a
 # directory, because a lock file in /tmp could be opened only by the user who created it.

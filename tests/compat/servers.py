@@ -13,7 +13,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 import transient  # noqa: E402
 from sharding import Sharding, groups_of  # noqa: E402
-from support import DEADLINE, SHORT, Cluster, Error, NotRun, folder, retry, run, tests_of, wait_until  # noqa: E402
+from support import (DEADLINE, SHORT, Cluster, Error, Node, NotRun, folder, retry, run, tests_of,  # noqa: E402
+                     wait_until)
 
 
 def sha256(data):
@@ -36,9 +37,11 @@ def output_of(program, *words, cwd, lines=""):
     return done.stdout.strip()
 
 
-def on_kept_data(cluster, name):
-    """The nodes begin with a copy of what lies in data/."""
+def on_kept_data(cluster, name, verified=()):
+    """Starts the nodes on a copy of a stored archive, after `inspect verify` has checked the directories `verified`."""
     unpack(name, cluster.folder)
+    for directory in verified:
+        output_of("INSPECT", "verify", directory, cwd=cluster.folder)
     for node in cluster.nodes:
         node.data = os.path.join(cluster.folder, str(node.id))
     cluster.start()
@@ -130,6 +133,11 @@ def expected_contents(name):
         return json.load(file)
 
 
+def is_expected_value(found, expected):
+    """Compares bytes with a value of `expected_contents`."""
+    return expected in (found.decode("latin-1"), {"bytes": len(found), "sha256": sha256(found)})
+
+
 class RoutedCluster(Sharding, Cluster):
     """Follows redirects, with or without --groups, and leaves the feature level as it is."""
 
@@ -159,18 +167,30 @@ def compare_local_keys(node, expected):
         for key, value in expected["keys"].items():
             found = read("GET", key)
             assert found is not None, key
-            assert value in (found.decode("latin-1"), {"bytes": len(found), "sha256": sha256(found)}), (key, found)
+            assert is_expected_value(found, value), (key, found)
             assert read("PEXPIRETIME", key) == expected["expiring"].get(key, [-1])[0], key
 
 
-def check_kvd_0_3(name):
+def compare_node(node, expected):
+    compare_local_keys(node, expected)
+    for group, history in enumerate(expected.get("histories", []), 1):
+        status = node.ask("RAFT", *([group] if expected["groups"] else []), "STATUS").decode().split()
+        assert "history_id:" + history in status, (history, status)
+
+
+def check_kvd_contents(name):
+    """Checks the data of 0.3 or later. If the data is a backup, a new cluster begins with it."""
     expected = expected_contents(name)
-    with on_kept_data(RoutedCluster(3, expected["options"], SHORT, start=False), name) as cluster:
+    cluster = RoutedCluster(0, expected["options"], SHORT, start=False)
+    cluster.nodes = [Node(cluster, int(number)) for number in expected["nodes"]]
+    if "backup" in expected:
+        cluster.options += ["--begin-with", os.path.join(cluster.folder, "backup")]
+    with on_kept_data(cluster, name, verified=["backup"] if "backup" in expected else expected["nodes"]):
         for request in expected["once"]:
             reply = retry(transient.ONCE, cluster.ask, *request["words"])
             assert reply == request["reply"], (request, reply)
         for node in cluster.nodes:
-            compare_local_keys(node, expected)
+            compare_node(node, expected)
         cluster.put("written later", "yes")
         for node in cluster.nodes:
             assert not isinstance(node.ask("SNAPSHOT"), Error)
@@ -179,22 +199,47 @@ def check_kvd_0_3(name):
         cluster.start()
         assert cluster.ask("GET", "written later") == b"yes"
         for node in cluster.nodes:
-            compare_local_keys(node, expected)
+            compare_node(node, expected)
 
 
 def test_kvd_0_3_expiry():
     """kvd 0.3: three killed nodes with expiry, compare-and-set, WATCH and ONCE in their snapshot and log"""
-    check_kvd_0_3("0.3-kvd-expiry")
+    check_kvd_contents("0.3-kvd-expiry")
 
 
 def test_kvd_0_3_incremental():
     """kvd 0.3: three killed nodes whose newest snapshot is a delta"""
-    check_kvd_0_3("0.3-kvd-incremental")
+    check_kvd_contents("0.3-kvd-incremental")
 
 
 def test_kvd_0_3_groups():
     """kvd 0.3: three killed hosts with eight groups"""
-    check_kvd_0_3("0.3-kvd-groups")
+    check_kvd_contents("0.3-kvd-groups")
+
+
+def test_kvd_0_4_history():
+    """kvd 0.4: three killed nodes that have replaced a member keep their history id"""
+    check_kvd_contents("0.4-kvd-history")
+
+
+def test_kvd_0_4_preallocated():
+    """kvd 0.4: a node that was killed in a log segment that fallocate had reserved"""
+    check_kvd_contents("0.4-kvd-preallocated")
+
+
+def test_kvd_0_4_host():
+    """kvd 0.4: three killed hosts with a recovered group and a restored group keep their history ids"""
+    check_kvd_contents("0.4-kvd-host")
+
+
+def test_kvd_0_4_node_backup():
+    """kvd 0.4: a new cluster begins with raftctl's backup of a chain of snapshots"""
+    check_kvd_contents("0.4-backup-node")
+
+
+def test_kvd_0_4_host_backup():
+    """kvd 0.4: a new host begins with raftctl's backup of three groups"""
+    check_kvd_contents("0.4-backup-host")
 
 
 EXPORTED_KEYS = 434, "c6c6d85a4c96aed0566a04848b10d87f22dd12575da6e0f0389d123f6794341a"
@@ -314,12 +359,24 @@ def test_sqlited_0_2_feature_level():
         assert set(cluster.compare().values()) == {"equal"}
 
 
-def test_sqlited_0_3():
-    """sqlited 0.3: replicated settings, FTS5, an R-tree and a JSON index, in a snapshot and in the log after it"""
-    tables = expected_contents("0.3-sqlited-settings")["tables"].values()
-    check_sqlited("0.3-sqlited-settings", [
+def check_sqlited_contents(name):
+    tables = expected_contents(name)["tables"].values()
+    check_sqlited(name, [
         (each["sql"], len(each["rows"]), sha256(json.dumps(list(each["rows"].values())).encode())) for each in tables])
 
 
+def test_sqlited_0_3():
+    """sqlited 0.3: replicated settings, FTS5, an R-tree and a JSON index, in a snapshot and in the log after it"""
+    check_sqlited_contents("0.3-sqlited-settings")
+
+
+def test_sqlited_0_4():
+    """sqlited 0.4: replicated settings, FTS5, an R-tree and a JSON index, with command version 2"""
+    check_sqlited_contents("0.4-sqlited-settings")
+
+
+# servers_sample.py runs these tests, and this file runs all others.
+SAMPLE = (test_kvd, test_kvd_0_2_rotating, test_kvd_0_3_incremental, test_kvd_0_4_history)
+
 if __name__ == "__main__":
-    run(tests_of(globals()))
+    run([test for test in tests_of(globals()) if test not in SAMPLE])

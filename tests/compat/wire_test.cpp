@@ -8,6 +8,7 @@
 #include <fstream>
 #include <utility>
 
+#include "wire/frames_0_4.hpp"
 #include "wire/frames_v2.hpp"
 #include "wire/frames_v3.hpp"
 
@@ -107,6 +108,23 @@ TEST_CASE("nodes and hosts send and understand the frames of 0.3, including prot
         }
         CHECK(compat::hex(added.all()[k - of_0_2.size()].bytes()) == compat::hex(before[k].bytes));
         CHECK(compat::v3::decode_and_describe(buffer::copy_of(before[k].bytes)) == before[k].words);
+    }
+}
+
+TEST_CASE("nodes and remote clients send and understand the frames of 0.4") {
+    const std::vector<recorded_frame> of_0_3 = load_recorded_frames("c94a52c6");
+    const std::vector<recorded_frame> before = load_recorded_frames("f7617836");
+    const auto added = compat::of_0_4::known_frames();
+    REQUIRE(before.size() == of_0_3.size() + added.size());
+    for (std::size_t k = 0; k < before.size(); ++k) {
+        CAPTURE(before[k].words);
+        if (k < of_0_3.size()) {
+            CHECK(before[k].bytes == of_0_3[k].bytes);
+            continue;
+        }
+        CHECK(compat::hex(added[k - of_0_3.size()].bytes()) == compat::hex(before[k].bytes));
+        CHECK(compat::of_0_4::decode_and_describe(buffer::copy_of(before[k].bytes)) ==
+              before[k].words);
     }
 }
 

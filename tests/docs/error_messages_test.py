@@ -48,13 +48,14 @@ def unused_first_start_fragments():
 def removed_errors():
     """Returns the errors of earlier releases that the library can no longer produce."""
     current = {f'{code} "{where}"' for code, where in find_errors()}
-    released = (ROOT / "tests/compat/errors-c94a52c6.txt").read_text().splitlines()[1:]
+    released = [line for path in sorted(ROOT.glob("tests/compat/errors-*.txt"))
+                for line in path.read_text().splitlines()[1:]]
     return [each for each in released if each not in current]
 
 
 def main():
     if removed := removed_errors():
-        sys.exit("Applications may compare these errors of 0.3, so restore them:\n" + "\n".join(removed))
+        sys.exit("Applications may compare these errors of earlier releases, so restore them:\n" + "\n".join(removed))
     codes = re.findall(r'case errc::\w+: return "(\w+)"', (HEADERS / "base/error.hpp").read_text())
     errnos = re.findall(r"case (E[A-Z]+):", (HEADERS / "base/impl/code_phrases.hpp").read_text())
     cases = [(code, "", "") for code in codes]

@@ -9,6 +9,9 @@
 #if __has_include(<raftkit/transport/detail/wire/tagged.hpp>)
 #include "frames_v3.hpp"
 #endif
+#if __has_include(<raftkit/remote/detail/command_protocol.hpp>)
+#include "frames_0_4.hpp"
+#endif
 
 int main() {
     const compat::known_frames known;
@@ -24,6 +27,11 @@ int main() {
     const compat::v3::known_frames of_0_3;
     for (const raftkit::buffer& each : of_0_3.all())
         std::printf("%s\n  %s\n", compat::v3::decode_and_describe(each).c_str(),
+                    compat::hex(each.bytes()).c_str());
+#endif
+#if __has_include(<raftkit/remote/detail/command_protocol.hpp>)
+    for (const raftkit::buffer& each : compat::of_0_4::known_frames())
+        std::printf("%s\n  %s\n", compat::of_0_4::decode_and_describe(each).c_str(),
                     compat::hex(each.bytes()).c_str());
 #endif
 }
