@@ -239,6 +239,6 @@ else()
 endif()
 
 # Folders with tests of another kind bring their own CMakeLists.txt.
-foreach(folder IN ITEMS bench compat compile_fail docs e2e examples lint mutants node packaging prometheus testing)
+foreach(folder IN ITEMS bench compat compile_fail docs e2e examples lint mutants node packaging prometheus sim testing)
     add_subdirectory(${folder})
 endforeach()

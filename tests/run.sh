@@ -184,7 +184,8 @@ step_release() {
 step_seeds() {
     rm -rf build/sim-long
     build release raftkit_testing_tests &&
-        run_counted tests/sim/run.sh --first 10000001 --seeds 2000 --state build/sim-long &&
+        run_counted tests/sim/run.sh --first 10000001 --seeds 2000 --state build/sim-long \
+            build/release/bin/raftkit_testing_tests &&
         RAFTKIT_FULL_SCALE=1 run_ctest release -R '^testing/host_scenarios$'
 }
 

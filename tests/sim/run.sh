@@ -7,8 +7,10 @@
 #
 # --hosts runs only the simulation of hosts with many groups, and --nodes only the main case of
 # single clusters, which generates every feature and fault.
-# PROGRAM is a build of the tests (default: build/release/bin/raftkit_testing_tests, with --cores, for
-# bare cores, raftkit_core_tests). Seeds are run in blocks; the blocks that are done are remembered in
+# --cores runs the simulation of bare consensus cores instead.
+# Without PROGRAM, the script first builds only the simulators that it needs, with the preset `release`.
+# PROGRAM is an existing build of raftkit_testing_tests or, with --cores, of raftkit_core_tests.
+# Seeds are run in blocks; the blocks that are done are remembered in
 # DIR (default: build/sim), so that a run that was stopped goes on where it was: give it the same
 # numbers again. Failing seeds are listed in DIR/failures with what they violated; the run goes on.
 # On a terminal it draws a bar, elsewhere it prints a line now and then. Ends with
@@ -17,7 +19,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 2
 
 first=1 seeds=100000 jobs=$(nproc) block=250 state=build/sim program=
-name=raftkit_testing_tests hosts_case='hosts keep every group*'
+hosts_case='hosts keep every group*'
 nodes_case='*real nodes*every seed*'
 declare -A cases=([nodes]=$nodes_case [chains]='*whose snapshots are chains*'
     [rot]='*whose disks rot*' [replaced]='*whose state is replaced*' [keys]='*whose clients ask again*'
@@ -30,7 +32,7 @@ while (($#)); do
         --jobs) jobs=$2; shift ;;
         --block) block=$2; shift ;;
         --state) state=$2; shift ;;
-        --cores) name=raftkit_core_tests cases=([cores]='*bare cores*every seed*') ;;
+        --cores) cases=([cores]='*bare cores*every seed*') ;;
         --nodes) cases=([nodes]=$nodes_case) ;;
         --hosts) cases=([hosts]=$hosts_case) ;;
         -*) sed -n '2,/^set/{/^#/s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 2 ;;
@@ -38,8 +40,21 @@ while (($#)); do
     esac
     shift
 done
-program=${program:-build/release/bin/$name}
-[[ -x $program ]] || { echo "no program $program: cmake --preset release && cmake --build --preset release"; exit 2; }
+
+declare -A programs targets
+for case in "${!cases[@]}"; do
+    target=raftkit_sweep_nodes
+    [[ $case == hosts || $case == cores ]] && target=raftkit_sweep_$case
+    targets[$target]=yes
+    programs[$case]=${program:-build/release/bin/$target}
+done
+if [[ -z $program ]]; then
+    echo "Building ${!targets[*]}. The first build takes a few minutes."
+    cmake --preset release && cmake --build build/release --parallel "$jobs" --target "${!targets[@]}" || exit 2
+elif [[ ! -x $program ]]; then
+    echo "$program is not an executable file. Omit it to build the simulators."
+    exit 2
+fi
 mkdir -p "$state" || exit 2
 touch "$state/done" "$state/failures"
 
@@ -49,7 +64,7 @@ run_block() {
     local case=$1 from=$2 next=$2 end=$(($2 + $3)) log=$state/$1-$2.log status seed keep=no
     while ((next < end)); do
         status=0
-        RAFTKIT_FIRST_SEED=$next RAFTKIT_SEEDS=$((end - next)) "$program" --test-case="${cases[$case]}" \
+        RAFTKIT_FIRST_SEED=$next RAFTKIT_SEEDS=$((end - next)) "${programs[$case]}" --test-case="${cases[$case]}" \
             >"$log.part" 2>&1 || status=$?
         cat "$log.part" >>"$log"
         if grep -q 'ERROR: seed [0-9]*:' "$log.part"; then
