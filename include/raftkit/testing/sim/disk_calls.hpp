@@ -156,9 +156,17 @@ inline result<u64> sim_files::read_at(handle& file, u64 offset, mutable_byte_spa
 inline result<void> sim_disk::write_pieces(sim_file& file, u64 offset,
                                            std::span<const byte_span> pieces, u64 limit) {
     file_image& image = file.node_->image;
+    const bool direct = file.direct_ && direct_alignment_ != 0;
     for (byte_span piece : pieces) {
         piece = piece.first(static_cast<std::size_t>(std::min<u64>(piece.size(), limit)));
         limit -= piece.size();
+        // A write needs no decision for each sector if it is buffered and certain to fit.
+        if (!direct && !copies_ && *used_ + piece.size() + 2 * sector_bytes <= capacity_) {
+            image.write(offset, piece, random_);
+            file.node_->charge();
+            offset += piece.size();
+            continue;
+        }
         while (!piece.empty()) {
             const u64 to_boundary = sector_bytes - offset % sector_bytes;
             const auto part =
@@ -167,8 +175,7 @@ inline result<void> sim_disk::write_pieces(sim_file& file, u64 offset,
                 return error{errc::no_space, ENOSPC, "testing/sim/disk.write_at", offset};
             }
             if (copies_) image.copy(offset);
-            if (!file.direct_ || direct_alignment_ == 0 || !image.holds(offset, part))
-                image.write(offset, part, random_);
+            if (!direct || !image.holds(offset, part)) image.write(offset, part, random_);
             file.node_->charge();
             offset += part.size();
             piece = piece.subspan(part.size());
@@ -371,6 +378,7 @@ inline result<std::vector<std::string>> sim_files::list(const std::string& direc
     if (found == nullptr) return raftkit::detail::file_error("testing/sim/disk.list", ENOENT);
     if (!found->directory) return raftkit::detail::file_error("testing/sim/disk.list", ENOTDIR);
     std::vector<std::string> names;
+    names.reserve(found->entries.size());
     for (const auto& [name, node] : found->entries) names.push_back(name);
     return names;
 }

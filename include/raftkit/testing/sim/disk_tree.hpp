@@ -30,7 +30,7 @@ struct disk_node {
         charged = image.allocated_bytes();
     }
 
-    using entry_map = std::map<std::string, std::shared_ptr<disk_node>>;
+    using entry_map = std::map<std::string, std::shared_ptr<disk_node>, std::less<>>;
     const bool directory;
     entry_map entries, durable_entries;
     file_image image;
@@ -188,17 +188,18 @@ private:
     using entries_of = disk_node::entry_map disk_node::*;
 
     node walk(std::string_view path, entries_of entries) const {
-        node at = root_;
-        while (at != nullptr && !path.empty()) {
+        const node* at = &root_;
+        while (!path.empty()) {
             const std::size_t slash = path.find('/');
             const std::string_view name = path.substr(0, slash);
             path = slash == std::string_view::npos ? std::string_view() : path.substr(slash + 1);
             if (name.empty() || name == ".") continue;
-            const auto& names = (*at).*entries;
-            const auto found = names.find(std::string(name));
-            at = found == names.end() ? nullptr : found->second;
+            const auto& names = (**at).*entries;
+            const auto found = names.find(name);
+            if (found == names.end()) return nullptr;
+            at = &found->second;
         }
-        return at;
+        return *at;
     }
     void change(entry_change made) {
         apply(made, &disk_node::entries);

@@ -152,13 +152,17 @@ public:
         allocated_.erase_from(sectors_of(kept));
         copied_.erase_from(sectors_of(kept));
         broken_.erase_from(sectors_of(kept));
+        reserve_bytes(cache_, bytes);
         cache_.resize(static_cast<std::size_t>(bytes));
         size_dirty_ = true;
     }
 
     void sync() {
-        for (u64 each = dirty_.next(0); each != sector_set::none; each = dirty_.next(each + 1)) {
-            write_back(each);
+        for (u64 first = dirty_.next(0); first != sector_set::none;) {
+            u64 count = 1;
+            while (dirty_.contains(first + count)) ++count;
+            write_back(first, count);
+            first = dirty_.next(first + count);
         }
         dirty_.clear();
         copied_.clear();
@@ -215,6 +219,7 @@ public:
     bool make_stale(u64 offset) {
         const u64 sector = offset / sector_bytes;
         if (offset >= cache_.size() || !replaced_.contains(sector)) return false;
+        reserve_sector(before_, sector);
         return put_sector(
             offset, byte_span(before_).subspan(static_cast<std::size_t>(sector * sector_bytes),
                                                static_cast<std::size_t>(sector_bytes)));
@@ -267,16 +272,31 @@ private:
             image[static_cast<std::size_t>(at)] = static_cast<std::byte>(random.next());
         }
     }
-    void write_back(u64 sector) {
-        const u64 start = sector * sector_bytes;
+    // Leaves spare capacity, because most files grow in many small writes.
+    static void reserve_bytes(contents& image, u64 bytes) {
+        if (bytes > image.capacity())
+            image.reserve(std::max(bytes + sector_bytes, u64{image.size()} * 4));
+    }
+    // Copies the bytes from `start` to `end`, and extends `to` if necessary.
+    static void copy_range(const contents& from, contents& to, u64 start, u64 end) {
+        reserve_bytes(to, end);
+        if (to.size() < start) to.resize(start);
+        const u64 copied = std::clamp<u64>(from.size(), start, end);
+        const u64 overlap = std::min<u64>(to.size(), copied);
+        if (start < overlap) std::memcpy(&to[start], &from[start], overlap - start);
+        if (overlap < copied) to.insert(to.end(), &from[overlap], from.data() + copied);
+        if (to.size() < end) to.resize(end);
+        if (copied < end) std::memset(&to[copied], 0, end - copied);
+    }
+    void write_back(u64 first, u64 count = 1) {
+        const u64 start = first * sector_bytes;
         if (start >= cache_.size()) return;
-        if (medium_.empty()) medium_.reserve(cache_.size() + sector_bytes);
-        if (before_.empty()) before_.reserve(cache_.size() + sector_bytes);
-        reserve_sector(medium_, sector);
-        reserve_sector(before_, sector);
-        copy_sector(medium_, before_, sector);
-        replaced_.insert(sector);
-        copy_sector(cache_, medium_, sector);
+        const u64 end = std::min(first + count, sectors_of(cache_.size())) * sector_bytes;
+        // Beyond both images, the previous version is all zeros and needs no memory.
+        const u64 saved = std::min<u64>(end, std::max(medium_.size(), before_.size()));
+        if (start < saved) copy_range(medium_, before_, start, saved);
+        copy_range(cache_, medium_, start, end);
+        for (u64 sector = first; sector * sector_bytes < end; ++sector) replaced_.insert(sector);
     }
     // A growing file may have grown to any of its sectors; a cut one is cut or not.
     u64 size_after_cut(prng& random) const noexcept {
