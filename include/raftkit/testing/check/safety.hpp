@@ -4,6 +4,7 @@
 // feeds the rules of Raft (check/rules.hpp). What a trace does not say is checked here alone:
 // contents of messages, of snapshots and of machines, replies to clients, and limits of bytes.
 
+#include <array>
 #include <unordered_map>
 
 #include <raftkit/core/message.hpp>
@@ -40,7 +41,7 @@ public:
 
     // --- machine
     void applied(node_id who, const entry_view& entry) {
-        raft_rules::applied(who, entry.at, sum_of(entry));
+        raft_rules::applied(who, entry.at, cached_sum(entry));
     }
     void applied_command(node_id who, const entry_view& entry);
     // The same for a command in a frame; then executes() if the machine inside was given it.
@@ -75,6 +76,20 @@ public:
     void stored(node_id who, log_id at, index_t command, u64 digest_now);
 
 private:
+    // Returns hash_of(entry.body). Every node stores and applies the same entries, and comparing a
+    // body with a recent one is much faster than hashing it.
+    u64 cached_hash(const entry_view& entry) {
+        auto& [body, hash] = recent_bodies_[entry.at.index.value % recent_bodies_.size()];
+        if (body.empty() || body != as_text(entry.body)) {
+            body = as_text(entry.body);
+            hash = hash_of(entry.body);
+        }
+        return hash;
+    }
+    // Returns sum_of(entry).
+    u64 cached_sum(const entry_view& entry) {
+        return cached_hash(entry) + static_cast<u64>(entry.kind);
+    }
     void execute(node_id who, u64 what, index_t at, const char* rule = raft_rule::executed);
     void check_contents(node_id who, const snapshot_meta& meta);
     void check_members(node_id who, const char* of, index_t at, const configuration& members);
@@ -94,6 +109,7 @@ private:
         std::optional<u64> table;
     };
     std::unordered_map<u64, framed_entry> framed_;  // by index
+    std::array<std::pair<std::string, u64>, 64> recent_bodies_{};
     index_t acknowledged_;
     u64 changes_seen_ = 0;
     u64 inflight_bytes_max_ = ~u64{0}, tail_bytes_max_ = ~u64{0}, uncommitted_bytes_max_ = ~u64{0};
@@ -121,7 +137,7 @@ inline void safety::persisting(node_id who, const persist_batch& wanted) {
                                   index);
                 spell_members(who, entry.at, std::move(*members));
             }
-            ask_entry(who, batch, entry.at, entry.kind, sum_of(entry));
+            ask_entry(who, batch, entry.at, entry.kind, cached_sum(entry));
             if (!ok()) return;
             expected = expected.next();
         }

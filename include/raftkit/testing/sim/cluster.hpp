@@ -143,8 +143,7 @@ inline void cluster::limit_links() {
 }
 
 inline void cluster::run_until(instant until) {
-    while (runs() && world_.time.next_at() <= until) {
-        world_.time.step();
+    while (runs() && world_.time.step_if_due(until)) {
         note_change();
         if (!misdirected_.empty()) check_misdirected_nodes();
         if (unrelated_ && !unrelated_->state().ok())

@@ -174,6 +174,7 @@ protected:
     std::vector<operator_task> tasks_;
     // The leader rejected the last membership change because it would have left no quorum.
     bool change_lacked_quorum_ = false;
+    index_t noted_commit_;  // The commit index at the last call of note_change().
     index_t noted_change_;  // The newest configuration that note_change() has seen.
     std::vector<std::pair<instant, index_t>> answered_;  // When clients first saw each index.
     u64 next_value_ = 0;

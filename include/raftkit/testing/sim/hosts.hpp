@@ -151,8 +151,7 @@ inline run_outcome host_cluster::run() {
 }
 
 inline void host_cluster::run_until(instant until) {
-    while (world_.ok() && world_.time.next_at() <= until) {
-        world_.time.step();
+    while (world_.ok() && world_.time.step_if_due(until)) {
         if (world_.net.sent > messages_per_group_max * groups_.size())
             world_.fail("the run exceeded its limit on messages");
     }

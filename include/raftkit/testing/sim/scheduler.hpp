@@ -90,11 +90,15 @@ public:
     }
 
     // Runs the earliest task. False if there is none.
-    bool step() {
+    bool step() { return step_if_due(never); }
+    /// Runs the earliest task if it is due at or before `until`. Returns false otherwise.
+    bool step_if_due(instant until) {
         alarm* const first = next_alarm();
         if (first == nullptr && tasks_.empty()) return false;
+        const bool rings = first != nullptr && (tasks_.empty() || first->at_ < tasks_.front().at);
+        if ((rings ? first->at_ : tasks_.front().at).when > until) return false;
         ++steps_;
-        if (first != nullptr && (tasks_.empty() || first->at_ < tasks_.front().at)) {
+        if (rings) {
             now_ = std::exchange(first->at_, {}).when;
             first->ring_(first->who_);
             return true;
@@ -110,7 +114,7 @@ public:
     }
     // Runs everything that is due at or before `until`, then moves the clock there.
     void run_until(instant until) {
-        while (next_at() <= until && step()) {
+        while (step_if_due(until)) {
         }
         now_ = until < now_ ? now_ : until;
     }
@@ -138,7 +142,7 @@ private:
         }
         Run run;
     };
-    static bool later(const place& a, const place& b) noexcept { return b.at < a.at; }
+    static constexpr auto later = [](const place& a, const place& b) { return b.at < a.at; };
     moment moment_of(instant when) noexcept { return {when < now_ ? now_ : when, dice_.next()}; }
     alarm* next_alarm() const noexcept {
         alarm* first = nullptr;

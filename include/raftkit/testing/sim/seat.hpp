@@ -352,6 +352,8 @@ inline void sim_seat::deliver() {
         check_sent(mail);
         in_->net.send(id_, std::move(mail));
     }
+    leaving.clear();
+    if (witness_->leaving.empty()) witness_->leaving.swap(leaving);  // Reuse the memory.
     for (const auto& [mail, keep] : std::exchange(witness_->notes_leaving, {})) {
         trace_sent(mail);
         in_->net.send_note(id_, mail);

@@ -10,7 +10,7 @@ namespace testing {
 inline void safety::applied_command(node_id who, const entry_view& entry) {
     pass_silent(who, entry.at.index.previous());
     applied(who, entry);
-    execute(who, hash_of(entry.body), entry.at.index);
+    execute(who, cached_hash(entry), entry.at.index);
 }
 
 inline void safety::applied_framed(node_id who, const entry_view& entry) {
@@ -87,10 +87,10 @@ inline void safety::acknowledged_command(node_id who, index_t at, byte_span body
     const ghost_entry& truth = committed_[at.value - 1];
     const u64 before = at.value > 1 ? committed_[at.value - 2].chain : 0;
     const entry_view mine{{at, truth.term}, entry_kind::command, body};
-    const auto executed = executed_.find(hash_of(body));
+    const auto executed = executed_.find(cached_hash(mine));
     const bool its_own = framed_.contains(at.value)
                              ? executed != executed_.end() && executed->second == at
-                             : truth.chain == entry_chain(before, mine.at, sum_of(mine));
+                             : truth.chain == entry_chain(before, mine.at, cached_sum(mine));
     if (!its_own)
         return broken(raft_rule::machine, who,
                       "answers a command with the reply to another command", at);

@@ -53,7 +53,7 @@ inline void safety::check_append(node_id from, const append_request& append) {
     for (const entry_view entry : append.entries) {  // known bug 20
         if (entry.at.index != index)
             broken(raft_rule::gapless, from, "AppendEntries skips an entry", index);
-        chain = entry_chain(chain, entry.at, sum_of(entry));
+        chain = entry_chain(chain, entry.at, cached_sum(entry));
         const auto known = chains_.find({entry.at.index, entry.at.term});
         if (known == chains_.end() || known->second != chain) {
             return broken(raft_rule::matching, from, "AppendEntries differs from the log",

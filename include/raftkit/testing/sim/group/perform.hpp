@@ -75,6 +75,8 @@ void sim_group<Seat>::perform(const fault::snapshot& what) {
 
 template <class Seat>
 void sim_group<Seat>::note_change() {
+    const index_t committed = world_.check.committed();
+    if (std::exchange(noted_commit_, committed) == committed) return;
     const configuration& now = world_.check.members_now();
     if (now.index == noted_change_) return;
     noted_change_ = now.index;
