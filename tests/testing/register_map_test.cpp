@@ -62,6 +62,38 @@ TEST_CASE("an image restores the same state in chunks of any size, and only at c
     }
 }
 
+TEST_CASE("a delta holds the changed registers, and the checksum survives encoding") {
+    register_map machine;
+    prng random(1);
+    for (u64 index = 1; index < 200;) {
+        const register_state before = machine.state();
+        const auto since = machine.capture();
+        for (u64 left = random.below(5); left > 0; --left) {
+            const auto op = static_cast<register_op>(random.below(2));
+            const auto key = static_cast<u32>(random.below(40) * 100);
+            apply(machine, index++, register_command(op, key, random.below(2)));
+        }
+        const register_state& now = machine.state();
+        auto delta = machine.capture_delta(*since);
+        std::vector<std::byte> bytes(4096);
+        bytes.resize(delta->next(bytes)->bytes);
+        CHECK(bytes == encode_registers(changes_of(now, before)));
+        CHECK(delta->state() == now);
+        CHECK(delta->state().checksum() == now.checksum());
+    }
+}
+
+TEST_CASE("the checksum depends on the key and the value of each register") {
+    const auto checksum_of = [](u32 key, u64 value) {
+        register_state state;
+        state.update(register_op::set, key, value);
+        return state.checksum();
+    };
+    CHECK(checksum_of(0, 0) != register_state().checksum());
+    CHECK(checksum_of(1, 2) != checksum_of(1, 3));
+    CHECK(checksum_of(1, 2) != checksum_of(2, 2));
+}
+
 TEST_CASE("a damaged image is an error, not a state") {
     register_map machine;
     auto writer = machine.restore({});

@@ -10,10 +10,12 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,7 +38,30 @@ struct register_state {
     u64 chain = 0;
     log_id at;  // of the newest command
     std::map<u32, u64> values;
-    friend bool operator==(const register_state&, const register_state&) = default;
+    u64 values_hash = 0;  ///< The sum of the registers' hashes, which update() maintains.
+
+    /// Sets the register `key` to `value`, or adds `value` to it.
+    void update(register_op op, u32 key, u64 value) {
+        const std::size_t count = values.size();
+        u64& slot = values.try_emplace(values.end(), key)->second;
+        if (values.size() == count) values_hash -= hash_pair(key, slot);
+        slot = op == register_op::set ? value : slot + value;
+        values_hash += hash_pair(key, slot);
+    }
+    /// Returns a hash of the same fields as digest_of(), in constant time. Requires that only
+    /// update() has changed `values`.
+    u64 checksum() const noexcept {
+        return hash_pair(hash_pair(chain, at.index.value), values_hash);
+    }
+    friend bool operator==(const register_state& a, const register_state& b) {
+        return a.chain == b.chain && a.at == b.at && a.values == b.values;
+    }
+
+private:
+    static u64 hash_pair(u64 first, u64 second) noexcept {
+        second ^= prng::scramble(first);
+        return prng::scramble(second);
+    }
 };
 
 inline u64 hash_of(byte_span bytes) noexcept {
@@ -61,9 +86,7 @@ inline void apply_register(register_state& state, log_id at, byte_span body) {
     const auto op = in.take_u8();
     const auto key = in.take_u32();
     const auto value = in.take_u64();
-    if (!in.ok() || op > 1) return;
-    u64& slot = state.values[key];
-    slot = op == 0 ? value : slot + value;
+    if (in.ok() && op <= 1) state.update(static_cast<register_op>(op), key, value);
 }
 
 inline std::vector<std::byte> encode_registers(const register_state& state) {
@@ -91,7 +114,7 @@ inline result<register_state> decode_registers(byte_span image) {
     }
     for (u64 left = count; left > 0; --left) {
         const u32 key = in.take_u32();
-        made.values[key] = in.take_u64();
+        made.update(register_op::set, key, in.take_u64());
     }
     return made;
 }
@@ -123,8 +146,15 @@ public:
     public:
         // `bytes`: of all of it, or of what has changed.
         image(const register_state& of, std::vector<std::byte> bytes, section_origin origin)
-            : of_(of), bytes_(std::move(bytes)), origin_(origin) {}
-        const register_state& state() const noexcept { return of_; }
+            : image(origin, encode_registers(of), std::move(bytes)) {}
+        /// Takes the captured state in its encoded form, which is far cheaper than a copy of a map.
+        image(section_origin origin, std::vector<std::byte> encoded, std::vector<std::byte> bytes)
+            : encoded_(std::move(encoded)), bytes_(std::move(bytes)), origin_(origin) {}
+        /// Returns the captured state, which the first call decodes. Not thread-safe.
+        const register_state& state() const noexcept {
+            if (!decoded_) decoded_ = *decode_registers(encoded_);
+            return *decoded_;
+        }
         section_meta section() const {
             section_meta made;
             made.name = "state";
@@ -141,8 +171,9 @@ public:
         }
 
     private:
-        register_state of_;
-        std::vector<std::byte> bytes_;
+        friend class register_map;
+        mutable std::optional<register_state> decoded_;
+        std::vector<std::byte> encoded_, bytes_;
         section_origin origin_;
         std::size_t at_ = 0;
     };
@@ -161,8 +192,14 @@ public:
             if (!part.end_of_section && !part.end) return {};
             result<register_state> decoded = decode_registers(image_);
             if (!decoded) return decoded.why();
-            if (fresh_ != nullptr) decoded->values.merge(fresh_->values);  // what did not change
-            fresh_ = std::make_unique<register_state>(std::move(*decoded));
+            if (fresh_ == nullptr) {
+                fresh_ = std::make_unique<register_state>(std::move(*decoded));
+            } else {
+                fresh_->chain = decoded->chain;
+                fresh_->at = decoded->at;
+                for (const auto& [key, value] : decoded->values)
+                    fresh_->update(register_op::set, key, value);
+            }
             image_.clear();
             ++section_;
             return {};
@@ -194,11 +231,13 @@ public:
         replies.reply(asked.at.index, reply);
     }
     result<image> capture() const {
-        return image(state_, encode_registers(state_), section_origin::owned);
+        const std::vector<std::byte> encoded = encode_registers(state_);
+        return image(section_origin::owned, encoded, encoded);
     }
     result<image> capture_delta(const image& since) const {
-        return image(state_, encode_registers(changes_of(state_, since.state())),
-                     section_origin::delta);
+        std::vector<std::byte> encoded = encode_registers(state_);
+        std::vector<std::byte> delta = encode_changes(encoded, since.encoded_);
+        return image(section_origin::delta, std::move(encoded), std::move(delta));
     }
     result<writer> restore(const snapshot_meta& of) { return writer(*this, of); }
 
@@ -218,6 +257,20 @@ protected:
     }
 
 private:
+    // Computes changes_of() on two encoded states, whose registers are sorted by key.
+    static std::vector<std::byte> encode_changes(byte_span now, byte_span since) {
+        constexpr std::size_t header = 32, record = 12;
+        std::vector<std::byte> delta(now.data(), now.data() + header);
+        for (std::size_t at = header, old = header; at < now.size(); at += record) {
+            while (old < since.size() && load_le<u32>(&since[old]) < load_le<u32>(&now[at]))
+                old += record;
+            if (old == since.size() || std::memcmp(&since[old], &now[at], record) != 0)
+                delta.insert(delta.end(), &now[at], &now[at] + record);
+        }
+        store_le<u64>(&delta[header - sizeof(u64)], (delta.size() - header) / record);
+        return delta;
+    }
+
     register_state state_;
     machine_watch watch_;
 };

@@ -28,8 +28,9 @@ namespace testing {
 inline bool carried_durably(const sim_disk& disk, const std::vector<snapshot_meta>& published,
                             index_t upto, const std::string& directory = "snap") {
     return std::any_of(published.begin(), published.end(), [&](const snapshot_meta& each) {
+        if (each.id.at.index < upto) return false;
         const std::string in = directory + "/snap-" + snapshot_disk::name_of(each.id) + "/";
-        return each.id.at.index >= upto && disk.durable(in + snapshot_disk::manifest_name) &&
+        return disk.durable(in + snapshot_disk::manifest_name) &&
                disk.durable(in + snapshot_disk::section_file_name(0));
     });
 }
@@ -286,7 +287,9 @@ public:
     };
 
     result<image> capture() const {
-        return image(state(), weighted(encode_registers(state()), weight_), section_origin::owned);
+        std::vector<std::byte> encoded = encode_registers(state());
+        std::vector<std::byte> bytes = weighted(encoded, weight_);
+        return image(section_origin::owned, std::move(encoded), std::move(bytes));
     }
 
     void apply(const command& asked, reply_sink& replies) noexcept {
@@ -308,12 +311,12 @@ public:
     // An image: its registers, and what makes it heavy.
     static std::vector<std::byte> weighted(std::vector<std::byte> bytes, u32 weight) {
         prng filled(hash_of(bytes));
-        std::size_t at = bytes.size();
-        bytes.resize(at + weight);
-        for (; at < bytes.size(); at += sizeof(u64)) {
-            const u64 word = filled.next();
-            std::memcpy(bytes.data() + at, &word, std::min(sizeof word, bytes.size() - at));
-        }
+        const std::size_t size = bytes.size();
+        bytes.resize(size + round_up(weight, sizeof(u64)));
+        std::byte* const padding = bytes.data() + size;
+        for (std::size_t at = 0; at < weight; at += sizeof(u64))
+            store_le(padding + at, filled.next());
+        bytes.resize(size + weight);
         return bytes;
     }
 

@@ -31,7 +31,8 @@ public:
 
     void apply(const command& entry, reply_sink& replies) noexcept {
         if (timer_.delay.ns != 0 && next_due() == never)
-            mutable_state().values[deadline_key] = static_cast<u64>((entry.now + timer_.delay).ns);
+            mutable_state().update(register_op::set, deadline_key,
+                                   static_cast<u64>((entry.now + timer_.delay).ns));
         if (is_typed_) detail::typed_registers::apply(mutable_state(), entry.body);
         sim_machine::apply(entry, replies);
     }

@@ -56,8 +56,8 @@ struct typed_registers {
     static void apply(register_state& state, byte_span body) {
         const std::optional<operands> fields = decode(body);
         if (!fields) return;
-        u64& stored = state.values[fields->key];
-        stored = fields->value + (load_le<u16>(body.data()) == add_id ? stored : 0);
+        const bool adds = load_le<u16>(body.data()) == add_id;
+        state.update(adds ? register_op::add : register_op::set, fields->key, fields->value);
     }
 
 private:

@@ -72,7 +72,8 @@ inline void sim_seat::check_shelf() {
         if (const error why = detail::restore_stored(store, each, machine))
             return in_->fail(id_,
                              std::string("I-6 a listed snapshot cannot be restored: ") + why.where);
-        in_->check.stored(id_, each.meta.id.at, machine->state().at.index, machine->digest());
+        in_->check.stored(id_, each.meta.id.at, machine->state().at.index,
+                          machine->state().checksum());
     }
 }
 
