@@ -489,7 +489,7 @@ private:
     }
 
     node_status describe() const noexcept {
-        node_status status;
+        node_status status = parts_.core ? node_status(parts_.core->status()) : node_status();
         status_.describe_node(status);
         recovery_.describe(status);
         status_.describe_snapshots(status, snapshots_.get(), bootstrap_.listing);

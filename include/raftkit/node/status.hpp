@@ -97,6 +97,8 @@ struct node_status : core::status {
     bool removed = false;
 
     node_status() noexcept = default;
+    /// Copies the fields of the consensus core, and leaves the other fields at their defaults.
+    explicit node_status(const core::status& of_core) noexcept : core::status(of_core) {}
 
     /// True if the node is current, follows or is a leader, and votes if it is meant to.
     bool ready() const noexcept { return readiness == node_readiness::state::ready; }

@@ -213,7 +213,8 @@ result<typename chained<Store, Merge>::listing> chained<Store, Merge>::cleared()
         if (is_delta(each) || each.made_from == snapshot_id{}) continue;
         removed |= bool(remove_chain(*stored, each.made_from));
     }
-    return removed ? base::list() : stored;
+    if (removed) return base::list();
+    return stored;
 }
 
 template <class Store, class Merge>

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -28,12 +29,20 @@ inline constexpr u32 frame_digest_bytes = 16, frame_tail_bytes = frame_digest_by
 
 // Formats `id` as it appears in directory and object names.
 inline std::string name_of(snapshot_id id) {
-    std::array<char, 64> text;
-    const int size = std::snprintf(text.data(), text.size(), "%020llu-%010llu-%016llx",
-                                   static_cast<unsigned long long>(id.at.index.value),
-                                   static_cast<unsigned long long>(id.at.term.value),
-                                   static_cast<unsigned long long>(id.nonce));
-    return std::string(text.data(), static_cast<std::size_t>(size));
+    std::string name;
+    name.reserve(96);  // Leaves space for the path that most callers add.
+    const auto append = [&name](u64 number, int base, std::size_t width) {
+        std::array<char, 20> digits;
+        const char* end =
+            std::to_chars(digits.data(), digits.data() + digits.size(), number, base).ptr;
+        const auto count = static_cast<std::size_t>(end - digits.data());
+        if (!name.empty()) name += '-';
+        name.append(width - std::min(width, count), '0').append(digits.data(), count);
+    };
+    append(id.at.index.value, 10, 20);
+    append(id.at.term.value, 10, 10);
+    append(id.nonce, 16, 16);
+    return name;
 }
 
 // Parses and consumes the number before the next '-' or the end of `from`. Returns nullopt if the

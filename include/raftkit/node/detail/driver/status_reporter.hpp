@@ -87,7 +87,6 @@ public:
     void set_recovered(index_t last) noexcept { recovered_last_ = last; }
 
     void describe_node(node_status& into) const noexcept {
-        if (state_.core) static_cast<core::status&>(into) = state_.core->status();
         into.self = state_.self.self ? state_.self.self : state_.options.who.self;
         into.cluster = state_.self.cluster;
         into.group = state_.options.who.group;
