@@ -362,6 +362,7 @@ struct counting_executor : counting {
 struct counting_observer : counting {
     void on(const snapshot_published&) noexcept { calls->add("snapshot_published"); }
     void on(const role_changed&) noexcept { calls->add("role_changed"); }
+    void on(const core::level_changed&) noexcept { calls->add("level_changed"); }
     void on(const log_archived& what) noexcept {
         if (!what.status) calls->add("log_archived");
     }
@@ -468,6 +469,8 @@ TEST_CASE("the type-erased policy proxies forward the remaining calls and return
     CHECK(seen.archive.piece_bytes() == 12'345);
     CHECK(seen.observer.observes_event<role_changed>());
     CHECK_FALSE(seen.observer.observes_event<snapshot_removed>());
+    tell(seen.observer, core::level_changed{});
+    CHECK(calls.of("level_changed") == 1);
     CHECK(seen.compaction.keeps_for_ever());
     CHECK_FALSE(seen.apply_on.runs_in_poll());
 

@@ -184,6 +184,9 @@ concept takes_event = requires(Observer& observer, const Event& event) { observe
 template <class Event>
 concept later_event = std::same_as<Event, core::level_changed> ||
                       std::same_as<Event, core::member_cared> || std::same_as<Event, future_event>;
+// An observer that forwards every event must use this constraint, or it misses the later events.
+template <class Event>
+concept known_event = !std::same_as<Event, future_event>;
 }  // namespace detail
 
 // The call compiles; whether it may be made is what `observes` says.

@@ -134,7 +134,7 @@ struct observer_proxy : policy_proxy {
     bool observes_event() const noexcept {
         return (calls->event_mask >> event_index<Event> & 1) != 0;
     }
-    template <class Event>
+    template <known_event Event>
     void on(const Event& payload) noexcept {
         if (observes_event<Event>()) calls->notify(policies, event_index<Event>, &payload);
     }

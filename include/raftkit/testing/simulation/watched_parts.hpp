@@ -116,7 +116,7 @@ struct recording_observer {
     member_state* of;
     Observer* users = nullptr;  // set once the policies have been moved into the node
 
-    template <class Event>
+    template <raftkit::detail::known_event Event>
     void on(const Event& what) noexcept {
         if (of->disk.crashed()) return;
         if constexpr (requires { record(*of, what); }) record(*of, what);
