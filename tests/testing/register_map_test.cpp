@@ -62,7 +62,7 @@ TEST_CASE("an image restores the same state in chunks of any size, and only at c
     }
 }
 
-TEST_CASE("a delta holds the changed registers, and the checksum survives encoding") {
+TEST_CASE("a delta holds the changed registers, and the checksum depends only on the state") {
     register_map machine;
     prng random(1);
     for (u64 index = 1; index < 200;) {
@@ -79,17 +79,21 @@ TEST_CASE("a delta holds the changed registers, and the checksum survives encodi
         bytes.resize(delta->next(bytes)->bytes);
         CHECK(bytes == encode_registers(changes_of(now, before)));
         CHECK(delta->state() == now);
-        CHECK(delta->state().checksum() == now.checksum());
+        register_hash::hashed_registers rebuilt;
+        rebuilt.chain = now.chain;
+        rebuilt.at = now.at;
+        for (const auto& [key, value] : now.values) rebuilt.update(register_op::set, key, value);
+        CHECK(rebuilt.checksum() == register_hash::checksum_of(now));
     }
 }
 
 TEST_CASE("the checksum depends on the key and the value of each register") {
     const auto checksum_of = [](u32 key, u64 value) {
-        register_state state;
+        register_hash::hashed_registers state;
         state.update(register_op::set, key, value);
         return state.checksum();
     };
-    CHECK(checksum_of(0, 0) != register_state().checksum());
+    CHECK(checksum_of(0, 0) != register_hash::hashed_registers().checksum());
     CHECK(checksum_of(1, 2) != checksum_of(1, 3));
     CHECK(checksum_of(1, 2) != checksum_of(2, 2));
 }

@@ -38,23 +38,26 @@ struct register_state {
     u64 chain = 0;
     log_id at;  // of the newest command
     std::map<u32, u64> values;
-    u64 values_hash = 0;  ///< The sum of the registers' hashes, which update() maintains.
+    friend bool operator==(const register_state&, const register_state&) = default;
+};
 
+namespace register_hash {
+
+/// The state of a register_map. Its checksum lets the simulators compare states after every entry.
+class hashed_registers : public register_state {
+public:
     /// Sets the register `key` to `value`, or adds `value` to it.
     void update(register_op op, u32 key, u64 value) {
         const std::size_t count = values.size();
         u64& slot = values.try_emplace(values.end(), key)->second;
-        if (values.size() == count) values_hash -= hash_pair(key, slot);
+        if (values.size() == count) values_hash_ -= hash_pair(key, slot);
         slot = op == register_op::set ? value : slot + value;
-        values_hash += hash_pair(key, slot);
+        values_hash_ += hash_pair(key, slot);
     }
     /// Returns a hash of the same fields as digest_of(), in constant time. Requires that only
     /// update() has changed `values`.
     u64 checksum() const noexcept {
-        return hash_pair(hash_pair(chain, at.index.value), values_hash);
-    }
-    friend bool operator==(const register_state& a, const register_state& b) {
-        return a.chain == b.chain && a.at == b.at && a.values == b.values;
+        return hash_pair(hash_pair(chain, at.index.value), values_hash_);
     }
 
 private:
@@ -62,7 +65,16 @@ private:
         second ^= prng::scramble(first);
         return prng::scramble(second);
     }
+
+    u64 values_hash_ = 0;  // The sum of the registers' hashes.
 };
+
+/// Returns the checksum of `state`, which must be a reference to the state inside a register_map.
+inline u64 checksum_of(const register_state& state) noexcept {
+    return static_cast<const hashed_registers&>(state).checksum();
+}
+
+}  // namespace register_hash
 
 inline u64 hash_of(byte_span bytes) noexcept {
     u64 hash = 0xcbf29ce484222325ULL ^ bytes.size();
@@ -78,7 +90,10 @@ inline u64 chained(u64 chain, u64 word) noexcept {
     return chain * 0xff51afd7ed558ccdULL;
 }
 
-inline void apply_register(register_state& state, log_id at, byte_span body) {
+namespace register_hash {
+
+// Adds a command to the hash chain, and passes its operation to `update` if it has one.
+void apply_with(register_state& state, log_id at, byte_span body, auto update) {
     state.chain =
         chained(chained(chained(state.chain, at.index.value), at.term.value), hash_of(body));
     state.at = at;
@@ -86,7 +101,20 @@ inline void apply_register(register_state& state, log_id at, byte_span body) {
     const auto op = in.take_u8();
     const auto key = in.take_u32();
     const auto value = in.take_u64();
-    if (in.ok() && op <= 1) state.update(static_cast<register_op>(op), key, value);
+    if (in.ok() && op <= 1) update(static_cast<register_op>(op), key, value);
+}
+inline void apply_hashed(hashed_registers& state, log_id at, byte_span body) {
+    apply_with(state, at, body,
+               [&](register_op op, u32 key, u64 value) { state.update(op, key, value); });
+}
+
+}  // namespace register_hash
+
+inline void apply_register(register_state& state, log_id at, byte_span body) {
+    register_hash::apply_with(state, at, body, [&](register_op op, u32 key, u64 value) {
+        u64& slot = state.values[key];
+        slot = op == register_op::set ? value : slot + value;
+    });
 }
 
 inline std::vector<std::byte> encode_registers(const register_state& state) {
@@ -114,7 +142,7 @@ inline result<register_state> decode_registers(byte_span image) {
     }
     for (u64 left = count; left > 0; --left) {
         const u32 key = in.take_u32();
-        made.update(register_op::set, key, in.take_u64());
+        made.values.insert_or_assign(made.values.end(), key, in.take_u64());
     }
     return made;
 }
@@ -192,14 +220,11 @@ public:
             if (!part.end_of_section && !part.end) return {};
             result<register_state> decoded = decode_registers(image_);
             if (!decoded) return decoded.why();
-            if (fresh_ == nullptr) {
-                fresh_ = std::make_unique<register_state>(std::move(*decoded));
-            } else {
-                fresh_->chain = decoded->chain;
-                fresh_->at = decoded->at;
-                for (const auto& [key, value] : decoded->values)
-                    fresh_->update(register_op::set, key, value);
-            }
+            if (fresh_ == nullptr) fresh_ = std::make_unique<register_hash::hashed_registers>();
+            fresh_->chain = decoded->chain;
+            fresh_->at = decoded->at;
+            for (const auto& [key, value] : decoded->values)
+                fresh_->update(register_op::set, key, value);
             image_.clear();
             ++section_;
             return {};
@@ -217,14 +242,14 @@ public:
         snapshot_meta of_;
         u32 section_ = 0;
         std::vector<std::byte> image_;
-        std::unique_ptr<register_state> fresh_;
+        std::unique_ptr<register_hash::hashed_registers> fresh_;
     };
 
     register_map() noexcept = default;
     explicit register_map(machine_watch watch) noexcept : watch_(watch) {}
 
     void apply(const command& asked, reply_sink& replies) noexcept {
-        apply_register(state_, asked.at, asked.body);
+        register_hash::apply_hashed(state_, asked.at, asked.body);
         if (watch_.applied != nullptr) watch_.applied(watch_.who, asked, state_);
         std::byte reply[8];
         store_le(reply, asked.at.index.value);
@@ -246,6 +271,7 @@ public:
 
 protected:
     register_state& mutable_state() noexcept { return state_; }
+    register_hash::hashed_registers& hashed_state() noexcept { return state_; }
     // What came through the log stands where that was decided, for which its snapshot had no name.
     void stand_at(log_id at) noexcept {
         state_.at = at;
@@ -271,7 +297,7 @@ private:
         return delta;
     }
 
-    register_state state_;
+    register_hash::hashed_registers state_;
     machine_watch watch_;
 };
 static_assert(incremental_machine<register_map> && digesting_machine<register_map>);

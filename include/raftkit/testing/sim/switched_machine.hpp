@@ -31,9 +31,9 @@ public:
 
     void apply(const command& entry, reply_sink& replies) noexcept {
         if (timer_.delay.ns != 0 && next_due() == never)
-            mutable_state().update(register_op::set, deadline_key,
-                                   static_cast<u64>((entry.now + timer_.delay).ns));
-        if (is_typed_) detail::typed_registers::apply(mutable_state(), entry.body);
+            hashed_state().update(register_op::set, deadline_key,
+                                  static_cast<u64>((entry.now + timer_.delay).ns));
+        if (is_typed_) detail::typed_registers::apply(hashed_state(), entry.body);
         sim_machine::apply(entry, replies);
     }
     instant next_due() const noexcept {
@@ -42,8 +42,8 @@ public:
         return runs ? instant{static_cast<i64>(found->second)} : never;
     }
     void on_due(const command& entry) {
-        apply_register(mutable_state(), entry.at,
-                       register_command(register_op::set, deadline_key, 0));
+        register_hash::apply_hashed(hashed_state(), entry.at,
+                                    register_command(register_op::set, deadline_key, 0));
         timer_.on_fired(timer_.who, state());
     }
 

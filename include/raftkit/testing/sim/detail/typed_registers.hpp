@@ -53,7 +53,7 @@ struct typed_registers {
     }
 
     /// Changes the register that `body` names, unless the command is invalid.
-    static void apply(register_state& state, byte_span body) {
+    static void apply(register_hash::hashed_registers& state, byte_span body) {
         const std::optional<operands> fields = decode(body);
         if (!fields) return;
         const bool adds = load_le<u16>(body.data()) == add_id;

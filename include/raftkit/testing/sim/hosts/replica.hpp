@@ -165,7 +165,7 @@ inline void sim_replica::make_node(const life_numbers& numbers) {
         plan_->timer_delay, this, [](void* who, const register_state& now) {
             auto* self = static_cast<sim_replica*>(who);
             RAFTKIT_MARK(hosts_timer_fired);
-            self->in_->check.digest(self->id_, now.at.index, now.checksum());
+            self->in_->check.digest(self->id_, now.at.index, register_hash::checksum_of(now));
         }};
     sim_host::process& host = host_->running();
     host.resources = options_.resources;

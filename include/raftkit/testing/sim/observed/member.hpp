@@ -189,7 +189,7 @@ machine_watch observed_member<Node>::watch() noexcept {
                 self->in_->check.applied_command(self->id_,
                                                  {done.at, entry_kind::command, done.body});
             }
-            self->in_->check.digest(self->id_, done.at.index, now.checksum());
+            self->in_->check.digest(self->id_, done.at.index, register_hash::checksum_of(now));
             self->in_->log.note(now.chain);
         },
         [](void* who, const snapshot_meta& from, const register_state& now) {
@@ -200,12 +200,13 @@ machine_watch observed_member<Node>::watch() noexcept {
             if (replaced && now.at != from.id.at) return;
             self->look();
             if (replaced)
-                return self->in_->check.replaced(self->id_, now.at, now.chain, now.checksum());
+                return self->in_->check.replaced(self->id_, now.at, now.chain,
+                                                 register_hash::checksum_of(now));
             ++self->installs_;
             if (self->in_->log.in_words())
                 self->in_->say(self->id_, "restored " + words(from.id.at));
             self->in_->check.restored(self->id_, from.id.at);
-            self->in_->check.digest(self->id_, now.at.index, now.checksum());
+            self->in_->check.digest(self->id_, now.at.index, register_hash::checksum_of(now));
         }};
 }
 

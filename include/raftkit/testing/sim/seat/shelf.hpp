@@ -73,7 +73,7 @@ inline void sim_seat::check_shelf() {
             return in_->fail(id_,
                              std::string("I-6 a listed snapshot cannot be restored: ") + why.where);
         in_->check.stored(id_, each.meta.id.at, machine->state().at.index,
-                          machine->state().checksum());
+                          register_hash::checksum_of(machine->state()));
     }
 }
 

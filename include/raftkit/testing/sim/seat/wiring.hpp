@@ -44,7 +44,7 @@ inline switched_machine sim_seat::make_machine() {
         plan.machine.timer_delay, this, [](void* who, const register_state& now) {
             auto* self = static_cast<sim_seat*>(who);
             self->in_->exercised.add(coverage::feature::timers);
-            self->in_->check.digest(self->id_, now.at.index, now.checksum());
+            self->in_->check.digest(self->id_, now.at.index, register_hash::checksum_of(now));
         }};
     sim_machine registers(watch(), plan.defect == sabotage::misread_command, plan.image_weight);
     const bool is_witness = id_ == plan.machine.witness;
