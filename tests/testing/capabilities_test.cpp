@@ -57,6 +57,13 @@ struct committing : log_cutting {
 struct with_typed_deltas : plain {
     static constexpr bool captures_typed_deltas = true;
 };
+struct incremental : plain {
+    struct image : plain::image {
+        section_meta section() const { return {}; }
+    };
+    result<image> capture() { return image{}; }
+    result<image> capture_delta(const image&) { return image{}; }
+};
 struct blocking : plain {
     static constexpr bool applies_off_loop = true;
 };
@@ -93,7 +100,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
                  schema, reads_schema, check_snapshot, check_command, commits, typed_deltas,
-                 off_loop] = all;
+                 off_loop, deltas] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -108,6 +115,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     if (commits) found.insert("commits");
     if (cuts_log) found.insert("cuts log");
     if (typed_deltas) found.insert("typed deltas");
+    if (deltas) found.insert("deltas");
     if (off_loop) found.insert("off loop");
     if (commands != 0) found.insert("commands " + std::to_string(commands));
     if (schema != 0) found.insert("schema " + std::to_string(schema));
@@ -162,6 +170,7 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<newer_schema>({"schema 5", "reads schema 4", "accepts schema 4"});
     check_wrappers<blocking>({"off loop"});
     check_wrappers<with_typed_deltas>({"typed deltas"});
+    check_wrappers<incremental>({"deltas"});
     check_wrappers<validating>({"validates"});
     CHECK(through_proxy<any_member::exactly_once<with_timers<plain>>>() ==
           names{"clock", "request ids"});

@@ -1,6 +1,6 @@
 #pragma once
 // open() in precompiled mode. The caller's translation unit erases the types of the state machine,
-// the policies, the store and the TCP transport, and passes them to impl.cpp, which creates the host.
+// the policies, the store and the TCP transport. It passes them to impl.cpp to create the host.
 
 #include <type_traits>
 #include <utility>

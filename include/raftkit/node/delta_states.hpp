@@ -45,7 +45,7 @@ template <class Machine>
 std::optional<image_of<Machine>> delta_base_after(Machine& machine,
                                                   const image_of<Machine>& captured,
                                                   index_t at) noexcept {
-    if constexpr (is_proxy<Machine>) {
+    if constexpr (is_proxy<image_of<Machine>>) {
         if (!captured.provides_delta_base()) return state_of(machine, at);
     }
     if constexpr (requires { captured.next_delta_base(); }) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/detail/chain_sections.hpp>
 #include <raftkit/snapshot/read_through.hpp>
 

@@ -131,30 +131,18 @@ auto make_process(member_state& member, const node_options& options, machine_che
     static_assert(
         raftkit::detail::diagnose_together<adapted, decltype(store), decltype(policies)>::checked);
 
-    const auto make_with_machine = [&]<class State>(State state,
-                                                    std::shared_ptr<void> machine_owner) {
-        using made = bare_node<decltype(log), decltype(transport), State, decltype(store),
-                               decltype(policies)>;
-        return process<made>{
-            std::move(machine_owner), nullptr,
-            std::make_unique<made>(options, std::move(log), std::move(transport), std::move(state),
-                                   std::move(store), std::move(policies))};
-    };
-    // Passing the state machine through a type-erased proxy lets all state machines share one node
-    // type. The proxy does not support incremental snapshots, so a state machine that uses them is
-    // passed directly.
-    if constexpr (incremental_machine<adapted> && chaining_store<decltype(store)>) {
-        auto started = make_with_machine(std::move(machine), nullptr);
-        started.watch = simulated::watch_of(started.node->machine(), member, all...);
-        return started;
-    } else {
-        const auto owned_machine = std::make_shared<watched_machine<Machine>>(std::move(machine));
-        const auto& calls = raftkit::detail::machine_calls_of<watched_machine<Machine>>;
-        auto started = make_with_machine(raftkit::detail::machine_proxy(owned_machine.get(), calls),
-                                         owned_machine);
-        started.watch = simulated::watch_of(*owned_machine, member, all...);
-        return started;
-    }
+    // The type-erased proxy lets all state machines share one node type.
+    using raftkit::detail::machine_proxy;
+    using made = bare_node<decltype(log), decltype(transport), machine_proxy, decltype(store),
+                           decltype(policies)>;
+    const auto owned_machine = std::make_shared<watched_machine<Machine>>(std::move(machine));
+    const machine_proxy proxy(owned_machine.get(),
+                              raftkit::detail::machine_calls_of<watched_machine<Machine>>);
+    process<made> started{owned_machine, nullptr,
+                          std::make_unique<made>(options, std::move(log), std::move(transport),
+                                                 proxy, std::move(store), std::move(policies))};
+    started.watch = simulated::watch_of(*owned_machine, member, all...);
+    return started;
 }
 
 }  // namespace testing::simulated
