@@ -6,6 +6,8 @@
 #include <fstream>
 #include <iterator>
 
+#include <raftkit/node/detail/handle/calls.hpp>
+
 #include "replies/member.hpp"
 #include "unpacked_data.hpp"
 

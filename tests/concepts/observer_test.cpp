@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <raftkit/concepts/observer.hpp>
+#include <raftkit/port/events.hpp>
 #include <string_view>
 
 using namespace raftkit;

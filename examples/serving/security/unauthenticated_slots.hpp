@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <list>
+#include <utility>
 
 #include <raftkit/base/instant.hpp>
 
