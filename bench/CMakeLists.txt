@@ -63,7 +63,7 @@ foreach(program IN ITEMS link_emulator write_load)
     add_dependencies(raftkit_benches ${program})
 endforeach()
 
-# A node over TLS is one more to compile, and the compiled part has none: not in a smoke run.
+# A smoke run omits TLS, which takes longer to compile.
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND AND NOT RAFTKIT_BENCHES_SMOKE)
     foreach(program IN ITEMS durable_cluster snapshot_rates)

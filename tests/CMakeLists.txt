@@ -6,27 +6,8 @@ set(layers base core io port concepts policy storage snapshot transport session 
 # tests/run.sh builds raftkit_main_tests and leaves the labels `extended`, `examples`, `packaging` and
 # `compile_fail` to CI.
 add_custom_target(raftkit_main_tests)
-
-# ThreadSanitizer builds raftkit_threaded_tests and runs the label `threads`. Of threaded_layers, it compiles
-# only the files that start threads: those that include <thread>, and those that threaded_tests lists.
 add_custom_target(raftkit_threaded_tests)
-set(threaded_layers base io node policy snapshot storage transport typed)
-set(threaded_tests
-    "io/(resolver|thread)"
-    "node/(drive/loop|first_start|fixed_state_machine|open)"
-    "storage/conformance"
-    "transport/tcp/connect"
-    "typed/binary_stream")
-list(JOIN threaded_tests "|" threaded_tests)
 
-# Most test files take far longer to compile than to run, so the preset `tests` does not optimize them.
-# These are the exceptions: simulations, model checks and enumerations of crash points.
-set(long_running_tests
-    "core/sim.*"
-    "models/.*"
-    "storage/wal/(crash|space|fault)"
-    "testing/(cluster|hosts|hosts_disk|host_scenarios|once_failed|same_runs|suspended_hosts|trace|wiped_members|check/liveness)")
-list(JOIN long_running_tests "|" long_running_tests)
 set(RAFTKIT_LONG_TESTS_OPTIONS "" CACHE STRING
     "Additional compiler options of the tests that take longer to run than to compile")
 
@@ -36,6 +17,8 @@ function(raftkit_missing_tests reason)
     add_test(NAME unit_tests_are_built COMMAND sh -c "echo '${reason}'; exit 1")
 endfunction()
 
+include(tiers.cmake)
+include(shared_code.cmake)
 include(together.cmake)
 include(server_components.cmake)
 include(fuzz/targets.cmake)
@@ -50,22 +33,31 @@ else()
     # No try block around each check: an exception still fails its test case.
     target_compile_definitions(raftkit_tests_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
+    # Registers one file of a program with CTest, and returns the test's name in `test`.
+    function(raftkit_register_test program file suffix labels)
+        file(RELATIVE_PATH path "${CMAKE_CURRENT_SOURCE_DIR}" "${file}")
+        string(REGEX REPLACE "_test\\.cpp$" "${suffix}" test "${path}")
+        add_test(NAME "${test}" COMMAND ${program} "--source-file=*/tests/${path}")
+        # A filter that selects nothing, or a file without test cases, is a failure.
+        set_tests_properties("${test}" PROPERTIES LABELS "${labels};unit"
+            FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
+        set(test "${test}" PARENT_SCOPE)
+    endfunction()
+
     # Builds raftkit_<name>_tests from the given test files and registers each file with CTest.
     function(raftkit_test_program name labels)
         set(program raftkit_${name}_tests)
-        set(long_files ${ARGN})
-        list(FILTER long_files INCLUDE REGEX "/tests/(${long_running_tests})_test\\.cpp$")
-        set(other_files ${ARGN})
+        set(plain_files ${ARGN})
         set(optimized_sources "")
-        if(long_files AND RAFTKIT_LONG_TESTS_OPTIONS)
-            list(REMOVE_ITEM other_files ${long_files})
-            raftkit_together(optimized_sources ${name}_long ${long_files})
+        if(name STREQUAL "exhaustive" AND RAFTKIT_LONG_TESTS_OPTIONS)
+            raftkit_move_tests("${optimized_tests}" plain_files optimized_files)
+            raftkit_together(optimized_sources optimized ${optimized_files})
             set_source_files_properties(${optimized_sources} PROPERTIES
-                COMPILE_OPTIONS "${RAFTKIT_LONG_TESTS_OPTIONS}")
+                COMPILE_OPTIONS "${RAFTKIT_LONG_TESTS_OPTIONS}" SKIP_PRECOMPILE_HEADERS ON)
         endif()
-        raftkit_together(other_sources ${name} ${other_files})
+        raftkit_together(plain_sources ${name} ${plain_files})
         # The linker keeps the first copy of an inline function, so the optimized objects come first.
-        add_executable(${program} ${optimized_sources} ${other_sources})
+        add_executable(${program} ${optimized_sources} ${plain_sources})
         target_link_libraries(${program} PRIVATE raftkit::raftkit raftkit_tests_main)
         target_include_directories(${program} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
         target_compile_definitions(${program} PRIVATE
@@ -76,23 +68,25 @@ else()
         list(GET labels 0 layer)
         if(NOT TARGET raftkit_layer_${layer})
             add_custom_target(raftkit_layer_${layer})
-            add_dependencies(raftkit_main_tests raftkit_layer_${layer})
         endif()
         add_dependencies(raftkit_layer_${layer} ${program})
+        if(NOT "extended" IN_LIST labels)
+            add_dependencies(raftkit_main_tests ${program})
+        endif()
         if("threads" IN_LIST labels)
             add_dependencies(raftkit_threaded_tests ${program})
         endif()
         foreach(file IN LISTS ARGN)
-            file(RELATIVE_PATH path "${CMAKE_CURRENT_SOURCE_DIR}" "${file}")
-            string(REGEX REPLACE "_test\\.cpp$" "" test "${path}")
-            add_test(NAME "${test}" COMMAND ${program} "--source-file=*/tests/${path}")
-            # A filter that selects nothing, or a file without test cases, is a failure.
-            set_tests_properties("${test}" PROPERTIES LABELS "${labels}"
-                FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
-            if(test MATCHES "^(node/crash|testing/cluster)$")
-                set_tests_properties("${test}" PROPERTIES COST 100)
-            elseif(file IN_LIST long_files)
-                set_tests_properties("${test}" PROPERTIES COST 30)  # CTest starts costly tests first.
+            if(name STREQUAL "exhaustive")
+                raftkit_register_test(${program} "${file}" "" "${labels}")
+                set_tests_properties("${test}" PROPERTIES COST 60)  # CTest starts costly tests first.
+            elseif(file MATCHES "${sampled_tests}")
+                raftkit_register_test(${program} "${file}" /sample "${labels}")
+                set_tests_properties("${test}" PROPERTIES COST 30 ENVIRONMENT "${sample_environment}")
+            elseif(file MATCHES "${tests_of_both_modes}")
+                raftkit_register_test(${program} "${file}" /${name} "${labels}")
+            else()
+                raftkit_register_test(${program} "${file}" "" "${labels}")
             endif()
         endforeach()
     endfunction()
@@ -101,7 +95,7 @@ else()
         set(kept "")
         foreach(file IN LISTS ${files_variable})
             file(STRINGS "${file}" includes_thread REGEX "^#include <thread>")
-            if(includes_thread OR file MATCHES "/tests/(${threaded_tests})_test\\.cpp$")
+            if(includes_thread OR file MATCHES "${threaded_tests}")
                 list(APPEND kept "${file}")
             endif()
         endforeach()
@@ -110,6 +104,12 @@ else()
 
     foreach(layer IN LISTS layers)
         file(GLOB_RECURSE files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${layer}/*_test.cpp")
+        set(samples ${files})
+        list(FILTER samples INCLUDE REGEX "${sampled_tests}")
+        raftkit_move_tests("${optimized_tests}" files exhaustive_files)
+        raftkit_move_tests("${other_exhaustive_tests}" files exhaustive_files)
+        raftkit_move_tests("${tests_of_both_modes}" files files_of_both_modes)
+        list(APPEND files ${samples})
         set(labels ${layer})
         if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread" AND layer IN_LIST threaded_layers)
             raftkit_keep_threaded_tests(files)
@@ -119,16 +119,14 @@ else()
             raftkit_test_program(${layer} "${labels}" ${files})
         endif()
     endforeach()
+    raftkit_test_program(exhaustive "exhaustive;extended" ${exhaustive_files})
 
     # The same node once more, with its machine and its policies behind the tables of the compiled part.
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/compiled/*_test.cpp")
-    raftkit_test_program(compiled "compiled;threads" ${files})
-    target_sources(raftkit_compiled_tests PRIVATE node/open_test.cpp
+    raftkit_test_program(compiled "compiled;threads" ${files} ${files_of_both_modes})
+    target_sources(raftkit_compiled_tests PRIVATE
         compat/headers_of_raftkit_test.cpp compat/headers_of_open_test.cpp)
     target_link_libraries(raftkit_compiled_tests PRIVATE raftkit::compiled)
-    add_test(NAME compiled/open COMMAND raftkit_compiled_tests "--source-file=*/node/open_test.cpp")
-    set_tests_properties(compiled/open PROPERTIES LABELS "compiled;threads"
-        FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
 
     # Hosts with many groups. Only one file uses header-only mode, because that compiles a whole node.
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/groups/*_test.cpp")
@@ -143,11 +141,12 @@ else()
         add_test(NAME groups/exit_in_writer_of_${owner} COMMAND raftkit_exit_in_writer ${owner})
         add_test(NAME groups/exit_in_apply_of_${owner} COMMAND raftkit_exit_in_writer ${owner} apply)
         set_tests_properties(groups/exit_in_writer_of_${owner} groups/exit_in_apply_of_${owner}
-            PROPERTIES LABELS groups)
+            PROPERTIES LABELS "groups;extended")
     endforeach()
-    raftkit_test_program(groups_header_only groups "${header_only}")
+    raftkit_test_program(groups_header_only "groups;extended" "${header_only}")
+    raftkit_test_program(header_only "header_only;threads;extended" ${files_of_both_modes})
 
-    raftkit_test_program(cxx23 cxx23 "${CMAKE_CURRENT_SOURCE_DIR}/cxx23/expected_test.cpp")
+    raftkit_test_program(cxx23 "cxx23;extended" "${CMAKE_CURRENT_SOURCE_DIR}/cxx23/expected_test.cpp")
     target_compile_features(raftkit_cxx23_tests PRIVATE cxx_std_23)
     # libstdc++ hides std::expected from clang before 19, which supports it but reports older concepts.
     if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
@@ -188,18 +187,18 @@ else()
     # a sanitizer would make minutes of them. They find their bugs by exploring, not by crashing.
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/models/*_test.cpp")
     if(files AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
-        raftkit_test_program(models models ${files})
+        raftkit_test_program(models "models;extended" ${files})
         target_compile_options(raftkit_models_tests PRIVATE -O2)
     endif()
 
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/kvd/*_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/serving/*_test.cpp")
-    raftkit_test_program(kvd kvd ${files})
+    raftkit_test_program(kvd "kvd;extended" ${files})
     target_link_libraries(raftkit_kvd_tests PRIVATE raftkit_server_components)
 
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/sqlited/*_test.cpp")
     if(files AND TARGET sqlited_parts)
-        raftkit_test_program(sqlited sqlited ${files})
+        raftkit_test_program(sqlited "sqlited;extended" ${files})
         target_link_libraries(raftkit_sqlited_tests PRIVATE sqlited_parts serving)
     endif()
 
@@ -209,7 +208,7 @@ else()
         if(TARGET backup_keys)
             list(APPEND files "${CMAKE_CURRENT_SOURCE_DIR}/inspect/sealed_test.cpp")
         endif()
-        raftkit_test_program(inspect inspect ${files})
+        raftkit_test_program(inspect "inspect;extended" ${files})
         target_link_libraries(raftkit_inspect_tests PRIVATE $<TARGET_NAME_IF_EXISTS:backup_keys>)
         add_dependencies(raftkit_inspect_tests inspect)
     endif()
@@ -217,7 +216,7 @@ else()
     # What backup does, as its users call it.
     if(TARGET backup)
         file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/backup/*_test.cpp")
-        raftkit_test_program(backup backup ${files})
+        raftkit_test_program(backup "backup;extended" ${files})
         target_include_directories(raftkit_backup_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
         add_dependencies(raftkit_backup_tests backup inspect)
         if(TARGET backup_keys)
@@ -229,16 +228,40 @@ else()
     endif()
 
     # The stored inputs of the fuzz targets, under every compiler and sanitizer.
-    raftkit_test_program(fuzz fuzz "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_test.cpp")
+    raftkit_test_program(fuzz "fuzz;extended" "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_test.cpp")
     target_link_libraries(raftkit_fuzz_tests PRIVATE raftkit_fuzz_targets)
 
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*_test.cpp")
     if(files)
         raftkit_test_program(project project ${files})
     endif()
+
+    if(RAFTKIT_TESTS_SHARE_CODE)
+        add_library(raftkit_shared_node STATIC EXCLUDE_FROM_ALL node/support/shared_node.cpp)
+        target_include_directories(raftkit_shared_node PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+        target_compile_definitions(raftkit_shared_node PUBLIC RAFTKIT_TESTS_SHARE_NODE)
+        target_link_libraries(raftkit_node_tests PRIVATE raftkit_shared_node)
+        target_link_libraries(raftkit_remote_header_only_tests PRIVATE raftkit_shared_node)
+    endif()
 endif()
 
 # Folders with tests of another kind bring their own CMakeLists.txt.
-foreach(folder IN ITEMS bench compat compile_fail docs e2e examples lint mutants node packaging prometheus sim testing)
+foreach(folder IN ITEMS bench compat compile_fail compiled docs e2e examples lint mutants node packaging
+        prometheus sim testing)
     add_subdirectory(${folder})
 endforeach()
+
+set(programs ${layers} adapters backup exhaustive fuzz groups_header_only header_only inspect kvd
+    remote_header_only sqlited)
+list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
+raftkit_share_code(raftkit_shared_code ${programs} raftkit_shared_node raftkit_fuzz_targets
+    raftkit_server_components raftkit_sql_components backup custom_policies inspect_commands kvd
+    locks_simulation raftctl serving sqlited sqlited_parts)
+
+set(programs asio_drive boost_asio_drive compiled groups remote tls_open)
+list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
+raftkit_share_code(raftkit_shared_precompiled_code ${programs} raftkit_exit_in_writer remote_texts
+    shards)
+# These two files check what a single header provides.
+set_source_files_properties(compat/headers_of_raftkit_test.cpp compat/headers_of_open_test.cpp
+    PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

@@ -1,11 +1,11 @@
 # Installs what the steps of tests/run.sh need. tests/run.sh sources this file, after defining
 # `logs`, `not_run` and `say`.
 
-build_packages=(clang-16 lld-16 cmake ninja-build python3 doctest-dev libssl-dev libcurl4-openssl-dev
-                libsqlite3-dev nlohmann-json3-dev libzstd-dev libsodium-dev
+basic_packages=(clang-16 lld-16 cmake ninja-build python3 doctest-dev libssl-dev libzstd-dev)
+build_packages=("${basic_packages[@]}" libcurl4-openssl-dev libsqlite3-dev nlohmann-json3-dev libsodium-dev
                 libasio-dev libboost-dev libprotobuf-dev protobuf-compiler)
-main_packages=("${build_packages[@]}" redis-tools openssl sqlite3 curl)
-extended_packages=("${main_packages[@]}" g++ git pkgconf redis-server python3-redis prometheus
+test_packages=("${build_packages[@]}" redis-tools openssl sqlite3 curl)
+extended_packages=("${test_packages[@]}" g++ git pkgconf redis-server python3-redis prometheus
                    nodejs npm flake8 mypy librocksdb-dev python3-yaml)
 bench_packages=(libbenchmark-dev libraft-dev libuv1-dev golang-go golang-github-hashicorp-raft-dev
                 golang-github-hashicorp-raft-boltdb-dev iproute2)
@@ -13,8 +13,10 @@ bench_packages=(libbenchmark-dev libraft-dev libuv1-dev golang-go golang-github-
 # Prints the Debian packages that one step needs.
 packages_of() { # step
     case $1 in
-        main | layer | portable) say "${main_packages[@]}" ;;
+        main) say "${basic_packages[@]}" redis-tools ;;
+        layer | portable) say "${test_packages[@]}" ;;
         extended) say "${extended_packages[@]}" ;;
+        sources) say "${build_packages[@]}" ;;
         gcc) say "${build_packages[@]}" g++ ;;
         lint) say "${build_packages[@]}" git clang-format-16 clang-tidy-16 flake8 mypy librocksdb-dev ;;
         headers) say clang-16 python3 libssl-dev libcurl4-openssl-dev ;;
@@ -22,8 +24,8 @@ packages_of() { # step
         asan_all) say "${extended_packages[@]}" libclang-rt-16-dev ;;
         release | benches | seeds) say "${extended_packages[@]}" "${bench_packages[@]}" ;;
         platforms) say clang-16 qemu-user ;;
-        browser) say "${main_packages[@]}" chromium chromium-driver ;;
-        mutants) say "${main_packages[@]}" ;;
+        browser) say "${test_packages[@]}" chromium chromium-driver ;;
+        mutants) say "${test_packages[@]}" ;;
     esac
 }
 

@@ -2,10 +2,10 @@
 # Installs what the tests need on Debian 12, then builds and runs them. The steps of each tier are fixed:
 # nothing is skipped or cut off because of elapsed time. tests/README.md describes the steps.
 #
-#   tests/run.sh                  unit tests, the simulator, the main end-to-end scenarios and the stored
-#                                 data of earlier releases
-#   tests/run.sh --ci             also lint, sanitizers, fuzzing, headers, packaging, compile-fail tests
-#                                 and the other end-to-end tests; this is what .ci/run runs
+#   tests/run.sh                  the library's unit tests, and a sample of the simulator, the crash points,
+#                                 the end-to-end tests and the stored data of earlier releases
+#   tests/run.sh --ci             also their exhaustive forms, the tests of the adapters and the examples,
+#                                 lint, sanitizers, fuzzing and packaging; this is what .ci/run runs
 #   tests/run.sh --long           everything
 #   tests/run.sh --layer NAME     rebuild and run the unit tests of one layer, such as core or node
 #   tests/run.sh STEP...          only these steps
@@ -17,10 +17,10 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
 main_steps=(main)
-ci_steps=("${main_steps[@]}" extended gcc portable lint headers fuzz asan tsan)
+ci_steps=("${main_steps[@]}" extended gcc portable headers sources fuzz asan tsan lint)
 long_steps=("${ci_steps[@]}" release platforms seeds benches asan_all browser mutants)
 layers=(base core io port concepts policy storage snapshot transport session node typed testing paper
-        compiled groups remote adapters compat kvd sqlited inspect backup fuzz models project)
+        compiled groups remote adapters compat kvd sqlited inspect backup fuzz models exhaustive header_only project)
 
 passed=0
 failed=0
@@ -34,6 +34,8 @@ export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CMAKE_GENERATOR=Ninja
 export CXX=g++  # The preset `release` names no compiler.
 # If ccache is installed, one cache serves every checkout.
 export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
+# Huge pages save the compilers page faults. run_ctest turns them off, because some tests measure memory.
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 # Every build must simulate the same runs. The first build stores their fingerprints here.
 export RAFTKIT_RUNS=$PWD/build/runs
 # This limit only ends a test that hangs. It is far above the time of any test on a busy machine.
@@ -50,8 +52,6 @@ source tests/install.sh
 declare -A build_seconds
 logged_build() { # command...
     local log=$logs/$step.build.log from=$SECONDS status=0
-    # Huge pages save the compilers page faults. Tests do not get them, because some measure memory.
-    local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     "$@" >>"$log" 2>&1 || status=$?
     build_seconds[$step]=$((${build_seconds[$step]:-0} + SECONDS - from))
     ((status == 0)) && return 0
@@ -80,6 +80,7 @@ failure_lines='\*\*\*(Failed|Timeout|Exception)|: (FATAL )?ERROR: |^SUMMARY: |^f
 run_ctest() { # preset, CTest arguments...
     local directory=build/$1 log=$logs/$step.ctest.log status=0 counts line ran failures
     shift
+    local -x GLIBC_TUNABLES=
     local -x ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1
     local -x UBSAN_OPTIONS=print_stacktrace=1
     local -x TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
@@ -121,10 +122,8 @@ step_main() {
 
 step_extended() { build tests && run_ctest tests -L "^($extended_labels)\$"; }
 
-# For a quick answer, the tests of the node try only a sample of their crash points.
 step_layer() {
-    local -x RAFTKIT_CRASH_CALLS=${RAFTKIT_CRASH_CALLS:-16} RAFTKIT_DURABLE_SEEDS=${RAFTKIT_DURABLE_SEEDS:-6}
-    build tests "raftkit_layer_$layer" && run_ctest tests -L "^$layer\$" -LE "^($extended_labels)\$"
+    build tests "raftkit_layer_$layer" && run_ctest tests -L "^$layer\$" -L '^unit$'
 }
 
 # The other steps use clang, but users build the example servers with g++.
@@ -132,8 +131,9 @@ step_gcc() { build gcc kvd kvload sqlited inspect raftctl && ((passed += 1)); }
 
 # Runs the code that macOS and FreeBSD use instead of epoll, eventfd and timerfd.
 step_portable() {
+    local more=(raftkit_layer_{storage,node,compiled,header_only,exhaustive})
     build portable raftkit_layer_io raftkit_layer_transport \
-        ${long:+raftkit_layer_storage raftkit_layer_node kvd kvload inspect kvd_faults} &&
+        ${long:+"${more[@]}" kvd kvload inspect kvd_faults} &&
         run_ctest portable -R "^(io/|transport/${long:+|storage/|node/(drive/|open)|e2e/failover\$})"
 }
 
@@ -145,9 +145,22 @@ step_platforms() {
     fi
 }
 
-step_lint() { run_counted tests/lint/run.py ${long:+--thorough}; }
+# The lint starts before the first step, and uses the CPU time that waiting tests and serial builds leave.
+start_lint() {
+    env --default-signal=INT nice -n 19 tests/lint/run.py ${long:+--thorough} >"$logs/lint.output" 2>&1 &
+    lint_process=$!
+}
+wait_for_lint() {
+    local status=0
+    wait "$lint_process" || status=$?
+    cat "$logs/lint.output"
+    return "$status"
+}
+step_lint() { run_counted wait_for_lint; }
 
 step_headers() { run_counted tests/headers/run.py; }
+
+step_sources() { logged_build cmake --preset tests && run_counted tests/headers/sources.py build/tests; }
 
 step_fuzz() {
     local status=0
@@ -156,13 +169,12 @@ step_fuzz() {
     return "$status"
 }
 
-# AddressSanitizer and UndefinedBehaviorSanitizer check the components in `asan`. The step `asan_all` adds
-# whole nodes and the exhaustive tests, which take five times as long under sanitizers.
+# AddressSanitizer and UndefinedBehaviorSanitizer check the components and remote/ in `asan`. The step
+# `asan_all` adds whole nodes and the exhaustive tests, which take five times as long under sanitizers.
 step_asan() {
-    local components=(base core io policy storage snapshot transport session paper kvd)
+    local components=(base core io policy storage snapshot transport session paper kvd remote)
     build asan-ubsan "${components[@]/#/raftkit_layer_}" &&
-        run_ctest asan-ubsan -L "^($(IFS='|' && say "${components[*]}"))\$" -LE '^extended$' \
-            -E '^(core/sim.*|.*crash|storage/wal/(space|fault)|snapshot/archive_merge)$'
+        run_ctest asan-ubsan -L "^($(IFS='|' && say "${components[*]}"))\$" -L '^unit$'
 }
 
 # The simulations are optimized here, because they run for much longer than they compile.
@@ -183,9 +195,9 @@ step_release() {
 
 step_seeds() {
     rm -rf build/sim-long
-    build release raftkit_testing_tests &&
+    build release raftkit_exhaustive_tests &&
         run_counted tests/sim/run.sh --first 10000001 --seeds 2000 --state build/sim-long \
-            build/release/bin/raftkit_testing_tests &&
+            build/release/bin/raftkit_exhaustive_tests &&
         RAFTKIT_FULL_SCALE=1 run_ctest release -R '^testing/host_scenarios$'
 }
 
@@ -289,6 +301,7 @@ run_step install install_for "${steps[@]}"
 if ((${#failed_steps[@]})); then
     failed=1
 else
+    [[ " ${steps[*]} " == *" lint "* ]] && start_lint
     for each in "${steps[@]}"; do run_step "$each" "step_$each"; done
 fi
 print_summary

@@ -62,6 +62,9 @@ function(raftkit_together result name) # test files...
         raftkit_stands_alone(reasons "${file}")
         if(reasons)
             list(APPEND sources "${file}")
+            if(reasons MATCHES "#define")  # The macro may configure a header.
+                set_source_files_properties("${file}" PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+            endif()
         else()
             list(APPEND files "${file}")
         endif()

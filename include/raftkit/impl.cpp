@@ -14,15 +14,12 @@
 #include <raftkit/policy/impl/execute.hpp>
 #include <raftkit/policy/impl/thread_executor.hpp>
 
-RAFTKIT_NAMESPACE_BEGIN
-namespace detail {
-
-template class basic_erased_node<wal, tcp_proxy>;
-template tcp_proxy::tcp_proxy(tcp_transport);
-template erased_store erase_store(file_snapshots);
-template erased_open_store erase_open_store(file_snapshots);
-template erased_policies erase_policies(logged_policies&);
-template tcp_options derive_tcp_options(const open_options&, buffer_demand);
-
-}  // namespace detail
-RAFTKIT_NAMESPACE_END
+template class raftkit::detail::basic_erased_node<raftkit::wal, raftkit::detail::tcp_proxy>;
+template raftkit::detail::tcp_proxy::tcp_proxy(raftkit::tcp_transport);
+template raftkit::detail::erased_store raftkit::detail::erase_store(raftkit::file_snapshots);
+template raftkit::detail::erased_open_store raftkit::detail::erase_open_store(
+    raftkit::file_snapshots);
+template raftkit::detail::erased_policies raftkit::detail::erase_policies(
+    raftkit::detail::logged_policies&);
+template raftkit::tcp_options raftkit::detail::derive_tcp_options(const raftkit::open_options&,
+                                                                  raftkit::detail::buffer_demand);

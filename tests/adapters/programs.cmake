@@ -12,7 +12,7 @@ mark_as_advanced(RAFTKIT_ZSTD RAFTKIT_SODIUM RAFTKIT_ASIO_INCLUDE RAFTKIT_BOOST_
 function(raftkit_adapter_not_tested test package)
     add_test(NAME adapters/${test} COMMAND "${CMAKE_COMMAND}" -E echo
         "raftkit: not run: a library was not found (apt install ${package})")
-    set_tests_properties(adapters/${test} PROPERTIES LABELS adapters)
+    set_tests_properties(adapters/${test} PROPERTIES LABELS "adapters;extended")
 endfunction()
 
 set(adapter_files "")
@@ -33,11 +33,8 @@ raftkit_adapter_tests(OPENSSL_FOUND OpenSSL::SSL libssl-dev tls_context tls_sess
     combinations)
 raftkit_adapter_tests(RAFTKIT_ZSTD "${RAFTKIT_ZSTD}" libzstd-dev zstd_codec)
 raftkit_adapter_tests(RAFTKIT_SODIUM "${RAFTKIT_SODIUM}" libsodium-dev sodium_cipher)
-raftkit_test_program(adapters adapters ${adapter_files})
+raftkit_test_program(adapters "adapters;extended" ${adapter_files})
 target_link_libraries(raftkit_adapters_tests PRIVATE ${adapter_libraries})
-if(CURL_FOUND)
-    set_property(TEST adapters/s3_client APPEND PROPERTY LABELS extended)  # It needs Node.js.
-endif()
 
 find_package(Protobuf QUIET)
 if(Protobuf_FOUND AND Protobuf_PROTOC_EXECUTABLE)
@@ -48,7 +45,7 @@ if(Protobuf_FOUND AND Protobuf_PROTOC_EXECUTABLE)
         WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}"
         DEPENDS "${CMAKE_CURRENT_LIST_DIR}/protobuf_test.proto")
     set_source_files_properties("${generated}/protobuf_test.pb.cc" PROPERTIES COMPILE_OPTIONS -w)
-    raftkit_test_program(protobuf adapters "${CMAKE_CURRENT_LIST_DIR}/protobuf_test.cpp")
+    raftkit_test_program(protobuf "adapters;extended" "${CMAKE_CURRENT_LIST_DIR}/protobuf_test.cpp")
     target_sources(raftkit_protobuf_tests PRIVATE "${generated}/protobuf_test.pb.cc")
     target_include_directories(raftkit_protobuf_tests SYSTEM PRIVATE "${generated}")
     target_link_libraries(raftkit_protobuf_tests PRIVATE protobuf::libprotobuf)
@@ -58,7 +55,7 @@ endif()
 
 # The remaining tests run whole nodes, in precompiled mode.
 if(OPENSSL_FOUND)
-    raftkit_test_program(tls_open "adapters;threads" "${CMAKE_CURRENT_LIST_DIR}/tls_open_test.cpp"
+    raftkit_test_program(tls_open "adapters;threads;extended" "${CMAKE_CURRENT_LIST_DIR}/tls_open_test.cpp"
         "${CMAKE_CURRENT_LIST_DIR}/tls_host_test.cpp"
         "${CMAKE_CURRENT_LIST_DIR}/combinations_precompiled_test.cpp")
     target_link_libraries(raftkit_tls_open_tests PRIVATE OpenSSL::SSL raftkit::compiled_groups)
@@ -81,7 +78,7 @@ function(raftkit_asio_test test include_directory package labels) # definitions.
     target_include_directories(${program} SYSTEM PRIVATE "${include_directory}")
     target_link_libraries(${program} PRIVATE raftkit::compiled raftkit_tests_main)
     add_test(NAME adapters/${test} COMMAND ${program})
-    set_tests_properties(adapters/${test} PROPERTIES LABELS "${labels}")
+    set_tests_properties(adapters/${test} PROPERTIES LABELS "${labels};extended;unit")
     add_dependencies(raftkit_layer_adapters ${program})
     if("threads" IN_LIST labels)
         add_dependencies(raftkit_threaded_tests ${program})
@@ -96,7 +93,6 @@ if(TARGET asio_tickets)
     set_tests_properties(example_asio PROPERTIES LABELS examples)
 endif()
 
-# Only CI installs RocksDB, so raftkit_main_tests does not build these programs.
 include("${PROJECT_SOURCE_DIR}/examples/queue/rocksdb.cmake")
 if(TARGET raftkit_rocksdb)
     add_executable(raftkit_rocksdb_tests "${CMAKE_CURRENT_LIST_DIR}/rocksdb_test.cpp")

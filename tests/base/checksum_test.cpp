@@ -108,7 +108,7 @@ TEST_CASE("masking is undone by unmasking and never leaves a checksum as it is")
 }
 
 TEST_CASE("the digest gives the published vectors of MurmurHash3_x64_128") {
-    CHECK(digest_of({}) == digest128{0, 0});
+    CHECK(digest_of(byte_span{}) == digest128{0, 0});
     CHECK(digest_of(as_bytes("hello")) == digest128{0xcbd8a7b341bd9b02ULL, 0x5b1e906a48ae1d19ULL});
     CHECK(digest_of(as_bytes("The quick brown fox jumps over the lazy dog")) ==
           digest128{0xe34bbc7bbc071b6cULL, 0x7a433ca9c49a9347ULL});

@@ -9,6 +9,6 @@ foreach(test IN ITEMS page regression run)
         add_test(NAME bench/${test} COMMAND "${CMAKE_COMMAND}" -E echo
             "raftkit: not run: python3 was not found (apt install python3)")
     endif()
-    set_tests_properties(bench/${test} PROPERTIES LABELS project
+    set_tests_properties(bench/${test} PROPERTIES LABELS "project;extended"
         SKIP_REGULAR_EXPRESSION "raftkit: not run: ")
 endforeach()

@@ -11,6 +11,9 @@ set(compile "${COMPILER}" -std=c++20 -Wall -Wextra "-I${INCLUDE}")
 if(NOT SOURCE)  # gcc looks for FILE.gch beside FILE, clang does so too for -include FILE.pch
     get_filename_component(directory "${HEADERS}" DIRECTORY)
     file(COPY "${CMAKE_CURRENT_LIST_DIR}/common.hpp" DESTINATION "${directory}")
+    if(COMPILER MATCHES "clang")
+        list(APPEND compile -fpch-instantiate-templates)
+    endif()
     execute_process(COMMAND ${compile} -x c++-header "${HEADERS}" -o "${HEADERS}.gch"
         COMMAND_ERROR_IS_FATAL ANY)
     return()

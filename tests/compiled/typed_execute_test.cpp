@@ -26,7 +26,7 @@ struct rename_to {
 };
 struct clear {};
 
-struct tally {
+struct running_sum {
     struct state {
         std::array<u64, 12> sums{};
         std::string name;
@@ -62,7 +62,7 @@ using sums = std::array<u64, 12>;
 
 TEST_CASE("a fixed-size command allocates nothing, except one operation for a callback") {
     const group one(1);
-    auto node = open<tally>(one.options(1)).value();
+    auto node = open<running_sum>(one.options(1)).value();
     std::promise<u64> third;
     const long before = allocations;
     const result<sums> first = node.execute(add{{1}}, 20s);
@@ -80,7 +80,7 @@ TEST_CASE("a fixed-size command allocates nothing, except one operation for a ca
 
 TEST_CASE("each typed command returns the reply of its own apply, in all three forms") {
     const group one(1);
-    auto node = open<tally>(one.options(1)).value();
+    auto node = open<running_sum>(one.options(1)).value();
     const std::string long_name(300, 'a');
     rename_to command{long_name};
     auto awaitable = node.async_execute(command, 20s);
@@ -88,7 +88,7 @@ TEST_CASE("each typed command returns the reply of its own apply, in all three f
     CHECK(by_coroutine(std::move(awaitable)).value().empty());
     const auto rename = [&](auto done) { node.execute(command, 20s, done); };
     CHECK(by_callback<std::string>(rename).value() == long_name);
-    CHECK(node.read([](const tally& state) { return state.now.name; }, 20s).value() == "b");
+    CHECK(node.read([](const running_sum& state) { return state.now.name; }, 20s).value() == "b");
     const result<void> cleared = node.execute(clear{}, 20s);
     CHECK(cleared);
     CHECK(node.execute(command, 20s).value().empty());
@@ -97,8 +97,8 @@ TEST_CASE("each typed command returns the reply of its own apply, in all three f
 
 TEST_CASE("a typed command is executed once, in all three forms and at any member") {
     const group two(2);
-    auto leader = open<exactly_once<tally>>(two.options(1)).value();
-    auto node = open<exactly_once<tally>>(two.options(2)).value();
+    auto leader = open<exactly_once<running_sum>>(two.options(1)).value();
+    auto node = open<exactly_once<running_sum>>(two.options(2)).value();
     const add five{{5}};
     CHECK(node.execute(five, 20s).value()[0] == 5);
     const once::request_key key{"client", 1, 1, node.latest_until()};
@@ -106,5 +106,5 @@ TEST_CASE("a typed command is executed once, in all three forms and at any membe
     const auto repeat = [&](auto done) { leader.execute_once(key, five, 20s, done); };
     CHECK(by_callback<sums>(repeat).value()[0] == 10);
     CHECK(by_coroutine(node.async_execute_once(key, five, 20s)).value()[0] == 10);
-    CHECK(node.read([](const tally& state) { return state.now.sums[0]; }, 20s).value() == 10);
+    CHECK(node.read([](const running_sum& state) { return state.now.sums[0]; }, 20s).value() == 10);
 }

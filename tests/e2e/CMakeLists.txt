@@ -24,15 +24,14 @@ else()
     target_link_libraries(kvd_judge PRIVATE raftkit::raftkit)
 endif()
 
-foreach(program IN ITEMS kvd kvload inspect sqlited kvd_faults kvd_proxy kvd_judge)
+foreach(program IN ITEMS kvd kvload inspect kvd_faults)
     if(TARGET ${program})
         add_dependencies(raftkit_main_tests ${program})
     endif()
 endforeach()
 
 # The main scenarios run in tests/run.sh. The other suites get the label `extended` and run in CI.
-set(main_scenarios resp command_line failover snapshots once reads identity readiness advice disk_advice
-    nemesis tls sqlited expiry)
+set(main_scenarios resp failover snapshots)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
 list(APPEND names service tls users readiness advice disk_advice identity histories sharding raftctl manifest group_recovery)
 if(TARGET kvd_judge)

@@ -60,15 +60,17 @@ GROUPS = [
     Group("examples and benchmarks", r"examples/|bench/", PRECOMPILED),
     Group("tests in precompiled mode",
           r"tests/(compiled/|examples/|groups/|packaging/|node/compiled_parts/"
-          r"|e2e/(remote|rocksdb)|adapters/(tls_open|tls_host|asio|.*precompiled))",
+          r"|node/(first_start|fixed_state_machine)|remote/(?!simulated|http|support/simulated)"
+          r"|compile_fail/open_(immovable|typed)|e2e/(remote|rocksdb)"
+          r"|adapters/(tls_open|tls_host|asio|rocksdb_nodes|.*precompiled))",
           PRECOMPILED),
-    Group("tests of the node", r"tests/node/"),
+    Group("tests of the node", r"tests/(node|remote)/", ("-DRAFTKIT_TESTS_SHARE_NODE",)),
     Group("tests of the examples", r"tests/(backup|fuzz|inspect|kvd|serving|sqlited)/"),
     Group("other tests", r"tests/"),
 ]
 
 # Source files with these constructs cannot be put into a namespace, or would affect the files after them.
-NEEDS_OWN_UNIT = re.compile(r"operator new|RTLD_NEXT|^#define (?!RAFTKIT_IMPL|RAFTKIT_COMPILED)"
+NEEDS_OWN_UNIT = re.compile(r"operator new|RTLD_NEXT|^#define (?!RAFTKIT_(IMPL|COMPILED|INLINE))"
                             r"|^RAFTKIT_NAMESPACE_BEGIN|^namespace (raftkit|std|doctest)\b", re.M)
 INCLUDE = re.compile(r"#\s*include\b")
 CONDITIONAL = re.compile(r"#\s*(if|ifdef|ifndef|elif|else|endif)\b")
@@ -121,7 +123,10 @@ def read_lines(path: str) -> list[Line]:
 
 def needs_namespace(path: str) -> bool:
     """Returns true for tests and main programs, whose global names would clash with each other."""
-    return path.startswith("tests/") or "\nint main(" in Path(path).read_text()
+    text = Path(path).read_text()
+    if "\ntemplate class raftkit::" in text:  # An explicit instantiation must be in the global namespace.
+        return False
+    return path.startswith("tests/") or "\nint main(" in text
 
 
 def generate(unit: Unit) -> list[Line]:

@@ -1,7 +1,7 @@
 # Tests of the mutant runner and of its list. The mutants themselves run in `tests/run.sh --long`.
 
 add_test(NAME mutants/watch COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/watch_test.py")
-set_tests_properties(mutants/watch PROPERTIES LABELS project)
+set_tests_properties(mutants/watch PROPERTIES LABELS "project;extended")
 
 add_test(NAME mutants/places COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" --moved)
 set_tests_properties(mutants/places PROPERTIES LABELS "project;extended")

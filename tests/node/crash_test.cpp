@@ -85,7 +85,8 @@ TEST_CASE("when power fails everywhere at once, whatever was told is there again
     sim_disk healthy(1);
     (void)work(healthy);
     u64 cuts = 0, most = 0;
-    for (u64 call = 1; call <= healthy.calls(); call += 3) {
+    const u64 stride = std::max<u64>(3, healthy.calls() / crash_calls(2000));
+    for (u64 call = 1; call <= healthy.calls(); call += stride) {
         CAPTURE(call);
         sim_disk disk(call);
         other_disks disks{sim_disk(call + 1000), sim_disk(call + 2000)};
@@ -107,7 +108,7 @@ TEST_CASE("when power fails everywhere at once, whatever was told is there again
         ++cuts;
         most = std::max<u64>(most, now.told.size());
     }
-    CHECK(cuts > 80);
+    CHECK(cuts > 240 / stride);
     CHECK(most > 40);
 }
 

@@ -7,7 +7,7 @@
 
 namespace {
 
-using namespace node_tests;
+using namespace crash_tests;
 using tables = testing_support::table_files<testing::sim_files>;
 
 struct directory_host {

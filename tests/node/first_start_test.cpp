@@ -4,6 +4,8 @@
 
 #include <sstream>
 
+#include <sstream>
+
 #include <raftkit/open.hpp>
 
 #include <node/support/loop_cluster.hpp>
@@ -135,7 +137,9 @@ TEST_CASE(
     const error why = first->call("word", expiring_timeout).why();
     CHECK(why.code == errc::not_leader);
     CHECK(to_string(why).find(wrong + ": keep its data") != std::string::npos);
-    const std::string join = "0x" + raftkit::detail::cluster_id_in_hex(other->status().cluster);
+    std::ostringstream hex;
+    hex << std::hex << other->status().cluster;
+    const std::string join = "0x" + hex.str();
     CHECK(to_string(why).find("who.cluster = " + join) != std::string::npos);
     std::string log;
     CHECK(loop_cluster::eventually([&] {

@@ -8,8 +8,8 @@
 # --hosts runs only the simulation of hosts with many groups, and --nodes only the main case of
 # single clusters, which generates every feature and fault.
 # --cores runs the simulation of bare consensus cores instead.
-# Without PROGRAM, the script first builds only the simulators that it needs, with the preset `release`.
-# PROGRAM is an existing build of raftkit_testing_tests or, with --cores, of raftkit_core_tests.
+# Without PROGRAM, the script first builds only the simulators that it needs, with the preset `sweep`.
+# PROGRAM is an existing build of raftkit_exhaustive_tests.
 # Seeds are run in blocks; the blocks that are done are remembered in
 # DIR (default: build/sim), so that a run that was stopped goes on where it was: give it the same
 # numbers again. Failing seeds are listed in DIR/failures with what they violated; the run goes on.
@@ -46,11 +46,11 @@ for case in "${!cases[@]}"; do
     target=raftkit_sweep_nodes
     [[ $case == hosts || $case == cores ]] && target=raftkit_sweep_$case
     targets[$target]=yes
-    programs[$case]=${program:-build/release/bin/$target}
+    programs[$case]=${program:-build/sweep/bin/$target}
 done
 if [[ -z $program ]]; then
     echo "Building ${!targets[*]}. The first build takes a few minutes."
-    cmake --preset release && cmake --build build/release --parallel "$jobs" --target "${!targets[@]}" || exit 2
+    cmake --preset sweep && cmake --build build/sweep --parallel "$jobs" --target "${!targets[@]}" || exit 2
 elif [[ ! -x $program ]]; then
     echo "$program is not an executable file. Omit it to build the simulators."
     exit 2

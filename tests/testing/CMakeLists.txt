@@ -1,5 +1,5 @@
 # The runs that this build makes of some seeds, and those of another compiler without optimisation.
-if(NOT TARGET raftkit_testing_tests OR CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+if(NOT TARGET raftkit_exhaustive_tests OR CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     return()
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -11,7 +11,7 @@ else()
 endif()
 add_test(NAME testing/same_runs_elsewhere
     COMMAND "${CMAKE_COMMAND}" "-DOTHER=${other}" "-DLAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}"
-        "-DPROGRAM=$<TARGET_FILE:raftkit_testing_tests>" "-DSOURCE=${PROJECT_SOURCE_DIR}"
+        "-DPROGRAM=$<TARGET_FILE:raftkit_exhaustive_tests>" "-DSOURCE=${PROJECT_SOURCE_DIR}"
         "-DWORK=${CMAKE_CURRENT_BINARY_DIR}/same_runs"
         "-DDOCTEST=$<TARGET_PROPERTY:doctest::doctest,INTERFACE_INCLUDE_DIRECTORIES>"
         -P "${CMAKE_CURRENT_SOURCE_DIR}/same_runs.cmake")

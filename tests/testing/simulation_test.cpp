@@ -125,8 +125,7 @@ struct sleepless_trigger {
     trigger_verdict due(const growth&, instant) noexcept { return {}; }
     instant wake_at(const growth&) const noexcept { return restless ? instant{} : never; }
 };
-static_assert(
-    hears<testing::simulated::recording_observer<presets::log_lines>, core::member_cared>);
+static_assert(hears<testing::simulated::recording_observer<null_observer>, core::member_cared>);
 
 struct counting_observer {
     u64* published = nullptr;

@@ -5,8 +5,8 @@
 // basic_cluster<Host> takes the components from `Host`, which holds the state that survives a
 // restart of the node and has four functions that are called at every start: make_log(now),
 // make_machine(), make_store() and make_policies(). To replace a component, derive from memory_host
-// and hide its function. Prefer `cluster` with run-time settings (`prepare`, the fields of
-// `simulated_node`), because each new combination of component types compiles the whole node again.
+// and hide its function. Keep the log and the transport if you can, because each other pair of them
+// compiles the whole node again (see shared_node.hpp).
 
 #include <doctest/doctest.h>
 
@@ -21,6 +21,7 @@
 
 #include <node/support/components.hpp>
 #include <node/support/plain_storage.hpp>
+#include <node/support/shared_node.hpp>
 
 namespace node_tests {
 

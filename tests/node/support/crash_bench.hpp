@@ -15,11 +15,11 @@
 
 #include <node/support/cluster.hpp>
 
+namespace crash_tests {
+
 using namespace node_tests;
 using testing::sim_disk;
 using testing::sim_files;
-
-namespace crash_tests {
 
 // Commits where it is flushed, in virtual time.
 struct virtual_clock {

@@ -10,6 +10,10 @@
 
 namespace durable_tests {
 
+using namespace node_tests;
+using testing::sim_disk;
+using testing::sim_files;
+
 struct compacting_policies : test_policies {
     trigger::entries trigger{.count = 4};
     compaction::trailing compaction{.entries = 2};

@@ -37,7 +37,7 @@ TEST_CASE("a frame header comes back as it was written") {
     CHECK(found->bytes == 1234);
     CHECK(found->chain == 77);
     CHECK(found->records == 9);
-    CHECK(found->kind == frame_kind::data);
+    CHECK(found->kind == wal_disk::frame_kind::data);
     CHECK(found->durable_before() == 37);
     CHECK(found->term == term_t{6});
     CHECK(found->voted_for == node_id{2});

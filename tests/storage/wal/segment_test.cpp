@@ -62,7 +62,7 @@ TEST_CASE("a segment of its own has room for its frame, its mark and its seal") 
     for (const u64 frame : {u64{64}, u64{11'264}, u64{11'265}, u64{100'000}, u64{67'108'960}}) {
         const u64 bytes = oversize_bytes(frame);
         CHECK(bytes % page_bytes == 0);
-        CHECK(frame_room(bytes) + frame_header_bytes >= frame);
+        CHECK(frame_room(bytes) + wal_disk::frame_header_bytes >= frame);
     }
     CHECK(frame_room(16384) == 11200);
 }
