@@ -5,7 +5,7 @@
 #
 #   examples/demo.sh
 #
-# It writes to build/release and to a temporary directory that it removes, uses only 127.0.0.1, and
+# It writes to build/demo and to a temporary directory that it removes, uses only 127.0.0.1, and
 # ends only processes that it began.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
@@ -63,16 +63,36 @@ install() {
     return 1
 }
 
+# Reads the output of Ninja or Make. Prints each step, and reports the elapsed time while a step runs.
+show_build_progress() {
+    local from=$SECONDS line='' part status
+    while true; do
+        IFS= read -r -t 15 part
+        status=$? line+=$part
+        if ((status > 128)); then
+            printf '%4d s  still compiling\n' $((SECONDS - from))
+            continue
+        fi
+        ((status == 0)) || return 0
+        if [[ $line =~ ^(\[[0-9/%\ ]+\])\ (Building|Linking).*(CMakeFiles|bin)/([a-z_]+) ]]; then
+            printf '%4d s  %s %s %s\n' $((SECONDS - from)) "${BASH_REMATCH[@]:1:2}" "${BASH_REMATCH[4]}"
+        fi
+        line=''
+    done
+}
+
 build() {
-    local directory=build/release
+    local directory=build/demo
     # A source tree that can't be written to is built elsewhere.
     if ! mkdir -p "$directory" 2>/dev/null || [[ ! -w $directory ]]; then
-        directory=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/release
+        directory=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/demo
     fi
+    local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1  # Huge pages save the compiler page faults.
     command -v ninja >/dev/null && export CMAKE_GENERATOR=Ninja
-    say "building kvd and kvload in $directory (the first build takes several minutes)"
-    if ! { cmake --preset release -B "$directory" &&
-        cmake --build "$directory" --parallel "$(nproc)" --target kvd kvload; } >"$work/build.log" 2>&1; then
+    say "building kvd and kvload in $directory (the first build takes about two minutes on two cores)"
+    if ! { cmake --preset demo -B "$directory" &&
+        cmake --build "$directory" --parallel "$(nproc)" --target kvd kvload; } 2>&1 |
+        tee "$work/build.log" | show_build_progress; then
         tail -n 40 "$work/build.log"
         return 1
     fi
