@@ -175,8 +175,9 @@ inline bool detail::head_checksum_matches(const frame_head& head, const std::byt
     return head.head_crc == mask_crc(crc32c({at + 4, head.head_bytes() - 4}));
 }
 
-inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 offset,
-                                       node_id peer, u64 incarnation) noexcept {
+#if RAFTKIT_BODIES
+RAFTKIT_INLINE result<wire_frame> decode_frame(const frame_head& head, block& from, u32 offset,
+                                               node_id peer, u64 incarnation) noexcept {
     const std::byte* at = from.bytes() + offset;
     if (!detail::head_checksum_matches(head, at))
         return detail::bad_frame(detail::transport_errors.head_checksum);
@@ -196,5 +197,6 @@ inline result<wire_frame> decode_frame(const frame_head& head, block& from, u32 
         return detail::bad_frame(detail::transport_errors.bad_kind);
     return detail::decode_body<refusal, refusal>(head, at, from);
 }
+#endif
 
 RAFTKIT_NAMESPACE_END

@@ -106,21 +106,23 @@ result<void> encode_body(const Body& body, encoded_frame& into) noexcept {
 
 }  // namespace detail
 
-inline result<void> encode(const envelope& mail, encoded_frame& into) noexcept {
+#if RAFTKIT_BODIES
+RAFTKIT_INLINE result<void> encode(const envelope& mail, encoded_frame& into) noexcept {
     return detail::dispatch(mail.body, [&](const auto& m) { return detail::encode_body(m, into); });
 }
 
-inline result<void> encode(const bulk_envelope& mail, encoded_frame& into) noexcept {
+RAFTKIT_INLINE result<void> encode(const bulk_envelope& mail, encoded_frame& into) noexcept {
     return detail::dispatch(mail.body, [&](const auto& m) { return detail::encode_body(m, into); });
 }
 
-inline void encode(const hello& greeting, encoded_frame& into) noexcept {
+RAFTKIT_INLINE void encode(const hello& greeting, encoded_frame& into) noexcept {
     // Encoding can fail only for a message with two byte strings, which a hello does not have.
     (void)detail::encode_body(greeting, into);
 }
 
-inline void encode(const refusal& last, encoded_frame& into) noexcept {
+RAFTKIT_INLINE void encode(const refusal& last, encoded_frame& into) noexcept {
     (void)detail::encode_body(last, into);
 }
+#endif
 
 RAFTKIT_NAMESPACE_END
