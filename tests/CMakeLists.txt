@@ -141,7 +141,7 @@ else()
         add_test(NAME groups/exit_in_writer_of_${owner} COMMAND raftkit_exit_in_writer ${owner})
         add_test(NAME groups/exit_in_apply_of_${owner} COMMAND raftkit_exit_in_writer ${owner} apply)
         set_tests_properties(groups/exit_in_writer_of_${owner} groups/exit_in_apply_of_${owner}
-            PROPERTIES LABELS "groups;extended")
+            PROPERTIES LABELS "groups;extended;unit")
     endforeach()
     raftkit_test_program(groups_header_only "groups;extended" "${header_only}")
     raftkit_test_program(header_only "header_only;threads;extended" ${files_of_both_modes})

@@ -5,7 +5,7 @@
 //   auto second = open_host(options.with(my_storage()));
 //   auto group = host->open<word_set>(group_options(17).with(incremental_snapshots{}));
 //
-// In precompiled mode, none of these calls compiles a node.
+// In precompiled mode, only a group with no_snapshots compiles its whole node.
 
 #include <memory>
 #include <type_traits>

@@ -16,6 +16,7 @@ endfunction()
 
 if(TARGET kvd)
     raftkit_stored_data_test(servers_sample compat 10)
+    set_property(TEST compat/servers_sample APPEND PROPERTY LABELS unit)  # --layer compat runs it.
     if(TARGET raftkit_layer_compat)
         add_dependencies(raftkit_layer_compat kvd kvload inspect)
     endif()

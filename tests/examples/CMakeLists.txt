@@ -5,4 +5,4 @@ add_test(NAME examples/compile COMMAND python3 "${CMAKE_CURRENT_SOURCE_DIR}/chec
 set_tests_properties(examples/compile PROPERTIES LABELS "project;extended" COST 100)
 
 add_test(NAME examples/unique_names COMMAND python3 "${CMAKE_CURRENT_SOURCE_DIR}/unique_names_test.py")
-set_tests_properties(examples/unique_names PROPERTIES LABELS project)
+set_tests_properties(examples/unique_names PROPERTIES LABELS "project;unit")

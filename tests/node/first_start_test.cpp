@@ -4,8 +4,6 @@
 
 #include <sstream>
 
-#include <sstream>
-
 #include <raftkit/open.hpp>
 
 #include <node/support/loop_cluster.hpp>

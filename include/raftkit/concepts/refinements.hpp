@@ -266,6 +266,10 @@ struct store_capabilities {
     bool exposes_files;        ///< A reader can provide the path of an immutable file.
 };
 template <class Store>
+concept writer_shares_files = shares_files<typename Store::writer>;
+template <class Store>
+concept reader_shares_files = shares_files<typename Store::reader>;
+template <class Store>
 inline constexpr store_capabilities declared_store_capabilities{
     .keeps_metadata_only = metadata_store<Store>,
     .keeps_deltas = chaining_store<Store>,
@@ -274,11 +278,8 @@ inline constexpr store_capabilities declared_store_capabilities{
     .forgets_staged = forgetting_store<Store>,
     .reuses_chunks = reusing_store<Store>,
     .reuses_leftovers = need::leftover_store<Store>,
-    .links_files = requires {requires shares_files<typename Store::writer>;
-}  // namespace detail
-, .exposes_files = requires { requires shares_files<typename Store::reader>; }
-}
-;
+    .links_files = writer_shares_files<Store>,
+    .exposes_files = reader_shares_files<Store>};
 /// Returns the capabilities of `store`, which never change. Thread-safe.
 template <class Store>
 constexpr const store_capabilities& store_capabilities_of(const Store& store) noexcept {

@@ -105,10 +105,10 @@ template <class Machine, class Policies, class Components>
 result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
                                     Components& components) {
     using network = decltype(Components::network);
-    if constexpr (std::is_same_v<decltype(Components::storage), default_component> &&
-                  (std::is_same_v<network, default_component> ||
-                   stream_setup<network>)&&are_precompiled<wal, tcp_transport,
-                                                           decltype(Components::store)>) {
+    constexpr bool uses_wal = std::is_same_v<decltype(Components::storage), default_component>;
+    constexpr bool uses_tcp = std::is_same_v<network, default_component> || stream_setup<network>;
+    if constexpr (uses_wal && uses_tcp &&
+                  are_precompiled<wal, tcp_transport, decltype(Components::store)>) {
         return detail::open_precompiled(options, machine, policies, components.store,
                                         components.network);
     } else if constexpr (requires { sizeof(typed_host<Machine>); }) {

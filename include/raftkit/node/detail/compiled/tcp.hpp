@@ -22,6 +22,14 @@ inline constexpr bool is_tcp_transport = std::is_same_v<Transport, tcp_transport
 template <class Stream, class Setup>
 inline constexpr bool is_tcp_transport<tcp_streams::basic_tcp_transport<Stream, Setup>> = true;
 
+template <class Stream, class Setup>
+void diagnose_stream(const tcp_streams::basic_tcp_transport<Stream, Setup>&) noexcept {
+    constexpr bool is_defined = requires { sizeof(tcp_state<Stream>); };
+    static_assert(is_defined,
+                  "raftkit: in precompiled mode (RAFTKIT_COMPILED), a custom stream needs "
+                  "#include <raftkit/open_custom.hpp>");
+}
+
 // Borrows the sink that the node passes to drain().
 class sink_proxy {
 public:
@@ -162,7 +170,9 @@ private:
 
 template <class Transport>
 tcp_proxy::tcp_proxy(Transport transport)
-    : transport_(new Transport(std::move(transport))), calls_(&table_of<Transport>::value) {}
+    : transport_(new Transport(std::move(transport))), calls_(&table_of<Transport>::value) {
+    detail::diagnose_stream(table_of<Transport>::of(object()));
+}
 #if defined(RAFTKIT_COMPILED)
 extern template tcp_proxy::tcp_proxy(tcp_transport);
 #endif
