@@ -1,6 +1,6 @@
 #pragma once
 // An alternative spelling of open(options.with(setup)), where `setup` configures a stream layer
-// such as TLS. It includes the definitions that a custom stream or Storage needs in precompiled mode.
+// such as TLS. It includes what a custom stream or Storage needs in precompiled mode.
 
 #include <type_traits>
 #include <utility>
