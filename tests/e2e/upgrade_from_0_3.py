@@ -50,6 +50,10 @@ def test_socket_of_0_3():
 
 def test_old_quorum():
     """a quorum on hosts of the old release does not affect a recovered group, and those hosts can rejoin it"""
+    recover_beside_old_quorum(lambda old: wait_for_value(old, b"old history"))
+
+
+def recover_beside_old_quorum(check_old_host):
     with Sharded(start=False) as hosts:
         one, two, three = hosts.nodes
         two.program = three.program = OLD
@@ -63,7 +67,7 @@ def test_old_quorum():
         three.start()
         hosts.put(KEY[LOST], "old history")
         one.start().wait_for_log("rejoin-group")
-        wait_for_value(two, b"old history")
+        check_old_host(two)
         two.kill()
         change("rejoin-group", two.data, cluster_id, "--yes", at=[one])
         two.start()

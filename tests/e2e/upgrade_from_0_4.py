@@ -2,8 +2,16 @@
 
 from exports import inspect, keys_of
 from raftctl import raftctl, roles
-from support import KVD, Cluster, info, run
-from upgrade_from_0_3 import start_old, test_many_groups, test_old_quorum, test_one_group
+from support import KVD, Cluster, info, run, wait_until
+from upgrade_from_0_3 import recover_beside_old_quorum, start_old, test_many_groups, test_one_group
+
+
+def test_old_quorum():
+    """a host of 0.4 stops when it reaches a recovered group, and can rejoin that group"""
+    def check_stopped(old):
+        wait_until(old.dead, "the outdated host to exit")
+        assert "this replica is outdated" in old.log_text()
+    recover_beside_old_quorum(check_stopped)
 
 
 def test_tools_and_history():
