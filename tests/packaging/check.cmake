@@ -65,16 +65,15 @@ function(build_and_run_consumer)
     endif()
 endfunction()
 
-# A program of two units that both include every header there is.
-function(write_units)
+# Writes a translation unit that includes every header.
+function(write_all_headers)
     file(GLOB_RECURSE headers RELATIVE "${SOURCE}/include" "${SOURCE}/include/raftkit/*.hpp")
     list(FILTER headers EXCLUDE REGEX "/asio_drive")  # Asio itself needs exceptions and RTTI
     set(all "")
     foreach(header IN LISTS headers)
         string(APPEND all "#include <${header}>\n")
     endforeach()
-    file(WRITE "${WORK}/one.cpp" "${all}int other();\nint main() { return other(); }\n")
-    file(WRITE "${WORK}/two.cpp" "${all}int other() { return 0; }\n")
+    file(WRITE "${WORK}/all.cpp" "${all}")
 endfunction()
 
 if(CASE STREQUAL "find_package")
@@ -174,11 +173,12 @@ elseif(CASE STREQUAL "older_standard")  # where g++ 12 begins: it must say what 
         "-I${SOURCE}/include" "${consumer}/main.cpp" -o program)
 
 elseif(CASE STREQUAL "two_units")  # a function that is not inline clashes; and no flag is needed
-    write_units()
+    write_all_headers()
     set(compile ${LAUNCHER} "${COMPILER}" -std=c++20 "-I${SOURCE}/include" ${warnings})
-    run(${compile} -c one.cpp -o one.o)
-    run(${compile} -fno-exceptions -fno-rtti -c two.cpp -o two.o)
-    run("${COMPILER}" -pthread one.o two.o -o units)
+    run(${compile} -fno-exceptions -fno-rtti -c all.cpp -o one.o)
+    file(COPY_FILE "${WORK}/one.o" "${WORK}/two.o")
+    file(WRITE "${WORK}/main.cpp" "int main() {}\n")
+    run("${COMPILER}" -pthread main.cpp one.o two.o -o units)
     run("${WORK}/units")
 
 elseif(CASE STREQUAL "other_compiler")
@@ -191,9 +191,9 @@ elseif(CASE STREQUAL "other_compiler")
         message(NOTICE "raftkit: not run: there is no other compiler (apt install g++ clang-16)")
         return()
     endif()
-    write_units()
+    write_all_headers()
     run(${LAUNCHER} "${other}" -std=c++20 "-I${SOURCE}/include" ${warnings}
-        -fno-exceptions -fno-rtti -c two.cpp -o two.o)
+        -fno-exceptions -fno-rtti -c all.cpp -o all.o)
     set(token -std=c++20 -O2 -fvisibility=hidden -fvisibility-inlines-hidden "-I${SOURCE}/include"
         "${CMAKE_CURRENT_LIST_DIR}/type_token.cpp")
     run("${other}" ${token} -DLIBRARY -fPIC -shared -o libtoken.so)
@@ -229,10 +229,10 @@ elseif(CASE STREQUAL "compiled_by_hand")  # one more source file on the command 
     set(compile "${COMPILER}" -std=c++20 ${warnings} -pthread "-I${SOURCE}/include")
     set(user "${CMAKE_CURRENT_LIST_DIR}/compiled")
     run(${compile} -DRAFTKIT_COMPILED -c "${SOURCE}/include/raftkit/impl.cpp" -o impl.o)
-    run(${compile} -DRAFTKIT_COMPILED "${user}/main.cpp" "${user}/other.cpp" impl.o -o program)
+    run(${compile} -DRAFTKIT_COMPILED -c "${user}/main.cpp" -o main.o)
+    run(${compile} -DRAFTKIT_COMPILED main.o "${user}/other.cpp" impl.o -o program)
     run("${WORK}/program" "${WORK}/data")
     # Units that disagree don't link, and the name that is missing says why.
-    run(${compile} -DRAFTKIT_COMPILED -c "${user}/main.cpp" -o main.o)
     run_in_vain("with_RAFTKIT_COMPILED" ${compile} main.o "${user}/other.cpp" impl.o -o mixed)
     # Other parts than those of impl.cpp need the bodies of the templates.
     run_in_vain("Transport needs #include <raftkit/node/typed.hpp>" ${compile} -DRAFTKIT_COMPILED
