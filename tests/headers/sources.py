@@ -23,8 +23,10 @@ sys.dont_write_bytecode = True  # The import below would otherwise leave __pycac
 from run import COMPILER, module_map  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
-SUBMODULES = ["-Xclang", "-fmodule-name=raftkit", "-Xclang", "-fmodules-local-submodule-visibility",
-              "-fmodule-map-file=module.modulemap", "-fno-pch-instantiate-templates"]
+SUBMODULES = ["-fmodule-name=raftkit", "-Xclang", "-fmodules-local-submodule-visibility",
+              "-fmodule-map-file=module.modulemap"]
+# This header does not exist. Including it last stops clang before it instantiates the function templates.
+END = "end-of-the-sources"
 # Many files include these headers. As submodules, they are parsed only once.
 LIBRARY_HEADERS = ["doctest/doctest.h", "nlohmann/**/*.hpp", "openssl/*.h"]
 
@@ -90,11 +92,10 @@ def submodule_errors(group: Group, headers: list[Path]) -> str:
         wrappers = [write_wrapper(source, number, work) for number, source in enumerate(sorted(group.sources))]
         submodules = module_map([*headers, *work.glob("*.hpp")])
         (work / "module.modulemap").write_text(submodules, encoding="utf-8")
-        (work / "all.hpp").write_text("".join(f'#include "{path}"\n' for path in wrappers), encoding="utf-8")
+        (work / "all.cpp").write_text("".join(f'#include "{path}"\n' for path in [*wrappers, END]), encoding="utf-8")
         done = subprocess.run([*COMPILER, *SUBMODULES, *sorted(group.flags), "-w", "-ferror-limit=0",
-                               "-xc++-header", "all.hpp", "-o", "all.pch"],
-                              cwd=work, capture_output=True, text=True)
-    if done.returncode not in (0, 1) or "fatal error" in done.stderr or "PLEASE submit" in done.stderr:
+                               "-fsyntax-only", "all.cpp"], cwd=work, capture_output=True, text=True)
+    if f"'{END}' file not found" not in done.stderr:
         sys.exit(f"{done.stderr}clang stopped with status {done.returncode} before it had checked all files.")
     return done.stderr
 

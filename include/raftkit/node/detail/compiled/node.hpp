@@ -144,7 +144,8 @@ public:
 
     Transport& transport() noexcept {
         if constexpr (is_tcp_transport<Transport>) {
-            return *static_cast<Transport*>(erased::transport().object());
+            const tcp_proxy& proxy = erased::transport();
+            return *static_cast<Transport*>(proxy.object());
         } else {
             return erased::transport();
         }
