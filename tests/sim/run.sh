@@ -9,6 +9,7 @@
 # single clusters, which generates every feature and fault.
 # --cores runs the simulation of bare consensus cores instead.
 # Without PROGRAM, the script first builds only the simulators that it needs, with the preset `sweep`.
+# That build needs clang-16, lld-16 and doctest-dev, which tests/run.sh installs.
 # PROGRAM is an existing build of raftkit_exhaustive_tests.
 # Seeds are run in blocks; the blocks that are done are remembered in
 # DIR (default: build/sim), so that a run that was stopped goes on where it was: give it the same
