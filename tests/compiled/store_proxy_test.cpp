@@ -1,4 +1,4 @@
-// The store proxy of precompiled mode passes on each optional member, or substitutes for it.
+// The store proxy of precompiled mode forwards each optional member, or substitutes for it.
 
 #include <doctest/doctest.h>
 

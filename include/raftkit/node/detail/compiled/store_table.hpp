@@ -3,7 +3,7 @@
 // the table, and impl.cpp calls it through store_proxy, about once per chunk.
 //
 // The table has an entry for every optional member. If the store lacks the member, the entry does
-// what a node does without it, or `capabilities` tells the node not to call the entry.
+// what a node does without it, or `capabilities` prevents the node from calling it.
 
 #include <string>
 #include <utility>
