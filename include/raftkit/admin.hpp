@@ -63,7 +63,7 @@ public:
             why = {errc::not_found, 0, service_errors.no_snapshot_store};
         if (why || what != kind::serving) return false;
         what = kind::open_snapshot;
-        admin_->open_snapshot(attempts.host(), *this);
+        admin_->open_snapshot(attempts.node(), *this);
         return true;
     }
     result<pinned_snapshot> outcome(error why, byte_span) noexcept {
@@ -88,9 +88,9 @@ public:
     bool continues(error& why) noexcept {
         if (why || what == kind::propose) return false;
         if (what == kind::serving) {
-            attempts.host().submit(*this, kind::job);
+            attempts.node().submit(*this, kind::job);
         } else {
-            admin_->replace_state(attempts.host(), borrowed_, *this);
+            admin_->replace_state(attempts.node(), borrowed_, *this);
         }
         return true;
     }
@@ -114,7 +114,7 @@ public:
     result<void> outcome(error why, byte_span) {
         if (why) return why;
         auto* const policy =
-            static_cast<Policy*>(admin_->find_policy(attempts.host(), &type_name<Policy>));
+            static_cast<Policy*>(admin_->find_policy(attempts.node(), &type_name<Policy>));
         if (policy == nullptr) return error{errc::invalid_option, 0, service_errors.policy_type};
         if constexpr (requires { policy->validate(); }) {
             static_assert(std::copyable<Policy>,
@@ -160,53 +160,53 @@ inline result<std::string> write_export(pinned_snapshot& snapshot, const std::st
 // `done` is empty in the blocking form of each call, and is the callback otherwise.
 template <std::destructible Machine>
 struct administration<Machine> {
-    static auto open_snapshot(host_base& host, any_duration timeout, auto&... done) {
+    static auto open_snapshot(node_ref& node, any_duration timeout, auto&... done) {
         diagnose_witness();
         if constexpr (sizeof...(done) == 0) {
-            return run_blocking<open_snapshot_call>(host, timeout, table(host));
+            return run_blocking<open_snapshot_call>(node, timeout, table(node));
         } else {
-            detail::run_with_callback<open_snapshot_call>(host, timeout, done..., table(host));
+            detail::run_with_callback<open_snapshot_call>(node, timeout, done..., table(node));
         }
     }
-    static result<std::string> export_snapshot(host_base& host, const std::string& directory,
+    static result<std::string> export_snapshot(node_ref& node, const std::string& directory,
                                                any_duration timeout) {
         if (const error why = check_export_directory(directory)) return why;
-        result<pinned_snapshot> snapshot = open_snapshot(host, timeout);
+        result<pinned_snapshot> snapshot = open_snapshot(node, timeout);
         if (!snapshot) return snapshot.why();
         return write_export(*snapshot, directory);
     }
     template <class Reader>
-    static auto replace_state(host_base& host, Reader& reader, duration timeout, auto&... done) {
+    static auto replace_state(node_ref& node, Reader& reader, duration timeout, auto&... done) {
         diagnose_reader<Reader>();
-        return run<replace_state_call<Reader>>(host, reader, timeout, done...);
+        return run<replace_state_call<Reader>>(node, reader, timeout, done...);
     }
     template <class Policy, class Edit>
-    static auto update_policy(host_base& host, Edit& edit, duration timeout, auto&... done) {
-        return run<update_policy_call<Policy, Edit>>(host, edit, timeout, done...);
+    static auto update_policy(node_ref& node, Edit& edit, duration timeout, auto&... done) {
+        return run<update_policy_call<Policy, Edit>>(node, edit, timeout, done...);
     }
 
-    static auto async_open_snapshot(host_base& host, duration timeout, auto* resume_on) {
+    static auto async_open_snapshot(node_ref& node, duration timeout, auto* resume_on) {
         diagnose_witness();
-        return detail::make_awaitable<open_snapshot_call>(host, timeout, resume_on, table(host));
+        return detail::make_awaitable<open_snapshot_call>(node, timeout, resume_on, table(node));
     }
     template <class Reader>
-    static auto async_replace_state(host_base& host, Reader& reader, duration timeout,
+    static auto async_replace_state(node_ref& node, Reader& reader, duration timeout,
                                     auto* resume_on) {
         diagnose_reader<Reader>();
-        return detail::make_awaitable<replace_state_call<Reader>>(host, timeout, resume_on,
-                                                                  table(host), std::move(reader));
+        return detail::make_awaitable<replace_state_call<Reader>>(node, timeout, resume_on,
+                                                                  table(node), std::move(reader));
     }
     template <class Policy, class Edit>
-    static auto async_update_policy(host_base& host, Edit edit, duration timeout, auto* resume_on) {
+    static auto async_update_policy(node_ref& node, Edit edit, duration timeout, auto* resume_on) {
         return detail::make_awaitable<update_policy_call<Policy, Edit>>(
-            host, timeout, resume_on, table(host), std::move(edit));
+            node, timeout, resume_on, table(node), std::move(edit));
     }
 
-    static const admin_calls* table(const host_base& host) noexcept {
+    static const admin_calls* table(const node_ref& node) noexcept {
 #if !defined(RAFTKIT_COMPILED)
-        if (host.admin == nullptr) return &admin_calls_of<default_node<adapted_machine<Machine>>>;
+        if (node.admin == nullptr) return &admin_calls_of<default_node<adapted_machine<Machine>>>;
 #endif
-        return host.admin;
+        return node.admin;
     }
 
 private:
@@ -224,11 +224,11 @@ private:
         static_assert(diagnose_replacement<adapted_machine<Machine>>::checked);
     }
     template <class Call>
-    static auto run(host_base& host, auto& argument, duration timeout, auto&... done) {
+    static auto run(node_ref& node, auto& argument, duration timeout, auto&... done) {
         if constexpr (sizeof...(done) == 0) {
-            return detail::run_blocking<Call>(host, timeout, table(host), std::move(argument));
+            return detail::run_blocking<Call>(node, timeout, table(node), std::move(argument));
         } else {
-            detail::run_with_callback<Call>(host, timeout, done..., table(host),
+            detail::run_with_callback<Call>(node, timeout, done..., table(node),
                                             std::move(argument));
         }
     }

@@ -27,15 +27,15 @@ template <class Call, class Scheduler, class... Arguments>
 class [[nodiscard(
     "raftkit: the request is not submitted until you co_await this object")]] awaited_call {
 public:
-    awaited_call(host_base& host, duration timeout, Scheduler* scheduler, Arguments&&... arguments)
-        : host_(&host),
+    awaited_call(node_ref& node, duration timeout, Scheduler* scheduler, Arguments&&... arguments)
+        : node_(&node),
           timeout_(timeout),
           scheduler_(scheduler),
           arguments_(std::move(arguments)...) {}
     // Coroutine libraries move awaiters into their own wrappers. Requires: `other` has not been
     // awaited.
     awaited_call(awaited_call&& other) noexcept
-        : host_(other.host_),
+        : node_(other.node_),
           timeout_(other.timeout_),
           scheduler_(other.scheduler_),
           arguments_(std::move(other.arguments_)) {}
@@ -47,7 +47,7 @@ public:
         waiter_ = waiter;
         std::apply([this](Arguments&... each) { call_.emplace(resumer{this}, std::move(each)...); },
                    arguments_);
-        call_->start(*host_, timeout_);
+        call_->start(*node_, timeout_);
         return arrives_first();
     }
     call_result<Call> await_resume() { return std::move(*result_); }
@@ -75,7 +75,7 @@ private:
         waiter.resume();
     }
 
-    host_base* host_;
+    node_ref* node_;
     duration timeout_;
     Scheduler* scheduler_;
     std::tuple<Arguments...> arguments_;

@@ -32,30 +32,30 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Creates and starts the object that owns a node and its event loop. Moves from all
-// arguments. Defined in impl/host.hpp for header-only mode, and in impl/open_compiled.hpp for
+// arguments. Defined in impl/owned_node.hpp for header-only mode, and in impl/open_compiled.hpp for
 // precompiled mode.
 template <class Machine, class Policies, class Components>
-result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
-                                    Components& components);
+result<node_ref*> open_single_node(open_options& options, Machine& machine, Policies& policies,
+                                   Components& components);
 
-// Opens a host whose node is compiled in the calling translation unit. Defined in impl/host.hpp.
+// Opens a node that is compiled in the calling translation unit. Defined in impl/owned_node.hpp.
 template <class Machine>
-struct typed_host;
+struct typed_opener;
 
 template <class Machine>
-result<replicated<Machine>> handle_of(result<host_base*> host) {
-    if (!host) return host.why();
-    return replicated<Machine>(**host);
+result<replicated<Machine>> handle_of(result<node_ref*> opened) {
+    if (!opened) return opened.why();
+    return replicated<Machine>(**opened);
 }
 
 template <class Machine, class Policies>
-result<host_base*> open_with_defaults(open_options& options, Machine& machine, Policies& policies) {
+result<node_ref*> open_with_defaults(open_options& options, Machine& machine, Policies& policies) {
     open_components<> defaults;
     return detail::open_single_node(options, machine, policies, defaults);
 }
 template <class Machine, class Policies, class Components>
-result<host_base*> open_with_components(options_with<Policies, Components>& chosen,
-                                        Machine& machine) {
+result<node_ref*> open_with_components(options_with<Policies, Components>& chosen,
+                                       Machine& machine) {
     return detail::open_single_node(chosen.options, machine, chosen.policies, chosen.components);
 }
 
@@ -103,7 +103,7 @@ result<replicated<Machine>> open(Options options, detail::pinned<Machine> machin
 RAFTKIT_NAMESPACE_END
 
 #if RAFTKIT_BODIES
-#include <raftkit/impl/host.hpp>
+#include <raftkit/impl/owned_node.hpp>
 #else
 #include <raftkit/impl/open_compiled.hpp>
 #endif

@@ -5,7 +5,7 @@
 //
 // The translation unit that makes such a call compiles the whole node.
 
-#include <raftkit/impl/host.hpp>
+#include <raftkit/impl/owned_node.hpp>
 #include <raftkit/incremental_snapshots.hpp>
 #include <raftkit/node/typed.hpp>
 #include <raftkit/open.hpp>

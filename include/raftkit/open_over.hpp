@@ -5,7 +5,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <raftkit/impl/host.hpp>
+#include <raftkit/impl/owned_node.hpp>
 #include <raftkit/node/typed.hpp>
 #include <raftkit/open.hpp>
 

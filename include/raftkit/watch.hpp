@@ -220,10 +220,10 @@ private:
 template <class Machine, std::move_constructible Callback>
 class subscriber<Machine, Callback> {
 public:
-    static watch::subscription watch_entries(host_base& host, Callback callback) {
-        return watch::subscription(start_watch(host, std::move(callback)));
+    static watch::subscription watch_entries(node_ref& node, Callback callback) {
+        return watch::subscription(start_watch(node, std::move(callback)));
     }
-    static watch::subscription watch_leadership(host_base& host, Callback callback) {
+    static watch::subscription watch_leadership(node_ref& node, Callback callback) {
         static_assert(std::invocable<Callback&, watch::leadership>,
                       "raftkit: the callback of on_leadership() must accept a watch::leadership");
         auto* const added =
@@ -231,12 +231,12 @@ public:
         added->on_leadership = [](listener& self, bool gained, term_t term) noexcept {
             static_cast<shared_listener&>(self).deliver<Callback>(watch::leadership{gained, term});
         };
-        host.submit(*added, operation::kind::listen);
+        node.submit(*added, operation::kind::listen);
         return watch::subscription(added);
     }
     static initial_watch watch_from_start(Callback callback) {
-        const auto attach = [](host_base& host, const void* stored) {
-            start_watch(host, *static_cast<const Callback*>(stored))->release();
+        const auto attach = [](node_ref& node, const void* stored) {
+            start_watch(node, *static_cast<const Callback*>(stored))->release();
         };
         return {attach, std::make_shared<Callback>(std::move(callback)), &type_name<Machine>};
     }
@@ -247,9 +247,9 @@ public:
     }
 
 private:
-    static shared_listener* start_watch(host_base& host, Callback callback) {
-        auto* const added = make_watch<adapted_machine<Machine>>(host.machine, std::move(callback));
-        host.submit(*added, operation::kind::listen);
+    static shared_listener* start_watch(node_ref& node, Callback callback) {
+        auto* const added = make_watch<adapted_machine<Machine>>(node.machine, std::move(callback));
+        node.submit(*added, operation::kind::listen);
         return added;
     }
 };

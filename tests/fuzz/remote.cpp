@@ -17,7 +17,7 @@ using namespace remote_support;
 namespace {
 
 namespace wire = raftkit::detail::command_protocol;
-using raftkit::detail::host_base;
+using raftkit::detail::node_ref;
 
 template <class Message>
 bool is_canonical(const wire::frame& found) {
@@ -44,16 +44,16 @@ struct fuzzed_service : ledger_service {
 };
 
 // A leader that completes every operation successfully.
-struct mock_node : host_base {
-    mock_node() : host_base{&table} {
-        table.status = [](host_base&) noexcept {
+struct mock_node : node_ref {
+    mock_node() : node_ref{&table} {
+        table.status = [](node_ref&) noexcept {
             node_status status;
             status.self = status.leader = {1};
             return status;
         };
-        table.members = [](host_base&) noexcept -> const configuration* { return nullptr; };
-        table.announce_metadata = [](host_base&, const std::string&) {};
-        table.metadata_of = [](host_base&, node_id) { return std::string(); };
+        table.members = [](node_ref&) noexcept -> const configuration* { return nullptr; };
+        table.announce_metadata = [](node_ref&, const std::string&) {};
+        table.metadata_of = [](node_ref&, node_id) { return std::string(); };
         inbox = &submitted;
         machine = &state;
     }
@@ -75,7 +75,7 @@ struct mock_node : host_base {
         }
     }
 
-    raftkit::detail::host_calls table{};
+    raftkit::detail::node_calls table{};
     mailbox submitted;
     exactly_once<ledger> state;
     operation* stop_listener = nullptr;

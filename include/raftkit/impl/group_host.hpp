@@ -65,25 +65,25 @@ RAFTKIT_INLINE result<void> hosted_group::reconfigure(node_options next) noexcep
     return reconfigure_node_(node_.get(), next);
 }
 
-RAFTKIT_INLINE const host_calls& hosted_group::table() noexcept {
-    static constexpr host_calls calls{
-        [](host_base& self) noexcept { static_cast<hosted_group&>(self).stop(); },
-        [](host_base& self) noexcept { static_cast<hosted_group&>(self).destroy(); },
-        [](host_base& self) noexcept {
+RAFTKIT_INLINE const node_calls& hosted_group::table() noexcept {
+    static constexpr node_calls calls{
+        [](node_ref& self) noexcept { static_cast<hosted_group&>(self).stop(); },
+        [](node_ref& self) noexcept { static_cast<hosted_group&>(self).destroy(); },
+        [](node_ref& self) noexcept {
             static_cast<hosted_group&>(self).hosted_.reject_if_stopped();
         },
-        [](host_base& self) noexcept { return static_cast<hosted_group&>(self).hosted_.status(); },
-        [](host_base& self) noexcept { return static_cast<hosted_group&>(self).hosted_.members(); },
-        [](host_base& self) noexcept {
+        [](node_ref& self) noexcept { return static_cast<hosted_group&>(self).hosted_.status(); },
+        [](node_ref& self) noexcept { return static_cast<hosted_group&>(self).hosted_.members(); },
+        [](node_ref& self) noexcept {
             return must_not_wait_for(*static_cast<hosted_group&>(self).loop_);
         },
-        [](host_base& self, const node_options& next) noexcept {
+        [](node_ref& self, const node_options& next) noexcept {
             return static_cast<hosted_group&>(self).reconfigure(next);
         },
-        [](host_base& self, const std::string& metadata) {
+        [](node_ref& self, const std::string& metadata) {
             (void)static_cast<hosted_group&>(self).loop_->network().announce_metadata(metadata);
         },
-        [](host_base& self, node_id id) {
+        [](node_ref& self, node_id id) {
             return static_cast<hosted_group&>(self).loop_->network().metadata_of(id);
         }};
     return calls;

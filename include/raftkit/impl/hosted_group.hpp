@@ -17,7 +17,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // Owns one node, and shares ownership of its host's loop, so that the handle can outlive the host.
-class hosted_group : public host_base {
+class hosted_group : public node_ref {
 public:
     // Takes ownership of `created`, which must have been created with `new`.
     template <class Node>
@@ -43,13 +43,13 @@ private:
     template <class Node>
     hosted_group(const std::shared_ptr<drive::shared_loop>& loop, const node_options& options,
                  erased_ptr owner, Node& typed)
-        : host_base{&table()},
+        : node_ref{&table()},
           loop_(loop),
           who_(options.who),
           hosted_(typed),
           node_(std::move(owner)) {}
 
-    static const host_calls& table() noexcept;
+    static const node_calls& table() noexcept;
     void stop() noexcept;
     void destroy() noexcept;
     result<void> reconfigure(node_options next) noexcept;
@@ -156,8 +156,8 @@ auto base_group_policies([[maybe_unused]] Preset& preset, const hosting::group_p
 #undef RAFTKIT_DECLARED_POLICY
 
 template <class Machine, class... Chosen>
-result<host_base*> open_group(const std::shared_ptr<drive::shared_loop>& loop,
-                              group_options options, Machine& machine, Chosen&... chosen) {
+result<node_ref*> open_group(const std::shared_ptr<drive::shared_loop>& loop, group_options options,
+                             Machine& machine, Chosen&... chosen) {
     using adapted = adapted_machine<Machine>;
     auto preset = detail::take_argument<argument_kind::preset>(chosen...);
     auto chosen_store = detail::take_argument<argument_kind::store>(chosen...);

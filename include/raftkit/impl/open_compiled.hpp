@@ -1,6 +1,6 @@
 #pragma once
 // open() in precompiled mode. The caller's translation unit erases the types of the state machine,
-// the policies, the store and the TCP transport. It passes them to impl.cpp to create the host.
+// the policies, the store and the TCP transport. It passes them to impl.cpp to create the node.
 
 #include <type_traits>
 #include <utility>
@@ -12,7 +12,7 @@
 #include <raftkit/node/detail/startup/select_components.hpp>
 #include <raftkit/open.hpp>
 #if RAFTKIT_BODIES
-#include <raftkit/impl/host.hpp>
+#include <raftkit/impl/owned_node.hpp>
 #include <raftkit/node/detail/compiled/impl/drives.hpp>
 #endif
 
@@ -65,18 +65,18 @@ extern template erased_open_store erase_open_store(file_snapshots);
 
 using erased_components = open_components<default_component, erased_open_store, tcp_proxy>;
 
-result<host_base*> open_erased(open_options& options, erased_machine machine,
-                               erased_policies policies, erased_components& components);
+result<node_ref*> open_erased(open_options& options, erased_machine machine,
+                              erased_policies policies, erased_components& components);
 // This overload spares the caller from compiling the function table of the default policies.
-result<host_base*> open_erased(open_options& options, erased_machine machine,
-                               default_policies& policies, erased_components& components);
+result<node_ref*> open_erased(open_options& options, erased_machine machine,
+                              default_policies& policies, erased_components& components);
 
 #if !RAFTKIT_BODIES
 extern template tcp_options derive_tcp_options(const open_options&, buffer_demand);
 
 template <class Machine, class Policies, class Store, class Network>
-result<host_base*> open_precompiled(open_options& options, Machine& machine, Policies& policies,
-                                    Store& chosen_store, Network& network) {
+result<node_ref*> open_precompiled(open_options& options, Machine& machine, Policies& policies,
+                                   Store& chosen_store, Network& network) {
     using adapted = adapted_machine<Machine>;
     using store = store_for<adapted, Store>;
     static_assert(diagnose_custom_store<store>());
@@ -102,8 +102,8 @@ result<host_base*> open_precompiled(open_options& options, Machine& machine, Pol
 }
 
 template <class Machine, class Policies, class Components>
-result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
-                                    Components& components) {
+result<node_ref*> open_single_node(open_options& options, Machine& machine, Policies& policies,
+                                   Components& components) {
     using network = decltype(Components::network);
     constexpr bool uses_wal = std::is_same_v<decltype(Components::storage), default_component>;
     constexpr bool uses_tcp = std::is_same_v<network, default_component> || stream_setup<network>;
@@ -111,8 +111,8 @@ result<host_base*> open_single_node(open_options& options, Machine& machine, Pol
                   are_precompiled<wal, tcp_transport, decltype(Components::store)>) {
         return detail::open_precompiled(options, machine, policies, components.store,
                                         components.network);
-    } else if constexpr (requires { sizeof(typed_host<Machine>); }) {
-        return typed_host<Machine>::open(options, machine, policies, components);
+    } else if constexpr (requires { sizeof(typed_opener<Machine>); }) {
+        return typed_opener<Machine>::open(options, machine, policies, components);
     } else {
         static_assert(
             sizeof(Machine) == 0,
@@ -158,9 +158,9 @@ private:
     erased_policies policies_;
 };
 
-RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
-                                              erased_policies policies,
-                                              erased_components& components) {
+RAFTKIT_INLINE result<node_ref*> open_erased(open_options& options, erased_machine machine,
+                                             erased_policies policies,
+                                             erased_components& components) {
     void* const object = machine.object.get();
     const bool deduplicates = machine.calls->latest_until != nullptr;
     const char* const warning = machine.warning;
@@ -168,7 +168,7 @@ RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_mach
     admin_calls admin = admin_calls_of<owning_node>;
     admin.open_snapshot = components.store.open_snapshot;
     auto opened =
-        make_owned<host<owning_node, erased_loop>>(options, machine, policies, components);
+        make_owned<owned_node<owning_node, erased_loop>>(options, machine, policies, components);
     opened->machine = object;
     opened->deduplicates = deduplicates;
     opened->typed().admin = admin;
@@ -176,9 +176,9 @@ RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_mach
     if (const error why = opened->start(options, log, warning).why()) return why;
     return opened.release();
 }
-RAFTKIT_INLINE result<host_base*> open_erased(open_options& options, erased_machine machine,
-                                              default_policies& policies,
-                                              erased_components& components) {
+RAFTKIT_INLINE result<node_ref*> open_erased(open_options& options, erased_machine machine,
+                                             default_policies& policies,
+                                             erased_components& components) {
     logged_policies logged = add_log(options.node.who.self, options.log, policies);
     return open_erased(options, std::move(machine), erase_policies(logged), components);
 }

@@ -1,7 +1,7 @@
 #pragma once
 // The handle that open() returns. A command takes this path:
 //
-//   replicated::execute ─▶ command_call ─▶ host_base::submit ─▶ mailbox ─▶ request_router
+//   replicated::execute ─▶ command_call ─▶ node_ref::submit ─▶ mailbox ─▶ request_router
 //   result ◀────────────── running_call ◀─ operation::finish, after the command is applied
 //
 // node/detail/handle/node_handle.hpp has the functions that are the same for all state machines.
@@ -62,7 +62,7 @@ public:
         if constexpr (std::is_same_v<reply, std::string>) {
             return call(command, timeout);
         } else {
-            return detail::run_blocking<detail::command_call<borrowed_text>>(*host_, timeout,
+            return detail::run_blocking<detail::command_call<borrowed_text>>(*node_, timeout,
                                                                              command);
         }
     }
@@ -70,7 +70,7 @@ public:
     /// the log in the order of the calls.
     template <class Done>
     void execute(std::string_view command, detail::any_duration timeout, Done done) {
-        detail::run_with_callback<detail::command_call<copied_text>>(*host_, timeout, done,
+        detail::run_with_callback<detail::command_call<copied_text>>(*node_, timeout, done,
                                                                      command);
     }
     /// Returns an awaitable that yields the result of execute().
@@ -78,7 +78,7 @@ public:
     auto async_execute(std::string_view command, detail::any_duration timeout,
                        Scheduler* resume_on = nullptr) {
         return detail::make_awaitable<detail::command_call<borrowed_text>>(
-            *host_, timeout, resume_on, std::string(command));
+            *node_, timeout, resume_on, std::string(command));
     }
 
     /// Executes `command` at most once under the request id `key`, which the client supplies. A
@@ -93,7 +93,7 @@ public:
         requires detail::keyed_machine<Machine>
     {
         return detail::run_blocking<detail::keyed_command_call<borrowed_text>>(
-            *host_, timeout, detail::owned_request_key(key), command);
+            *node_, timeout, detail::owned_request_key(key), command);
     }
     /// Starts execute_once(), and passes its result to `done`.
     template <class Done>
@@ -102,7 +102,7 @@ public:
         requires detail::keyed_machine<Machine>
     {
         detail::run_with_callback<detail::keyed_command_call<copied_text>>(
-            *host_, timeout, done, detail::owned_request_key(key), command);
+            *node_, timeout, done, detail::owned_request_key(key), command);
     }
     /// Returns an awaitable that yields the result of execute_once().
     template <class Scheduler = void>
@@ -111,7 +111,7 @@ public:
         requires detail::keyed_machine<Machine>
     {
         return detail::make_awaitable<detail::keyed_command_call<borrowed_text>>(
-            *host_, timeout, resume_on, detail::owned_request_key(key), std::string(command));
+            *node_, timeout, resume_on, detail::owned_request_key(key), std::string(command));
     }
 
     /// Replicates a typed command (typed_commands.hpp) as execute() does for bytes, and returns the
@@ -120,13 +120,13 @@ public:
     template <class Command>
         requires detail::typed_command_of<Machine, Command>
     auto execute(const Command& command, detail::any_duration timeout) {
-        return detail::run_blocking<detail::command_call<codec<Command>>>(*host_, timeout, command);
+        return detail::run_blocking<detail::command_call<codec<Command>>>(*node_, timeout, command);
     }
     /// Starts execute() for a typed command, and passes its result to `done`.
     template <class Command, class Done>
         requires detail::typed_command_of<Machine, Command>
     void execute(const Command& command, detail::any_duration timeout, Done done) {
-        detail::run_with_callback<detail::command_call<codec<Command>>>(*host_, timeout, done,
+        detail::run_with_callback<detail::command_call<codec<Command>>>(*node_, timeout, done,
                                                                         command);
     }
     /// Returns an awaitable that yields the result of execute() for a typed command.
@@ -136,7 +136,7 @@ public:
                        Scheduler* resume_on = nullptr) {
         if constexpr (std::is_aggregate_v<Command>) detail::check_awaited_temporary<Command>();
         return detail::make_awaitable<detail::command_call<codec<Command>>>(
-            *host_, timeout, resume_on, std::forward<Command>(command));
+            *node_, timeout, resume_on, std::forward<Command>(command));
     }
     /// Executes a typed command at most once, as execute_once() does for bytes.
     template <class Command>
@@ -146,7 +146,7 @@ public:
         requires detail::keyed_machine<Machine>
     {
         return detail::run_blocking<detail::keyed_command_call<codec<Command>>>(
-            *host_, timeout, detail::owned_request_key(key), command);
+            *node_, timeout, detail::owned_request_key(key), command);
     }
     /// Starts execute_once() for a typed command, and passes its result to `done`.
     template <class Command, class Done>
@@ -156,7 +156,7 @@ public:
         requires detail::keyed_machine<Machine>
     {
         detail::run_with_callback<detail::keyed_command_call<codec<Command>>>(
-            *host_, timeout, done, detail::owned_request_key(key), command);
+            *node_, timeout, done, detail::owned_request_key(key), command);
     }
     /// Returns an awaitable that yields the result of execute_once() for a typed command.
     template <class Command, class Scheduler = void>
@@ -167,7 +167,7 @@ public:
     {
         if constexpr (std::is_aggregate_v<Command>) detail::check_awaited_temporary<Command>();
         return detail::make_awaitable<detail::keyed_command_call<codec<Command>>>(
-            *host_, timeout, resume_on, detail::owned_request_key(key),
+            *node_, timeout, resume_on, detail::owned_request_key(key),
             std::forward<Command>(command));
     }
 
@@ -182,7 +182,7 @@ public:
         requires detail::keyed_machine<Machine>
     {
         if constexpr (requires { Machine::request_window; })
-            host_->wait_until_current(Machine::request_window / 2);
+            node_->wait_until_current(Machine::request_window / 2);
         return user_machine().latest_until();
     }
 
@@ -212,7 +212,7 @@ public:
     template <class F>
     auto read(F&& f, duration timeout) {
         detail::diagnose_read<F, Machine>();
-        return detail::run_blocking<read_call<F&>>(*host_, timeout, f, &user_machine(), anywhere,
+        return detail::run_blocking<read_call<F&>>(*node_, timeout, f, &user_machine(), anywhere,
                                                    duration{});
     }
     /// Performs a linearizable read: calls read() with a std::chrono timeout.
@@ -224,7 +224,7 @@ public:
     template <class F, class Done>
     void read(F f, detail::any_duration timeout, Done done) {
         detail::diagnose_read<F, Machine>();
-        detail::run_with_callback<read_call<F>>(*host_, timeout, done, std::move(f),
+        detail::run_with_callback<read_call<F>>(*node_, timeout, done, std::move(f),
                                                 &user_machine(), anywhere, duration{});
     }
     /// Returns an awaitable that yields the result of read().
@@ -233,7 +233,7 @@ public:
         detail::diagnose_read<F, Machine>();
         detail::check_awaited_temporary<F>();
         return detail::make_awaitable<read_call<std::decay_t<F>>>(
-            *host_, timeout, resume_on, std::forward<F>(f), &user_machine(), anywhere, duration{});
+            *node_, timeout, resume_on, std::forward<F>(f), &user_machine(), anywhere, duration{});
     }
 
     /// Reads as read() does, but `f` is only guaranteed to see the commands that completed at least
@@ -241,7 +241,7 @@ public:
     template <class F>
     auto read_recent(F&& f, detail::any_duration staleness_max, detail::any_duration timeout) {
         detail::diagnose_read<F, Machine>();
-        return detail::run_blocking<read_call<F&>>(*host_, timeout, f, &user_machine(), anywhere,
+        return detail::run_blocking<read_call<F&>>(*node_, timeout, f, &user_machine(), anywhere,
                                                    staleness_max);
     }
     /// Starts read_recent(), and passes its result to `done`.
@@ -249,7 +249,7 @@ public:
     void read_recent(F f, detail::any_duration staleness_max, detail::any_duration timeout,
                      Done done) {
         detail::diagnose_read<F, Machine>();
-        detail::run_with_callback<read_call<F>>(*host_, timeout, done, std::move(f),
+        detail::run_with_callback<read_call<F>>(*node_, timeout, done, std::move(f),
                                                 &user_machine(), anywhere, staleness_max);
     }
     /// Returns an awaitable that yields the result of read_recent().
@@ -259,7 +259,7 @@ public:
         detail::diagnose_read<F, Machine>();
         detail::check_awaited_temporary<F>();
         return detail::make_awaitable<read_call<std::decay_t<F>>>(
-            *host_, timeout, resume_on, std::forward<F>(f), &user_machine(), anywhere,
+            *node_, timeout, resume_on, std::forward<F>(f), &user_machine(), anywhere,
             staleness_max);
     }
 
@@ -269,14 +269,14 @@ public:
     template <class F>
     auto read_local(F&& f, detail::any_duration timeout) {
         detail::diagnose_read<F, Machine>();
-        return detail::run_blocking<read_call<F&>>(*host_, timeout, f, &user_machine(), local,
+        return detail::run_blocking<read_call<F&>>(*node_, timeout, f, &user_machine(), local,
                                                    duration{});
     }
     /// Starts read_local(), and passes its result to `done`.
     template <class F, class Done>
     void read_local(F f, detail::any_duration timeout, Done done) {
         detail::diagnose_read<F, Machine>();
-        detail::run_with_callback<read_call<F>>(*host_, timeout, done, std::move(f),
+        detail::run_with_callback<read_call<F>>(*node_, timeout, done, std::move(f),
                                                 &user_machine(), local, duration{});
     }
     /// Returns an awaitable that yields the result of read_local().
@@ -285,7 +285,7 @@ public:
         detail::diagnose_read<F, Machine>();
         detail::check_awaited_temporary<F>();
         return detail::make_awaitable<read_call<std::decay_t<F>>>(
-            *host_, timeout, resume_on, std::forward<F>(f), &user_machine(), local, duration{});
+            *node_, timeout, resume_on, std::forward<F>(f), &user_machine(), local, duration{});
     }
 
     /// Calls `callback(const watch::event<Machine>&)` after each command and each timer that this
@@ -297,7 +297,7 @@ public:
     /// its batches if the callback takes a watch::batched_event instead.
     template <class Callback>
     [[nodiscard]] auto watch(Callback callback) {
-        return detail::subscriber<Machine, Callback>::watch_entries(*host_, std::move(callback));
+        return detail::subscriber<Machine, Callback>::watch_entries(*node_, std::move(callback));
     }
     /// Calls `callback(watch::leadership)` whenever this node gains or loses leadership, starting
     /// with a gain, which is reported at once if the node already leads. Requires
@@ -307,7 +307,7 @@ public:
     /// watch::subscription is destroyed. It may submit commands, but must not block or throw.
     template <class Callback>
     [[nodiscard]] auto on_leadership(Callback callback) {
-        return detail::subscriber<Machine, Callback>::watch_leadership(*host_, std::move(callback));
+        return detail::subscriber<Machine, Callback>::watch_leadership(*node_, std::move(callback));
     }
 
     // The following functions require <raftkit/admin.hpp>. They are thread-safe. Their blocking
@@ -316,22 +316,22 @@ public:
     /// Saves a snapshot as snapshot() does, and returns its reader as a result<pinned_snapshot>.
     /// Also fails with `not_found` if the node has applied nothing or its store keeps no snapshots.
     /// Requires <raftkit/admin.hpp>.
-    auto open_snapshot(auto timeout) { return admin_functions::open_snapshot(*host_, timeout); }
+    auto open_snapshot(auto timeout) { return admin_functions::open_snapshot(*node_, timeout); }
     /// Starts open_snapshot(), and passes its result to `done`.
     template <class Done>
     void open_snapshot(detail::any_duration timeout, Done done) {
-        admin_functions::open_snapshot(*host_, timeout, done);
+        admin_functions::open_snapshot(*node_, timeout, done);
     }
     /// Returns an awaitable that yields the result of open_snapshot().
     template <class Scheduler = void>
     auto async_open_snapshot(detail::any_duration timeout, Scheduler* resume_on = nullptr) {
-        return admin_functions::async_open_snapshot(*host_, timeout, resume_on);
+        return admin_functions::async_open_snapshot(*node_, timeout, resume_on);
     }
     /// Calls open_snapshot(), and then copies the snapshot into the new or empty `directory`, on
     /// the calling thread. Returns the path of the durable copy, for `begin_with` or open_backup().
     /// The copy is neither compressed nor encrypted. Requires <raftkit/admin.hpp>.
     result<std::string> export_snapshot(const std::string& directory, auto timeout) {
-        return admin_functions::export_snapshot(*host_, directory, timeout);
+        return admin_functions::export_snapshot(*node_, directory, timeout);
     }
     /// Replaces the state of the whole cluster with the snapshot that `reader` reads, and waits
     /// until this node has the new state. Requires <raftkit/admin.hpp>.
@@ -340,18 +340,18 @@ public:
     /// take effect. After any other error, no member will apply it.
     template <class Reader>
     result<void> replace_state(Reader reader, detail::any_duration timeout) {
-        return admin_functions::replace_state(*host_, reader, timeout);
+        return admin_functions::replace_state(*node_, reader, timeout);
     }
     /// Starts replace_state(), and passes its result to `done`.
     template <class Reader, class Done>
     void replace_state(Reader reader, detail::any_duration timeout, Done done) {
-        admin_functions::replace_state(*host_, reader, timeout, done);
+        admin_functions::replace_state(*node_, reader, timeout, done);
     }
     /// Returns an awaitable that yields the result of replace_state().
     template <class Reader, class Scheduler = void>
     auto async_replace_state(Reader reader, detail::any_duration timeout,
                              Scheduler* resume_on = nullptr) {
-        return admin_functions::async_replace_state(*host_, reader, timeout, resume_on);
+        return admin_functions::async_replace_state(*node_, reader, timeout, resume_on);
     }
     /// Calls `edit(Policy&)` on the event loop to change this node's policy of type `Policy`. The
     /// change is neither replicated nor stored. Requires <raftkit/admin.hpp>.
@@ -360,12 +360,12 @@ public:
     /// settings are invalid.
     template <class Policy, class Edit>
     result<void> update_policy(Edit edit, detail::any_duration timeout) {
-        return admin_functions::template update_policy<Policy>(*host_, edit, timeout);
+        return admin_functions::template update_policy<Policy>(*node_, edit, timeout);
     }
     /// Starts update_policy(), and passes its result to `done`.
     template <class Policy, class Edit, class Done>
     void update_policy(Edit edit, detail::any_duration timeout, Done done) {
-        admin_functions::template update_policy<Policy>(*host_, edit, timeout, done);
+        admin_functions::template update_policy<Policy>(*node_, edit, timeout, done);
     }
     /// Returns an awaitable that yields the result of update_policy().
     template <class Policy, class Edit, class Scheduler = void>
@@ -373,7 +373,7 @@ public:
                              Scheduler* resume_on = nullptr) {
         detail::check_awaited_temporary<Edit>();
         return admin_functions::template async_update_policy<Policy>(
-            *host_, std::forward<Edit>(edit), timeout, resume_on);
+            *node_, std::forward<Edit>(edit), timeout, resume_on);
     }
 
 private:
@@ -388,7 +388,7 @@ private:
     static constexpr operation::kind local = operation::kind::read_stale;
 
     const Machine& user_machine() const noexcept {
-        const auto& adapted = *static_cast<const detail::adapted_machine<Machine>*>(host_->machine);
+        const auto& adapted = *static_cast<const detail::adapted_machine<Machine>*>(node_->machine);
         return detail::unwrap_machine<Machine>(adapted);
     }
 };
@@ -404,7 +404,7 @@ void replicated<Machine>::call(std::string_view command, duration timeout, Done 
     auto unpack = [f = std::move(done)](std::pair<error, std::string_view> outcome) mutable {
         f(outcome.first, outcome.second);
     };
-    detail::run_with_callback<detail::command_call<undecoded>>(*host_, timeout, unpack, command,
+    detail::run_with_callback<detail::command_call<undecoded>>(*node_, timeout, unpack, command,
                                                                false);
 }
 

@@ -71,7 +71,7 @@ private:
 template <class Machine>
 result<admin_server> serve_admin(const replicated<Machine>& node,
                                  const admin_options& options = {}) {
-    detail::host_base& base = detail::host_of(node);
+    detail::node_ref& base = detail::ref_of(node);
     return admin_server::start(
         detail::node_admin_target{detail::node_link(base),
                                   detail::administration<Machine>::table(base)},
@@ -89,11 +89,11 @@ result<admin_server> serve_admin(const Host& host, const admin_options& options 
 
 /// Makes a `node<>` that the application drives itself available to serve_admin(). It must exist
 /// until the node's event loop has ended and the admin server has been destroyed.
-class managed_node : detail::host_base {
+class managed_node : detail::node_ref {
 public:
     /// Refers to a node on a drive::loop.
     template <class Node>
-    explicit managed_node(Node& managed) noexcept : host_base{&calls_of<Node>} {
+    explicit managed_node(Node& managed) noexcept : node_ref{&calls_of<Node>} {
         node = &managed;
         inbox = &managed.inbox();
         admin = &admin_of<Node>;
@@ -108,15 +108,15 @@ private:
                                             const admin_options&);
 
     template <class Node>
-    static constexpr detail::host_calls calls_of = [] {
-        detail::host_calls table{};
-        table.reject_if_stopped = [](host_base& self) noexcept {
+    static constexpr detail::node_calls calls_of = [] {
+        detail::node_calls table{};
+        table.reject_if_stopped = [](node_ref& self) noexcept {
             detail::reject_submitted(*self.inbox, detail::node_errors.closed);
         };
-        table.status = [](host_base& self) noexcept {
+        table.status = [](node_ref& self) noexcept {
             return static_cast<Node*>(self.node)->status();
         };
-        table.members = [](host_base& self) noexcept {
+        table.members = [](node_ref& self) noexcept {
             return static_cast<Node*>(self.node)->members();
         };
         return table;
@@ -134,7 +134,7 @@ private:
 /// Serves admin requests for an open `node<>` whose data is in `directory`.
 inline result<admin_server> serve_admin(managed_node& node, const std::string& directory,
                                         const admin_options& options) {
-    detail::host_base& base = node;
+    detail::node_ref& base = node;
     return admin_server::start(detail::node_admin_target{detail::node_link(base), base.admin},
                                base.status().phase != node_phase::stopped, directory, options);
 }

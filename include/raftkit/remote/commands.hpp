@@ -103,7 +103,7 @@ public:
         }
         return bound;
     }
-    void add(host_base& node, const service_calls& calls) const { dispatcher_.add(node, calls); }
+    void add(node_ref& node, const service_calls& calls) const { dispatcher_.add(node, calls); }
 
     void step() {
         // The first completion of a batch wakes this thread, which should not preempt the node.
@@ -155,7 +155,7 @@ public:
     template <class Machine>
     void add(const replicated<Machine>& group) const {
         using typed = raftkit::detail::typed_service<Service, Machine>;
-        if (port_) (*port_)->add(raftkit::detail::host_of(group), typed::calls);
+        if (port_) (*port_)->add(raftkit::detail::ref_of(group), typed::calls);
     }
     /// Returns the "host:port" of the server, with the port that the system chose for ":0".
     const std::string& listening_at() const noexcept { return address_; }

@@ -82,7 +82,7 @@ private:
 template <class Machine>
 result<status_server> serve_status(const replicated<Machine>& node, status_options options = {}) {
     return status_server::start(options,
-                                [&] { return detail::node_status_source(detail::host_of(node)); });
+                                [&] { return detail::node_status_source(detail::ref_of(node)); });
 }
 /// Serves the status of a host and of all its present and future groups, as it does for a node.
 template <std::same_as<group_host> Host>

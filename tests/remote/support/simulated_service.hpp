@@ -33,7 +33,7 @@ public:
         instant started{}, finished = never;
         error why;
     };
-    struct server : raftkit::detail::host_base {
+    struct server : raftkit::detail::node_ref {
         simulated_service* owner = nullptr;
         u64 id = 0;
         memory_network network;
@@ -103,15 +103,15 @@ public:
         at(id).options.seed = random.next();
         REQUIRE(start(id));
         cut_off(id, false);
-        server& host = servers[id];
-        host.calls = &host_table_;
-        host.inbox = &node(id).inbox();
-        host.machine = &node(id).machine();
-        host.owner = this;
-        host.id = id;
-        host.dispatcher.emplace(host.network, raftkit::detail::service_id{"ledger"},
-                                remote::command_options{.advertise = address_of(id)});
-        host.dispatcher->add(host, calls_);
+        server& served = servers[id];
+        served.calls = &node_table_;
+        served.inbox = &node(id).inbox();
+        served.machine = &node(id).machine();
+        served.owner = this;
+        served.id = id;
+        served.dispatcher.emplace(served.network, raftkit::detail::service_id{"ledger"},
+                                  remote::command_options{.advertise = address_of(id)});
+        served.dispatcher->add(served, calls_);
     }
     // The node closes only after it has been isolated, so that its calls are freed.
     void kill(u64 id) {
@@ -146,10 +146,10 @@ private:
         }
     }
     void transfer(memory_network::link& near) {
-        server& host = servers.at(static_cast<u64>(near.address[4] - '0'));
-        if (host.is_silent) return;
-        if (near.other_end == 0 && host.dispatcher) near.other_end = host.network.dial("").id();
-        memory_network::link* const far = host.network.find(near.other_end);
+        server& served = servers.at(static_cast<u64>(near.address[4] - '0'));
+        if (served.is_silent) return;
+        if (near.other_end == 0 && served.dispatcher) near.other_end = served.network.dial("").id();
+        memory_network::link* const far = served.network.find(near.other_end);
         if (far == nullptr) return near.close(reset_);
         if (near.is_closed()) return far->close(reset_);
         move_some(near, *far);
@@ -163,24 +163,26 @@ private:
         from.unsent.erase(0, count);
     }
 
-    using host_base = raftkit::detail::host_base;
-    static server& of(host_base& base) { return static_cast<server&>(base); }
-    static raftkit::detail::host_calls make_host_table() {
-        raftkit::detail::host_calls table{};
-        table.status = [](host_base& host) noexcept { return of(host).owner->status(of(host).id); };
-        table.members = [](host_base& host) noexcept {
-            return of(host).owner->node(of(host).id).members();
+    using node_ref = raftkit::detail::node_ref;
+    static server& of(node_ref& base) { return static_cast<server&>(base); }
+    static raftkit::detail::node_calls make_node_table() {
+        raftkit::detail::node_calls table{};
+        table.status = [](node_ref& served) noexcept {
+            return of(served).owner->status(of(served).id);
         };
-        table.announce_metadata = [](host_base& host, const std::string& text) {
-            of(host).metadata = text;
+        table.members = [](node_ref& served) noexcept {
+            return of(served).owner->node(of(served).id).members();
         };
-        table.metadata_of = [](host_base& host, node_id id) {
-            return of(host).owner->servers.at(id.value).metadata;
+        table.announce_metadata = [](node_ref& served, const std::string& text) {
+            of(served).metadata = text;
+        };
+        table.metadata_of = [](node_ref& served, node_id id) {
+            return of(served).owner->servers.at(id.value).metadata;
         };
         return table;
     }
 
-    const raftkit::detail::host_calls host_table_ = make_host_table();
+    const raftkit::detail::node_calls node_table_ = make_node_table();
     static inline const instant* clock_ = nullptr;
     static constexpr error reset_{errc::io, 0, raftkit::detail::remote_errors.disconnected};
     raftkit::detail::service_calls calls_ =

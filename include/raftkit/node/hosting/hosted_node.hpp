@@ -16,7 +16,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
-struct host_base;
+struct node_ref;
 }
 
 namespace hosting {
@@ -61,7 +61,7 @@ public:
     const configuration* members() const noexcept { return calls_->members(node_); }
 
     /// For internal use: the object through which the remote layer reaches the node, or null.
-    raftkit::detail::host_base* handle = nullptr;
+    raftkit::detail::node_ref* handle = nullptr;
 
 private:
     friend class scheduler;

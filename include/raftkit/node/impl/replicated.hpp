@@ -14,7 +14,7 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) noexcept {
+RAFTKIT_INLINE void node_ref::submit(operation& request, operation::kind kind) noexcept {
     RAFTKIT_ASSERT(request.finish != nullptr);
     const bool needs_request_id = deduplicates && kind == operation::kind::propose;
     request.what = needs_request_id ? operation::kind::propose_once : kind;
@@ -22,14 +22,14 @@ RAFTKIT_INLINE void host_base::submit(operation& request, operation::kind kind) 
     if (inbox->is_abandoned()) calls->reject_if_stopped(*this);
 }
 
-RAFTKIT_INLINE bool host_base::on_loop() noexcept {
+RAFTKIT_INLINE bool node_ref::on_loop() noexcept {
     // A job may be a step of the applier, or may have halted the loop in exit() (exit_halt.hpp).
     return (inbox->reader().may_be_current() || job_scope::is_active()) && calls->on_loop(*this);
 }
 
 // Polls the status instead of submitting a request, so the limit holds even if the event loop is
 // waiting for a lock that the caller holds.
-RAFTKIT_INLINE void host_base::wait_until_current(duration tolerance) noexcept {
+RAFTKIT_INLINE void node_ref::wait_until_current(duration tolerance) noexcept {
     using node_readiness::state;
     if (on_loop()) return;
     const instant deadline = monotonic_now() + seconds(5);
@@ -47,12 +47,12 @@ RAFTKIT_INLINE bool is_expiry(error why) noexcept {
            (why.code == errc::busy && std::string_view(why.where) == node_errors.timed_out.where);
 }
 
-RAFTKIT_INLINE void call_attempts::start(host_base& host, operation& request,
+RAFTKIT_INLINE void call_attempts::start(node_ref& node, operation& request,
                                          duration timeout) noexcept {
-    host_ = &host;
+    node_ = &node;
     request_ = &request;
     request.deadline = monotonic_now() + timeout;
-    host.submit(request, first_);
+    node.submit(request, first_);
 }
 
 RAFTKIT_INLINE bool call_attempts::retry_if(bool temporary, error& why) noexcept {
@@ -67,7 +67,7 @@ RAFTKIT_INLINE bool call_attempts::retry_if(bool temporary, error& why) noexcept
     // `busy` can last as long as a learner needs to catch up, and each attempt sends heartbeats.
     const duration pause = milliseconds(why.code == errc::busy ? 50 : 10);
     deadline = earliest(monotonic_now() + pause, request_->deadline);
-    host_->submit(*this, why.code == errc::not_started ? kind::serving : kind::wait_applied);
+    node_->submit(*this, why.code == errc::not_started ? kind::serving : kind::wait_applied);
     return true;
 }
 
@@ -78,24 +78,24 @@ RAFTKIT_INLINE void call_attempts::on_pause_end(operation& self, error why, byte
     attempts.gave_up_ = !paused || monotonic_now() >= request.deadline;
     if (attempts.gave_up_) return request.finish(request, paused ? attempts.previous_ : why, {});
     if (!why) attempts.previous_ = {};  // The node has recovered, so that error no longer applies.
-    attempts.host_->submit(request, attempts.first_);
+    attempts.node_->submit(request, attempts.first_);
 }
 
 RAFTKIT_INLINE error call_attempts::explain(error why) const noexcept {
-    return why.code == errc::not_leader ? explain_first_start(why, host_->status()) : why;
+    return why.code == errc::not_leader ? explain_first_start(why, node_->status()) : why;
 }
 
 RAFTKIT_INLINE members_call::members_call() noexcept : basic_call(kind::exclusive_job) {}
 
 RAFTKIT_INLINE bool members_call::continues(error& why) noexcept {
-    if (!why && attempts.host().members() == nullptr)
+    if (!why && attempts.node().members() == nullptr)
         why = {errc::not_started, 0, node_errors.no_configuration};
     return attempts.retry_if(is_not_ready(why), why);
 }
 
 RAFTKIT_INLINE result<configuration> members_call::outcome(error why, byte_span) {
     if (why) return why;
-    return *attempts.host().members();
+    return *attempts.node().members();
 }
 
 RAFTKIT_INLINE change_members_call::change_members_call(configuration wanted, bool forced) noexcept
@@ -125,19 +125,19 @@ RAFTKIT_INLINE edit_member_call::edit_member_call(member_edit edit, node_id id,
 RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
     if (!why && what == kind::read) {
         // A read may complete on an apply thread, but the configuration belongs to the event loop.
-        attempts.host().submit(*this, kind::exclusive_job);
+        attempts.node().submit(*this, kind::exclusive_job);
         return true;
     }
     if (!why && what == kind::exclusive_job) {
-        host_base& host = attempts.host();
-        const configuration& latest = *host.members();
+        node_ref& node = attempts.node();
+        const configuration& latest = *node.members();
         next = latest;
         // A configuration that is not committed may yet be discarded, even if it shows the edit.
-        const bool settled = !latest.joint && latest.index <= host.status().commit;
+        const bool settled = !latest.joint && latest.index <= node.status().commit;
         why = settled ? edit_configuration()
                       : error{errc::change_in_progress, 0, "core.change_members"};
         if (!why && next != latest) {
-            host.submit(*this, kind::change);
+            node.submit(*this, kind::change);
             return true;
         }
     }
@@ -158,13 +158,13 @@ RAFTKIT_INLINE error edit_member_call::edit_configuration() {
     const member* const known = next.find(id_);
     if (edit_ == member_edit::remove) {
         core::remove_member(next, id_);
-    } else if (has_changed_directory(attempts.host().status(), id_)) {
+    } else if (has_changed_directory(attempts.node().status(), id_)) {
         return {errc::invalid_change, 0, core_errors.directory_changed, id_.value};
     } else if (edit_ == member_edit::promote) {
         if (known == nullptr)
             return {errc::invalid_change, 0, membership_errors.no_such_learner, id_.value};
         core::set_role(next, id_, member_role::voter);
-    } else if (!attempts.host().has_custom_transport &&
+    } else if (!attempts.node().has_custom_transport &&
                (!may_be_address(address_) || address_.ends_with(":0"))) {
         return about({errc::invalid_change, 0, membership_errors.bad_address}, address_);
     } else if (known == nullptr) {
@@ -181,7 +181,7 @@ RAFTKIT_INLINE error edit_member_call::edit_configuration() {
 struct wait_for_leader_call : basic_call<operation> {
     wait_for_leader_call() noexcept : basic_call(kind::serving) { waits_for_leader = true; }
     bool continues(error& why) noexcept {
-        if (!why && !attempts.host().status().leader)
+        if (!why && !attempts.node().status().leader)
             why = {errc::not_leader, 0, request_errors.request};
         return attempts.retry_if(is_not_ready(why), why);
     }
@@ -189,7 +189,7 @@ struct wait_for_leader_call : basic_call<operation> {
     // After a timeout, the result is therefore also taken from the node's status.
     result<node_id> outcome(error why, byte_span) const noexcept {
         if (why && why.code != errc::timed_out) return why;
-        const node_status now = attempts.host().status();
+        const node_status now = attempts.node().status();
         if (now.leader && (!why || now.phase == node_phase::serving)) return now.leader;
         why = {now.leader ? errc::not_started : errc::not_leader, 0, request_errors.request};
         return explain_first_start(why, now);
@@ -204,51 +204,51 @@ RAFTKIT_INLINE result<snapshot_id> snapshot_call::outcome(error why, byte_span) 
 }
 
 RAFTKIT_INLINE result<std::string> node_handle::call(std::string_view command, duration timeout) {
-    return run_blocking<command_call<text_codec<std::string>>>(*host_, timeout, command);
+    return run_blocking<command_call<text_codec<std::string>>>(*node_, timeout, command);
 }
 
 RAFTKIT_INLINE result<node_id> node_handle::wait_for_leader(any_duration timeout) {
-    return run_blocking<wait_for_leader_call>(*host_, timeout);
+    return run_blocking<wait_for_leader_call>(*node_, timeout);
 }
 
 RAFTKIT_INLINE result<configuration> node_handle::members(duration timeout) {
-    return run_blocking<members_call>(*host_, timeout);
+    return run_blocking<members_call>(*node_, timeout);
 }
 
 RAFTKIT_INLINE result<void> node_handle::change_members(configuration next, duration timeout,
                                                         bool force) {
-    return run_blocking<change_members_call>(*host_, timeout, std::move(next), force);
+    return run_blocking<change_members_call>(*node_, timeout, std::move(next), force);
 }
 
 RAFTKIT_INLINE result<void> node_handle::add_learner(node_id id, std::string_view address,
                                                      any_duration timeout) {
-    return run_blocking<edit_member_call>(*host_, timeout, member_edit::add, id, address);
+    return run_blocking<edit_member_call>(*node_, timeout, member_edit::add, id, address);
 }
 
 RAFTKIT_INLINE result<void> node_handle::promote_learner(node_id id, any_duration timeout) {
-    return run_blocking<edit_member_call>(*host_, timeout, member_edit::promote, id);
+    return run_blocking<edit_member_call>(*node_, timeout, member_edit::promote, id);
 }
 
 RAFTKIT_INLINE result<void> node_handle::remove_member(node_id id, any_duration timeout) {
-    return run_blocking<edit_member_call>(*host_, timeout, member_edit::remove, id);
+    return run_blocking<edit_member_call>(*node_, timeout, member_edit::remove, id);
 }
 
 RAFTKIT_INLINE result<void> node_handle::replace_member(node_id old_id, node_id new_id,
                                                         std::string_view address,
                                                         any_duration timeout) {
-    return run_blocking<replace_member_call>(*host_, timeout, old_id, new_id, address);
+    return run_blocking<replace_member_call>(*node_, timeout, old_id, new_id, address);
 }
 
 RAFTKIT_INLINE result<void> node_handle::raise_level(any_duration timeout) {
-    return run_blocking<basic_call<operation>>(*host_, timeout, operation::kind::raise_level);
+    return run_blocking<basic_call<operation>>(*node_, timeout, operation::kind::raise_level);
 }
 
 RAFTKIT_INLINE result<void> node_handle::transfer(node_id to, duration timeout) {
-    return run_blocking<transfer_call>(*host_, timeout, to);
+    return run_blocking<transfer_call>(*node_, timeout, to);
 }
 
 RAFTKIT_INLINE result<snapshot_id> node_handle::snapshot(duration timeout) {
-    return run_blocking<snapshot_call>(*host_, timeout);
+    return run_blocking<snapshot_call>(*node_, timeout);
 }
 
 }  // namespace detail

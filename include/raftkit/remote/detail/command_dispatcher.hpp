@@ -33,7 +33,7 @@ public:
     served_port& port() const noexcept { return *port_; }
 
     /// Starts to serve the group of `node`. Thread-safe.
-    void add(host_base& node, const service_calls& calls) const {
+    void add(node_ref& node, const service_calls& calls) const {
         submit_refresh(std::make_shared<served_group>(node, calls, port_));
     }
 
@@ -164,7 +164,7 @@ private:
         if (std::exchange(group.status_at, now_) == now_) return;
         group.leader = {};
         group.is_member = false;
-        group.link.with([&](host_base& node) {
+        group.link.with([&](node_ref& node) {
             using node_readiness::state;
             const node_status status = node.status();
             group.leader = status.leader;
@@ -193,7 +193,7 @@ private:
         using kind = operation::kind;
         for (auto next = accepted_.begin(); next != accepted_.end();) {
             const served_group* const group = (*next)->group.get();
-            const bool is_running = group->link.with([&](host_base& node) {
+            const bool is_running = group->link.with([&](node_ref& node) {
                 for (; next != accepted_.end() && (*next)->group.get() == group; ++next) {
                     served_call& call = *next->release();
                     const kind write = call.key.number != 0 ? kind::propose_keyed : kind::propose;
@@ -238,7 +238,7 @@ private:
     }
     static node_status status_of(const served_group& group) {
         node_status status;
-        group.link.with([&](host_base& node) { status = node.status(); });
+        group.link.with([&](node_ref& node) { status = node.status(); });
         return status;
     }
 
@@ -261,7 +261,7 @@ private:
         return group->is_refreshing = submit_refresh(group);
     }
     static bool submit_refresh(const std::shared_ptr<served_group>& group) {
-        return group->link.with([&](host_base& node) {
+        return group->link.with([&](node_ref& node) {
             auto* const call = new served_call;
             call->task = purpose::refresh;
             call->group = group;

@@ -11,22 +11,22 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 /// Returns the object behind a handle.
-inline host_base& host_of(const node_handle& handle) noexcept {
+inline node_ref& ref_of(const node_handle& handle) noexcept {
     struct access : node_handle {
-        static auto member() noexcept { return &access::host_; }
+        static auto member() noexcept { return &access::node_; }
     };
     return *(handle.*access::member());
 }
 
 class node_link {
 public:
-    explicit node_link(const node_handle& handle) : node_link(host_of(handle)) {}
-    explicit node_link(host_base& linked) : state_(std::make_shared<state>()) {
+    explicit node_link(const node_handle& handle) : node_link(ref_of(handle)) {}
+    explicit node_link(node_ref& linked) : state_(std::make_shared<state>()) {
         state_->target = &linked;
         linked.submit(*new stop_listener<on_stop>(linked, {state_}), operation::kind::listen);
     }
 
-    /// Calls `use(host_base&)` and returns true, unless the node has stopped. Thread-safe. A node
+    /// Calls `use(node_ref&)` and returns true, unless the node has stopped. Thread-safe. A node
     /// that is stopping waits for `use` to return, so `use` must not wait for the node.
     template <class Use>
     bool with(const Use& use) const {
@@ -40,7 +40,7 @@ private:
     struct state {
         // A node that has stopped completes its requests inside submit(), and so inside with().
         std::recursive_mutex mutex;
-        host_base* target = nullptr;
+        node_ref* target = nullptr;
     };
     struct on_stop {
         void operator()(error) const {

@@ -32,11 +32,11 @@ struct served_port {
 };
 
 struct served_group {
-    served_group(host_base& node, const service_calls& typed, std::shared_ptr<served_port> owner)
-        : link(node), host(node), calls(typed), port(std::move(owner)) {}
+    served_group(node_ref& node, const service_calls& typed, std::shared_ptr<served_port> owner)
+        : link(node), replica(node), calls(typed), port(std::move(owner)) {}
 
     const node_link link;
-    host_base& host;  // Valid only while the node completes a call.
+    node_ref& replica;  // Valid only while the node completes a call.
     const service_calls& calls;
     const std::shared_ptr<served_port> port;
     // The cluster has rejected a request id, as it does during an upgrade to exactly_once.
@@ -92,11 +92,11 @@ private:
 
     error store_reply(byte_span reply) {
         using command_protocol::reply_bytes_max;
-        until = group->calls.latest_until(group->host.machine, group->rejected_ids);
+        until = group->calls.latest_until(group->replica.machine, group->rejected_ids);
         const u64 backlog = sender->unsent_bytes + sender->held_bytes;
         if (task == purpose::query) {
             if (backlog > backlog_for_queries_max) return {errc::busy, 0, remote_errors.overloaded};
-            if (const error why = group->calls.answer(group->host.machine, bytes)) return why;
+            if (const error why = group->calls.answer(group->replica.machine, bytes)) return why;
             if (bytes.size() > reply_bytes_max)
                 return {errc::too_large, 0, remote_errors.reply_too_large};
         } else if (reply.size() > (backlog > backlog_max ? small_bytes_max : reply_bytes_max)) {
@@ -110,7 +110,7 @@ private:
 
     // Collects the addresses that the members have announced. The first call announces this one.
     error refresh() const {
-        host_base& node = group->host;
+        node_ref& node = group->replica;
         const served_port& port = *group->port;
         if (!group->is_registered) {
             const std::string own = node.calls->metadata_of(node, node.status().self);

@@ -8,7 +8,7 @@
 
 #include <raftkit/concepts/together.hpp>
 #include <raftkit/node/detail/compiled/reader.hpp>
-#include <raftkit/node/detail/handle/host_base.hpp>
+#include <raftkit/node/detail/handle/node_ref.hpp>
 #include <raftkit/node/detail/handle/type_token.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
 
@@ -25,22 +25,22 @@ struct snapshot_opening : operation {
 // Call these functions on the event loop.
 struct admin_calls {
     // Null if the store keeps no state.
-    void (*open_snapshot)(host_base&, snapshot_opening&) noexcept;
+    void (*open_snapshot)(node_ref&, snapshot_opening&) noexcept;
     // Null if the state machine cannot hold two states.
-    void (*replace_state)(host_base&, reader_proxy&, operation&) noexcept;
+    void (*replace_state)(node_ref&, reader_proxy&, operation&) noexcept;
     // Returns the policy of the type `type`, or null.
-    void* (*find_policy)(host_base&, type_token type) noexcept;
+    void* (*find_policy)(node_ref&, type_token type) noexcept;
 };
 
 // Carries out a snapshot_opening for a node with the store `Store`, and then deletes itself.
 template <class Store>
 struct typed_opening : opened_snapshot<Store> {
-    static void start(host_base& host, snapshot_opening& request) noexcept {
+    static void start(node_ref& ref, snapshot_opening& request) noexcept {
         auto* const typed = new typed_opening;
         typed->finish = &complete;
         typed->deadline = request.deadline;
         typed->outer = &request;
-        host.submit(*typed, operation::kind::open_snapshot);
+        ref.submit(*typed, operation::kind::open_snapshot);
     }
     static void complete(operation& self, error why, byte_span) noexcept {
         auto* const typed = static_cast<typed_opening*>(&self);
@@ -80,7 +80,7 @@ void* find_policy_in(void* policies, type_token type) noexcept {
     return nullptr;
 }
 
-// `Node` is the type of host_base::node, which is a raftkit::node or an owning_node.
+// `Node` is the type of node_ref::node, which is a raftkit::node or an owning_node.
 template <class Node>
 constexpr admin_calls make_admin_calls() noexcept {
     using store = typename Node::store_type;
@@ -88,12 +88,12 @@ constexpr admin_calls make_admin_calls() noexcept {
     if constexpr (keeping_store<store> && !metadata_store<store>)
         calls.open_snapshot = &typed_opening<store>::start;
     if constexpr (holds_two_states<typename Node::machine_type>) {
-        calls.replace_state = [](host_base& host, reader_proxy& from, operation& request) noexcept {
-            static_cast<Node*>(host.node)->replace_state(from, request);
+        calls.replace_state = [](node_ref& ref, reader_proxy& from, operation& request) noexcept {
+            static_cast<Node*>(ref.node)->replace_state(from, request);
         };
     }
-    calls.find_policy = [](host_base& host, type_token type) noexcept {
-        Node& typed = *static_cast<Node*>(host.node);
+    calls.find_policy = [](node_ref& ref, type_token type) noexcept {
+        Node& typed = *static_cast<Node*>(ref.node);
         if constexpr (requires { typename Node::policies_type; }) {
             return detail::find_policy_in<typename Node::policies_type>(&typed.policies(), type);
         } else {

@@ -14,7 +14,7 @@
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/io/detail/completion_flag.hpp>
-#include <raftkit/node/detail/handle/host_base.hpp>
+#include <raftkit/node/detail/handle/node_ref.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -26,19 +26,19 @@ class call_attempts : applied_wait {
 public:
     explicit call_attempts(kind first) noexcept : first_(first) {}
 
-    void start(host_base& host, operation& request, duration timeout) noexcept;
+    void start(node_ref& node, operation& request, duration timeout) noexcept;
     // If `temporary` is true, schedules another attempt and returns true. Otherwise, if `why` says
     // only that the timeout expired, replaces it with the error of the previous attempt.
     bool retry_if(bool temporary, error& why) noexcept;
     // Returns `why`. If there is no leader because this node is still waiting in its first start,
     // the returned error also says what the node is waiting for.
     error explain(error why) const noexcept;
-    host_base& host() const noexcept { return *host_; }
+    node_ref& node() const noexcept { return *node_; }
 
 private:
     static void on_pause_end(operation& self, error why, byte_span) noexcept;
 
-    host_base* host_ = nullptr;
+    node_ref* node_ = nullptr;
     operation* request_ = nullptr;
     error previous_;
     kind first_;
@@ -76,9 +76,9 @@ public:
     explicit running_call(Done&& done, Arguments&&... arguments)
         : Call(std::forward<Arguments>(arguments)...), done_(std::forward<Done>(done)) {}
 
-    void start(host_base& host, duration timeout) noexcept {
+    void start(node_ref& node, duration timeout) noexcept {
         this->finish = &complete;
-        this->attempts.start(host, *this, timeout);
+        this->attempts.start(node, *this, timeout);
     }
 
 private:
@@ -106,25 +106,25 @@ struct result_waiter {
 };
 
 template <class Call, class... Arguments>
-call_result<Call> run_blocking(host_base& host, duration timeout, Arguments&&... arguments) {
-    if (!host.process.is_current()) return error{errc::stopped, 0, node_errors.forked};
-    if (host.on_loop()) return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
+call_result<Call> run_blocking(node_ref& node, duration timeout, Arguments&&... arguments) {
+    if (!node.process.is_current()) return error{errc::stopped, 0, node_errors.forked};
+    if (node.on_loop()) return error{errc::invalid_option, 0, node_errors.blocking_on_loop};
     result_waiter<call_result<Call>> waiter;
     running_call<Call, decltype(waiter)&> call(waiter, std::forward<Arguments>(arguments)...);
-    call.start(host, timeout);
+    call.start(node, timeout);
     waiter.ready.wait();
     return std::move(*waiter.value);
 }
 
 template <class Call, class Done, class... Arguments>
-void run_with_callback(host_base& host, duration timeout, Done& done, Arguments&&... arguments) {
+void run_with_callback(node_ref& node, duration timeout, Done& done, Arguments&&... arguments) {
     constexpr bool accepts_result = std::invocable<Done&, call_result<Call>>;
     static_assert(accepts_result,
                   "raftkit: the callback must accept the result<T> that the same function returns "
                   "when it is called without a callback");
     if constexpr (accepts_result) {
         (new running_call<Call, Done, true>(std::move(done), std::forward<Arguments>(arguments)...))
-            ->start(host, timeout);
+            ->start(node, timeout);
     }
 }
 
@@ -134,14 +134,14 @@ class awaited_call;
 
 // The awaitable keeps `arguments` until it is awaited, so they must own their data.
 template <class Call, class Scheduler, class... Arguments>
-auto make_awaitable(host_base& host, duration timeout, Scheduler* scheduler,
+auto make_awaitable(node_ref& node, duration timeout, Scheduler* scheduler,
                     Arguments... arguments) {
     using awaited = awaited_call<Call, Scheduler, Arguments...>;
     static_assert(
         requires { sizeof(awaited); },
         "raftkit: async_execute() and the other async_ functions need #include "
         "<raftkit/coroutine.hpp>");
-    return awaited(host, timeout, scheduler, std::move(arguments)...);
+    return awaited(node, timeout, scheduler, std::move(arguments)...);
 }
 
 }  // namespace detail

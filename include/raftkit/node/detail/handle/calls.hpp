@@ -196,8 +196,8 @@ struct snapshot_call : basic_call<snapshot_ticket> {
 // Passes the cause of the node's stop to `Done`, and then deletes itself.
 template <class Done>
 struct stop_listener : listener {
-    stop_listener(host_base& observed, Done&& callback)
-        : host(&observed), done(std::move(callback)) {
+    stop_listener(node_ref& observed, Done&& callback)
+        : node(&observed), done(std::move(callback)) {
         on_stop = [](listener& self, error cause) noexcept {
             static_cast<stop_listener&>(self).done(cause);
             delete &static_cast<stop_listener&>(self);
@@ -205,12 +205,12 @@ struct stop_listener : listener {
         // The operation finishes only if the node had stopped before it was submitted.
         finish = [](operation& rejected, error, byte_span) noexcept {
             auto& self = static_cast<stop_listener&>(rejected);
-            const error cause = self.host->status().stop_cause;
+            const error cause = self.node->status().stop_cause;
             self.on_stop(self, cause.code == errc::stopped ? error{} : cause);
         };
     }
 
-    host_base* host;
+    node_ref* node;
     Done done;
 };
 

@@ -11,7 +11,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-struct host_base;
+struct node_ref;
 
 /// A watch that open() registers before it starts the event loop.
 struct initial_watch {
@@ -22,7 +22,7 @@ struct initial_watch {
         return {errc::invalid_option, 0, service_errors.watcher_type};
     }
 
-    void (*attach)(host_base&, const void* callback) = nullptr;  // Null if there is no watch.
+    void (*attach)(node_ref&, const void* callback) = nullptr;  // Null if there is no watch.
     std::shared_ptr<const void> callback;
     type_token machine_type = nullptr;
 };

@@ -25,16 +25,16 @@ struct exact_bool {
 // The members of replicated<Machine> that do not depend on the type of the state machine.
 class node_handle {
 public:
-    explicit node_handle(host_base& host) noexcept : host_(&host) {}
-    node_handle(node_handle&& other) noexcept : host_(lean_exchange(other.host_, nullptr)) {}
+    explicit node_handle(node_ref& node) noexcept : node_(&node) {}
+    node_handle(node_handle&& other) noexcept : node_(lean_exchange(other.node_, nullptr)) {}
     node_handle& operator=(node_handle&& other) noexcept {
-        lean_swap(host_, other.host_);
+        lean_swap(node_, other.node_);
         return *this;
     }
     /// Calls stop() and destroys the node. In a callback, the shutdown continues in the
     /// background. In a forked child, the destructor does nothing.
     ~node_handle() {
-        if (host_ != nullptr && host_->process.is_current()) host_->calls->destroy(*host_);
+        if (node_ != nullptr && node_->process.is_current()) node_->calls->destroy(*node_);
     }
 
     /// Replicates `command` as execute() does, but returns the reply as raw bytes.
@@ -126,13 +126,13 @@ public:
     /// Thread-safe, and does not block. Fails with `invalid_option`, which names the option, if an
     /// option is out of range or cannot be changed.
     result<void> reconfigure(const node_options& next) noexcept {
-        return host_->calls->reconfigure(*host_, next);
+        return node_->calls->reconfigure(*node_, next);
     }
     /// Returns a copy of this node's status. Thread-safe.
-    node_status status() const { return host_->status(); }
+    node_status status() const { return node_->status(); }
     /// Returns whether open() ignored open_options::begin_with because the data directory already
     /// held a state. Thread-safe.
-    bool begin_with_ignored() const noexcept { return host_->begin_with_ignored; }
+    bool begin_with_ignored() const noexcept { return node_->begin_with_ignored; }
     /// Stops the node. A leader first tries to transfer leadership, and the node saves a final
     /// snapshot if its snapshot trigger policy asks for one. Both steps together take at most
     /// `close_timeout` + `election_timeout_min`. Pending commands then fail with `outcome_unknown`,
@@ -141,7 +141,7 @@ public:
     ///
     /// Thread-safe and idempotent. Waits until the node has stopped, except on the event loop.
     void stop() noexcept {
-        if (host_->process.is_current()) host_->calls->stop(*host_);
+        if (node_->process.is_current()) node_->calls->stop(*node_);
     }
 
     /// Replicates `command` as execute() does, but returns the reply as raw bytes.
@@ -167,18 +167,18 @@ public:
     /// Starts members(), and passes its result to `done`.
     template <class Done>
     void members(any_duration timeout, Done done) {
-        run_with_callback<members_call>(*host_, timeout, done);
+        run_with_callback<members_call>(*node_, timeout, done);
     }
     /// Returns an awaitable that yields the result of members().
     template <class Scheduler = void>
     auto async_members(any_duration timeout, Scheduler* resume_on = nullptr) {
-        return make_awaitable<members_call>(*host_, timeout, resume_on);
+        return make_awaitable<members_call>(*node_, timeout, resume_on);
     }
     /// Starts change_members(), and passes its result to `done`.
     template <class Done>
         requires is_callback<Done>
     void change_members(configuration next, auto timeout, Done done, exact_bool force = false) {
-        run_with_callback<change_members_call>(*host_, any_duration(timeout), done, std::move(next),
+        run_with_callback<change_members_call>(*node_, any_duration(timeout), done, std::move(next),
                                                force.value);
     }
     /// Returns an awaitable that yields the result of change_members().
@@ -191,75 +191,75 @@ public:
     template <class Scheduler = void>
     auto async_change_members(configuration next, any_duration timeout, exact_bool force,
                               Scheduler* resume_on = nullptr) {
-        return make_awaitable<change_members_call>(*host_, timeout, resume_on, std::move(next),
+        return make_awaitable<change_members_call>(*node_, timeout, resume_on, std::move(next),
                                                    force.value);
     }
     /// Starts add_learner(), and passes its result to `done`.
     template <class Done>
     void add_learner(node_id id, std::string_view address, any_duration timeout, Done done) {
-        run_with_callback<edit_member_call>(*host_, timeout, done, member_edit::add, id, address);
+        run_with_callback<edit_member_call>(*node_, timeout, done, member_edit::add, id, address);
     }
     /// Returns an awaitable that yields the result of add_learner().
     template <class Scheduler = void>
     auto async_add_learner(node_id id, std::string_view address, any_duration timeout,
                            Scheduler* resume_on = nullptr) {
-        return make_awaitable<edit_member_call>(*host_, timeout, resume_on, member_edit::add, id,
+        return make_awaitable<edit_member_call>(*node_, timeout, resume_on, member_edit::add, id,
                                                 std::string(address));
     }
     /// Starts promote_learner(), and passes its result to `done`.
     template <class Done>
     void promote_learner(node_id id, any_duration timeout, Done done) {
-        run_with_callback<edit_member_call>(*host_, timeout, done, member_edit::promote, id);
+        run_with_callback<edit_member_call>(*node_, timeout, done, member_edit::promote, id);
     }
     /// Returns an awaitable that yields the result of promote_learner().
     template <class Scheduler = void>
     auto async_promote_learner(node_id id, any_duration timeout, Scheduler* resume_on = nullptr) {
-        return make_awaitable<edit_member_call>(*host_, timeout, resume_on, member_edit::promote,
+        return make_awaitable<edit_member_call>(*node_, timeout, resume_on, member_edit::promote,
                                                 id);
     }
     /// Starts remove_member(), and passes its result to `done`.
     template <class Done>
     void remove_member(node_id id, any_duration timeout, Done done) {
-        run_with_callback<edit_member_call>(*host_, timeout, done, member_edit::remove, id);
+        run_with_callback<edit_member_call>(*node_, timeout, done, member_edit::remove, id);
     }
     /// Returns an awaitable that yields the result of remove_member().
     template <class Scheduler = void>
     auto async_remove_member(node_id id, any_duration timeout, Scheduler* resume_on = nullptr) {
-        return make_awaitable<edit_member_call>(*host_, timeout, resume_on, member_edit::remove,
+        return make_awaitable<edit_member_call>(*node_, timeout, resume_on, member_edit::remove,
                                                 id);
     }
     /// Starts replace_member(), and passes its result to `done`.
     template <class Done>
     void replace_member(node_id old_id, node_id new_id, std::string_view address,
                         any_duration timeout, Done done) {
-        run_with_callback<replace_member_call>(*host_, timeout, done, old_id, new_id, address);
+        run_with_callback<replace_member_call>(*node_, timeout, done, old_id, new_id, address);
     }
     /// Returns an awaitable that yields the result of replace_member().
     template <class Scheduler = void>
     auto async_replace_member(node_id old_id, node_id new_id, std::string_view address,
                               any_duration timeout, Scheduler* resume_on = nullptr) {
-        return make_awaitable<replace_member_call>(*host_, timeout, resume_on, old_id, new_id,
+        return make_awaitable<replace_member_call>(*node_, timeout, resume_on, old_id, new_id,
                                                    std::string(address));
     }
     /// Starts transfer(), and passes its result to `done`.
     template <class Done>
     void transfer(node_id to, any_duration timeout, Done done) {
-        run_with_callback<transfer_call>(*host_, timeout, done, to);
+        run_with_callback<transfer_call>(*node_, timeout, done, to);
     }
     /// Returns an awaitable that yields the result of transfer().
     template <class Scheduler = void>
     auto async_transfer(node_id to, any_duration timeout, Scheduler* resume_on = nullptr) {
-        return make_awaitable<transfer_call>(*host_, timeout, resume_on, to);
+        return make_awaitable<transfer_call>(*node_, timeout, resume_on, to);
     }
     /// Starts snapshot(), and passes its result to `done`.
     template <class Done>
     void snapshot(any_duration timeout, Done done) {
-        run_with_callback<snapshot_call>(*host_, timeout, done);
+        run_with_callback<snapshot_call>(*node_, timeout, done);
     }
     /// Returns an awaitable that yields the result of snapshot().
     template <class Scheduler = void>
     auto async_snapshot(any_duration timeout, Scheduler* resume_on = nullptr) {
-        return make_awaitable<snapshot_call>(*host_, timeout, resume_on);
+        return make_awaitable<snapshot_call>(*node_, timeout, resume_on);
     }
 
     /// Calls `done(error)` exactly once, when the node has stopped. The error is the failure that
@@ -271,11 +271,11 @@ public:
     void on_stop(Done done) {
         static_assert(std::invocable<Done&, error&>,
                       "raftkit: the callback of on_stop() must accept a raftkit::error");
-        host_->submit(*new stop_listener<Done>(*host_, std::move(done)), operation::kind::listen);
+        node_->submit(*new stop_listener<Done>(*node_, std::move(done)), operation::kind::listen);
     }
 
 protected:
-    host_base* host_;
+    node_ref* node_;
 };
 
 }  // namespace detail

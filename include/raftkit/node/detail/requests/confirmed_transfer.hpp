@@ -10,7 +10,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-// `Node` is a raftkit::node or a host_base. The object deletes itself when it completes.
+// `Node` is a raftkit::node or a node_ref. The object deletes itself when it completes.
 template <class Node>
 class confirmed_transfer {
 public:

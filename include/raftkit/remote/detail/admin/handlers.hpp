@@ -47,7 +47,7 @@ inline void describe_replica(const node_status& now, const configuration* member
         body += admin_record("pending").set("id", each.id.value).encode();
 }
 
-inline void report_status(host_base& node, const admin_request& request) {
+inline void report_status(node_ref& node, const admin_request& request) {
     const node_status now = node.status();
     std::string body = admin_record("node").set("id", now.self.value).encode();
     describe_replica(now, node.members(), body);
@@ -56,7 +56,7 @@ inline void report_status(host_base& node, const admin_request& request) {
 
 // Runs a call that changes the configuration, and replies with the resulting role or feature level.
 template <class Call, class... Arguments>
-void change_configuration(host_base& node, const admin_request& request,
+void change_configuration(node_ref& node, const admin_request& request,
                           const Arguments&... arguments) {
     auto reply = [request](const result<configuration>& now) {
         if (!now) return request.fail(errc::outcome_unknown, text_of_error(now.why()));
@@ -91,12 +91,12 @@ void change_configuration(host_base& node, const admin_request& request,
 }
 
 template <member_edit Edit>
-void edit_one_member(host_base& node, const admin_request& request) {
+void edit_one_member(node_ref& node, const admin_request& request) {
     change_configuration<edit_member_call>(
         node, request, Edit, node_id{request.fields.number("id")}, request.fields.text("address"));
 }
 
-inline void replace_one_member(host_base& node, const admin_request& request) {
+inline void replace_one_member(node_ref& node, const admin_request& request) {
     const std::string address = request.fields.text("address");
     if (!node.has_custom_transport && (!may_be_address(address) || address.ends_with(":0")))
         return request.fail(
@@ -106,7 +106,7 @@ inline void replace_one_member(host_base& node, const admin_request& request) {
 }
 
 // The request names the level, so that an operator cannot lock out older versions by accident.
-inline void raise_feature_level(host_base& node, const admin_request& request) {
+inline void raise_feature_level(node_ref& node, const admin_request& request) {
     const u64 wanted = request.fields.number("level");
     if (wanted == core::level_newest)
         return change_configuration<basic_call<operation>>(node, request,
@@ -119,7 +119,7 @@ inline void raise_feature_level(host_base& node, const admin_request& request) {
                      std::to_string(core::level_newest));
 }
 
-inline void transfer_to_member(host_base& node, const admin_request& request) {
+inline void transfer_to_member(node_ref& node, const admin_request& request) {
     const node_id target{request.fields.number("id")};
     const node_status now = node.status();
     for (const core::peer_status& peer : std::span(now.peers, now.peer_count)) {
@@ -143,7 +143,7 @@ inline void transfer_to_member(host_base& node, const admin_request& request) {
                        : transfer_and_confirm(node, transfer);
 }
 
-inline void save_snapshot(host_base& node, const admin_request& request) {
+inline void save_snapshot(node_ref& node, const admin_request& request) {
     auto done = [request](const result<snapshot_id>& saved) {
         if (!saved) return request.fail(saved.why().code, snapshot_failure_text(saved.why()));
         request.succeed(std::to_string(saved->at.index.value));
@@ -151,7 +151,7 @@ inline void save_snapshot(host_base& node, const admin_request& request) {
     run_with_callback<snapshot_call>(node, request.timeout, done);
 }
 
-using admin_handler = void (*)(host_base&, const admin_request&);
+using admin_handler = void (*)(node_ref&, const admin_request&);
 
 // Returns the handler of a request, or null if the request is unknown or has an invalid field.
 inline admin_handler find_admin_handler(const admin_record& fields) {

@@ -48,7 +48,7 @@ struct admin_exchange {
     std::mutex mutex;
     const connection_set* server = nullptr;  // Null once the server has stopped.
     std::vector<std::pair<u64, std::string>> replies;
-    std::map<const host_base*, std::vector<std::weak_ptr<snapshot_pin>>> pins;
+    std::map<const node_ref*, std::vector<std::weak_ptr<snapshot_pin>>> pins;
 };
 
 // Exactly one of the member functions must be called, once, on any thread.

@@ -40,7 +40,7 @@ inline std::string stale_snapshot_warning(const node_status& now) {
 
 // A reader must not outlive its store. A stop listener cannot be cancelled, so all pins of a node
 // share one.
-inline void release_pin_on_stop(host_base& node, const admin_request& request) {
+inline void release_pin_on_stop(node_ref& node, const admin_request& request) {
     std::unique_lock hold(request.exchange->mutex);
     const auto [entry, is_first] = request.exchange->pins.try_emplace(&node);
     std::erase_if(entry->second, [](const auto& each) { return each.expired(); });
@@ -60,7 +60,7 @@ inline void release_pin_on_stop(host_base& node, const admin_request& request) {
 
 // Saves a snapshot, opens it in the request's pin, and calls `done(pin, error)` under its lock.
 template <class Done>
-void open_pinned(host_base& node, const admin_request& request, instant deadline, Done done) {
+void open_pinned(node_ref& node, const admin_request& request, instant deadline, Done done) {
     auto& opening = one_shot<snapshot_opening>(
         deadline, [pin = request.pin, done](snapshot_opening& opened, error why) {
             const std::lock_guard hold(pin->mutex);
@@ -83,7 +83,7 @@ struct read_barrier_call : basic_call<any_member::read> {
 
 // A snapshot contains only what this node has applied, so a linearizable read first waits for all
 // acknowledged writes.
-inline void open_for_backup(host_base& node, const admin_request& request) {
+inline void open_for_backup(node_ref& node, const admin_request& request) {
     release_pin_on_stop(node, request);
     const instant deadline = monotonic_now() + request.timeout;
     const auto reply = [request](snapshot_pin& pin, error why) {
@@ -123,7 +123,7 @@ inline std::string read_chunk(snapshot_pin& pin, const admin_record& fields) {
 //
 //   "saving BYTES TOTAL"      The client must repeat the request.
 //   "snapshot NAME REMARK"    DIR/snap/NAME is readable. REMARK says which writes may be missing.
-inline void open_for_export(host_base& node, const admin_request& request) {
+inline void open_for_export(node_ref& node, const admin_request& request) {
     std::unique_lock hold(request.pin->mutex);
     const std::optional<std::string> reply = request.pin->export_reply;
     if (!reply) request.pin->export_reply = "";

@@ -17,7 +17,7 @@ inline void reject_as_stopped(const admin_request& request) {
 struct node_admin_target {
     void dispatch(admin_request request, admin_handler handler) const {
         request.calls = calls;
-        const bool is_running = link.with([&](host_base& node) {
+        const bool is_running = link.with([&](node_ref& node) {
             const auto run = [&node, request, handler](operation&, error why) {
                 if (why) return reject_as_stopped(request);
                 const u64 group = request.fields.number("group");

@@ -34,14 +34,14 @@ class node_status_source {
 public:
     static constexpr bool is_host = false;
 
-    explicit node_status_source(host_base& observed)
+    explicit node_status_source(node_ref& observed)
         : recorder(std::make_shared<status_recorder>(observed.status().self)),
           link_(observed),
           last_(observed.status()),
           directory_(observed.directory) {}
 
     node_status status() {
-        const bool is_running = link_.with([this](host_base& node) { last_ = node.status(); });
+        const bool is_running = link_.with([this](node_ref& node) { last_ = node.status(); });
         if (!is_running || last_.stopped) mark_stopped(last_, recorder->facts().stop_cause);
         return last_;
     }
@@ -57,7 +57,7 @@ public:
         return text;
     }
     void request_sample() {
-        link_.with([this](host_base& node) {
+        link_.with([this](node_ref& node) {
             node.submit(*new sampling(node, recorder), operation::kind::listen);
         });
     }
@@ -78,7 +78,7 @@ public:
 
 private:
     struct sampling : listener {
-        sampling(host_base& of, std::shared_ptr<status_recorder> to)
+        sampling(node_ref& of, std::shared_ptr<status_recorder> to)
             : node(of), into(std::move(to)) {
             finish = [](operation& self, error, byte_span) noexcept {
                 delete &static_cast<sampling&>(self);
@@ -90,7 +90,7 @@ private:
                 self.into->complete_sample(options, {{0, latest ? *latest : configuration{}}});
             };
         }
-        host_base& node;
+        node_ref& node;
         std::shared_ptr<status_recorder> into;
     };
 

@@ -1,7 +1,7 @@
 #pragma once
-// The host is the object behind the handle that open() returns. It owns a node and the event loop
-// that drives it. Requests do not pass through this file, because the handle puts them directly
-// into the node's mailbox (node/detail/handle/call_forms.hpp).
+// The object behind the handle that open() returns. It owns a node and the event loop that drives
+// it. Requests do not pass through this file, because the handle puts them directly into the node's
+// mailbox (node/detail/handle/call_forms.hpp).
 
 #include <algorithm>
 #include <atomic>
@@ -46,12 +46,13 @@ concept carries_metadata = requires(Transport& network) {
 
 // `Node` is a raftkit::node in header-only mode, and an owning_node in precompiled mode.
 template <class Node, class Loop = drive::loop<Node>>
-class host : public host_base {
+class owned_node : public node_ref {
 public:
     // Moves from all arguments except `options`.
     template <class Machine, class Policies, class Components>
-    host(const open_options& options, Machine& state, Policies& policies, Components& components)
-        : host_base{&table},
+    owned_node(const open_options& options, Machine& state, Policies& policies,
+               Components& components)
+        : node_ref{&table},
           stop_timeout_(stop_timeout_of(options.node)),
           directory_(anchored_path<posix_files>(options.directory)),
           node_(detail::make_node<Node>(detail::prepare_node(options, std::move(components.storage),
@@ -93,20 +94,20 @@ public:
     }
 
 private:
-    static host& of(host_base& base) noexcept { return static_cast<host&>(base); }
+    static owned_node& of(node_ref& base) noexcept { return static_cast<owned_node&>(base); }
 
     // Logs why a new node is still waiting to bootstrap or join a cluster. It runs after each
     // event-loop iteration, and unregisters itself when the wait is over.
     static void log_first_start(void* context) noexcept {
-        host& self = *static_cast<host*>(context);
+        owned_node& self = *static_cast<owned_node*>(context);
         if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);
     }
-    static void stop(host_base& base) noexcept {
+    static void stop(node_ref& base) noexcept {
         if (exit_halt::halt_if_exiting(of(base).loop_, base.inbox->steps())) return;
         of(base).loop_.stop(of(base).stop_timeout_.load());
         if (!base.inbox->steps().include_caller()) of(base).loop_.join();
     }
-    static void destroy(host_base& base) noexcept {
+    static void destroy(node_ref& base) noexcept {
         if (exit_halt::halt_if_exiting(of(base).loop_, base.inbox->steps())) return;
         // A callback or a snapshot function is destroying the handle, and the node waits for both.
         if (on_loop(base) || job_scope::is_active()) {
@@ -116,34 +117,34 @@ private:
         stop(base);
         delete &of(base);
     }
-    static void reject_if_stopped(host_base& base) noexcept {
+    static void reject_if_stopped(node_ref& base) noexcept {
         if (of(base).loop_.ended()) of(base).loop_.refuse_late();
     }
-    static node_status status(host_base& base) noexcept { return of(base).node_.status(); }
-    static const configuration* members(host_base& base) noexcept {
+    static node_status status(node_ref& base) noexcept { return of(base).node_.status(); }
+    static const configuration* members(node_ref& base) noexcept {
         return of(base).node_.members();
     }
-    static bool on_loop(host_base& base) noexcept {
+    static bool on_loop(node_ref& base) noexcept {
         return of(base).loop_.here() || base.inbox->steps().include_caller() ||
                exit_halt::has_halted(&of(base).loop_);
     }
-    static result<void> reconfigure(host_base& base, const node_options& next) noexcept {
+    static result<void> reconfigure(node_ref& base, const node_options& next) noexcept {
         const result<void> accepted = of(base).node_.reconfigure(next);
         if (accepted) of(base).stop_timeout_.store(stop_timeout_of(next));
         return accepted;
     }
-    static void announce_metadata(host_base& base, [[maybe_unused]] const std::string& metadata) {
+    static void announce_metadata(node_ref& base, [[maybe_unused]] const std::string& metadata) {
         if constexpr (auto& network = of(base).node_.transport();
                       carries_metadata<decltype(network)>)
             (void)network.announce_metadata(metadata);
     }
-    static std::string metadata_of(host_base& base, [[maybe_unused]] node_id id) {
+    static std::string metadata_of(node_ref& base, [[maybe_unused]] node_id id) {
         if constexpr (auto& network = of(base).node_.transport();
                       carries_metadata<decltype(network)>)
             return network.metadata_of(id);
         return {};
     }
-    static constexpr host_calls table{&stop,        &destroy,           &reject_if_stopped,
+    static constexpr node_calls table{&stop,        &destroy,           &reject_if_stopped,
                                       &status,      &members,           &on_loop,
                                       &reconfigure, &announce_metadata, &metadata_of};
 
@@ -167,20 +168,20 @@ concept is_default_node = std::is_same_v<Node, default_node<typename Node::machi
 #endif
 
 template <class Machine>
-struct typed_host {
+struct typed_opener {
     using adapted = adapted_machine<Machine>;
 
     template <class Components>
-    static result<host_base*> open(open_options& options, Machine& machine,
-                                   default_policies& policies, Components& components) {
+    static result<node_ref*> open(open_options& options, Machine& machine,
+                                  default_policies& policies, Components& components) {
         logged_policies logged = add_log(options.node.who.self, options.log, policies);
         return open(options, machine, logged, components);
     }
 
     template <class Policies, class Storage, class Store, class Network>
         requires(!std::is_same_v<Policies, default_policies>)
-    static result<host_base*> open(open_options& options, Machine& machine, Policies& policies,
-                                   open_components<Storage, Store, Network>& components) {
+    static result<node_ref*> open(open_options& options, Machine& machine, Policies& policies,
+                                  open_components<Storage, Store, Network>& components) {
         constexpr const char* warning = store_warning<adapted, Store>();
         if (const error why = options.watcher.check_type<Machine>()) return why;
         if (const error why = list_members(options)) return why;
@@ -193,7 +194,7 @@ struct typed_host {
         using parts = decltype(detail::prepare_node(options, std::declval<Storage>(),
                                                     std::declval<Network>()));
         using node_type = node_for<parts, Machine, Policies, Store>;
-        auto opened = make_owned<host<node_type>>(options, machine, policies, components);
+        auto opened = make_owned<owned_node<node_type>>(options, machine, policies, components);
         opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;
         opened->has_custom_transport = std::is_same_v<decltype(parts::transport), Network>;
@@ -207,9 +208,9 @@ struct typed_host {
 
 #if RAFTKIT_BODIES
 template <class Machine, class Policies, class Components>
-result<host_base*> open_single_node(open_options& options, Machine& machine, Policies& policies,
-                                    Components& components) {
-    return typed_host<Machine>::open(options, machine, policies, components);
+result<node_ref*> open_single_node(open_options& options, Machine& machine, Policies& policies,
+                                   Components& components) {
+    return typed_opener<Machine>::open(options, machine, policies, components);
 }
 #endif
 

@@ -15,26 +15,25 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 struct admin_calls;
-struct host_base;
-// The functions that depend on the concrete node type. They operate on the `host`, the object that
-// owns a node and its event loop. impl/host.hpp defines them.
-struct host_calls {
-    void (*stop)(host_base&) noexcept;
-    void (*destroy)(host_base&) noexcept;
+struct node_ref;
+// The functions that depend on the types of the node and of its owner.
+struct node_calls {
+    void (*stop)(node_ref&) noexcept;
+    void (*destroy)(node_ref&) noexcept;
     // If the event loop has exited, fails the requests that are still in the mailbox.
-    void (*reject_if_stopped)(host_base&) noexcept;
-    node_status (*status)(host_base&) noexcept;
-    const configuration* (*members)(host_base&) noexcept;  // Call this only on the event loop.
-    bool (*on_loop)(host_base&) noexcept;
-    result<void> (*reconfigure)(host_base&, const node_options& next) noexcept;
+    void (*reject_if_stopped)(node_ref&) noexcept;
+    node_status (*status)(node_ref&) noexcept;
+    const configuration* (*members)(node_ref&) noexcept;  // Call this only on the event loop.
+    bool (*on_loop)(node_ref&) noexcept;
+    result<void> (*reconfigure)(node_ref&, const node_options& next) noexcept;
     // The transport's functions, which do nothing if it lacks them. Call them on the event loop.
-    void (*announce_metadata)(host_base&, const std::string& metadata);
-    std::string (*metadata_of)(host_base&, node_id);
+    void (*announce_metadata)(node_ref&, const std::string& metadata);
+    std::string (*metadata_of)(node_ref&, node_id);
 };
 
-// The type-independent base of `host` (impl/host.hpp), the object that owns a node and its event
-// loop. replicated<Machine> points to it. Only its atomic member changes after open().
-struct host_base {
+// The type-independent base of owned_node, hosted_group and remote::managed_node.
+// replicated<Machine> points to it. Only its atomic member changes after open().
+struct node_ref {
     // Queues `request` for the event loop, which passes it to the request_router. Thread-safe.
     void submit(operation& request, operation::kind kind) noexcept;
     // Returns true if the caller runs on the event loop or an apply thread of it. Thread-safe.
@@ -45,7 +44,7 @@ struct host_base {
     node_status status() noexcept { return calls->status(*this); }
     const configuration* members() noexcept { return calls->members(*this); }
 
-    const host_calls* calls;
+    const node_calls* calls;
     mailbox* inbox = nullptr;
     const void* machine = nullptr;  // Points to an adapted_machine<Machine>.
     bool deduplicates = false;      // The state machine is wrapped in exactly_once.
