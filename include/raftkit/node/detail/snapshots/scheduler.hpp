@@ -13,8 +13,8 @@
 #include <utility>
 
 #include <raftkit/node/detail/apply/durable_marks.hpp>
-#include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/reserve.hpp>
+#include <raftkit/node/detail/snapshots/ship.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/compaction/keep.hpp>
 
