@@ -139,9 +139,11 @@ TEST_CASE("a snapshot store with much more or less free space than the log is on
     constexpr u64 gibibyte = u64{1} << 30;
     struct disk_of_log {
         u64 free = 0;
-        bool log_has_space(u64 bytes) const { return bytes + (64U << 20) <= free; }
+        bool operator()(u64 bytes) const { return bytes + (64U << 20) <= free; }
     };
-    using raftkit::detail::may_share_disk;
+    const auto may_share_disk = [](u64 free, disk_of_log log) {
+        return raftkit::detail::log_space::may_share_disk(free, log);
+    };
     CHECK(may_share_disk(0, disk_of_log{0}));
     CHECK(may_share_disk(50 * gibibyte, disk_of_log{50 * gibibyte}));
     CHECK_FALSE(may_share_disk(52 * gibibyte, disk_of_log{50 * gibibyte}));

@@ -52,7 +52,8 @@ TEST_CASE("admission counts the bytes of the current batch, and a shortage reque
     node.admission.add_to_batch(60);
     CHECK(node.admission.has_space_for(40));
     CHECK_FALSE(node.admission.has_space_for(41));
-    CHECK(node.snapshots->scheduler.wanted_bytes == 41);
+    CHECK(node.space.take_new_rejection());
+    CHECK(node.space.is_full([](u64 bytes) { return bytes < 41; }));
     node.admission.begin_batch();
     CHECK(node.admission.has_space_for(100));
 }
@@ -123,12 +124,13 @@ TEST_CASE("a proposal that does not fit is rejected, and the shortage is checked
     REQUIRE(node.completed.size() == 1);
     CHECK(node.completed[0].second.code == errc::busy);
     CHECK(node.completed[0].second.detail == u64(errc::no_space));
-    CHECK(node.admission.recheck_shortage() == detail::space_shortage::not_checked);
+    const auto fits = [&](u64 bytes) { return node.admission.has_space_for(bytes); };
+    CHECK_FALSE(node.space.must_step_down(fits));
     node.now = node.now + seconds(1);
-    CHECK(node.admission.recheck_shortage() == detail::space_shortage::persists);
+    CHECK(node.space.must_step_down(fits));
     node.storage.free_bytes = 7;
     node.now = node.now + node.options.heartbeat_interval;
-    CHECK(node.admission.recheck_shortage() == detail::space_shortage::resolved);
+    CHECK_FALSE(node.space.must_step_down(fits));
 }
 
 TEST_CASE("a follower serves a read at the index in its leader's ReadIndex reply") {

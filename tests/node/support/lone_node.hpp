@@ -91,12 +91,6 @@ struct sized_storage {
     u32 queries = 0;
 };
 
-struct fake_scheduler {
-    bool needs_remaining_space() const noexcept { return false; }
-    void log_rejected(u64 bytes) noexcept { wanted_bytes = bytes; }
-    u64 wanted_bytes = 0;
-};
-
 // A fake with only those functions of the snapshot manager that the tested objects call.
 struct fake_snapshots {
     bool replacing() const noexcept { return false; }
@@ -109,7 +103,6 @@ struct fake_snapshots {
     save_phase saving = save_phase::idle;
     bool busy = false;
     u32 cancellations = 0;
-    fake_scheduler scheduler{};
 };
 
 }  // namespace lone_tests

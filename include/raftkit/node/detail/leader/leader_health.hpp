@@ -33,7 +33,7 @@ public:
     void advance() noexcept {
         monitor_.update();
         // The announcement outlasts the stall, so that it has no gaps in a series of slow commands.
-        if (monitor_.is_stuck() || admission_.rejects_leaders_entries())
+        if (monitor_.is_stuck() || state_.space.drops_entries())
             stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
         unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
         // A closing leader is watched too, because a stuck apply or disk also holds up its close.
@@ -51,14 +51,7 @@ public:
         last_target_ = {};
         if (now.role == role_kind::leader) reason_ = {};
         if (reason_) unfit_until_ = state_.now + minutes(1);
-        if (reason_.code == errc::no_space) {
-            const u64 command =
-                std::min<u64>(admission_.missing_bytes(), state_.options.command_bytes_max);
-            lacked_bytes_ = std::max<u64>(command, state_.options.message_bytes_max);
-            next_space_check_ = unfit_until_;
-        }
-        admission_.forget_shortage();
-        is_full_ = false;
+        state_.space.on_role_change(reason_.code == errc::no_space);
     }
     /// Returns the problem for which this node gave up leadership, and clears it. Returns no error
     /// if the last role change had another cause.
@@ -80,15 +73,10 @@ public:
     /// Returns true if the node is fit to serve as a leader. A witness never is, because it leads
     /// only to pass its entries to the other voters.
     bool can_lead() noexcept {
-        if (lacked_bytes_ != 0 && state_.now >= next_space_check_) {
-            next_space_check_ = state_.now + state_.options.election_timeout_min;
-            if (admission_.storage_can_hold(lacked_bytes_)) {
-                lacked_bytes_ = 0;
-                full_pause_ = {};
-            }
-        }
+        const bool has_space =
+            state_.space.may_lead([this](u64 bytes) { return admission_.storage_can_hold(bytes); });
         return state_.phase == node_phase::serving && !state_.is_witness &&
-               state_.now >= unfit_until_ && !is_stalled() && lacked_bytes_ == 0 &&
+               state_.now >= unfit_until_ && !is_stalled() && has_space &&
                !monitor_.blocks_on_disk();
     }
 
@@ -96,7 +84,7 @@ private:
     using problem = node_health::state;
 
     problem health() const noexcept {
-        return admission_.lacks_space() ? problem::no_space : monitor_.health();
+        return state_.space.lacks_space() ? problem::no_space : monitor_.health();
     }
 
     void watch_leader() noexcept {
@@ -147,19 +135,17 @@ private:
     void write_probe() noexcept {
         probed_at_ = state_.now;
         const u64 bytes = record_bytes(0);
-        if (state_.closing || !admission_.has_space_for_chunk(bytes)) return;
+        if (state_.closing || !admission_.admits(entry_class::precedes_snapshot, bytes)) return;
         state_.core->append_no_op();
         admission_.add_to_batch(bytes);
     }
 
     problem find_problem() noexcept {
-        const space_shortage shortage = admission_.recheck_shortage();
-        if (shortage != space_shortage::not_checked)
-            is_full_ = shortage == space_shortage::persists;
-        if (shortage == space_shortage::resolved) full_pause_ = {};
+        const bool is_full = state_.space.must_step_down(
+            [this](u64 bytes) { return admission_.has_space_for(bytes); });
         const problem measured = monitor_.leader_problem();
         if (measured != problem::ok) return measured;
-        if (is_full_) return problem::no_space;
+        if (is_full) return problem::no_space;
         const bool blocks = monitor_.keeps_blocking_on_disk();
         if (!blocks && !monitor_.replays_slowly()) return problem::ok;
         const problem suspected = blocks ? problem::slow_log : problem::slow_apply;
@@ -181,7 +167,7 @@ private:
     error reason_for(problem found) const noexcept {
         if (found == problem::no_space)
             return {errc::no_space, 0,
-                    admission_.shortage_cause(admission_.missing_bytes(), node_errors.no_space)};
+                    admission_.shortage_cause(state_.space.missing_bytes(), node_errors.no_space)};
         if (found == problem::slow_log) return {errc::timed_out, 0, node_errors.slow_log};
         if (found == problem::slow_apply && monitor_.replays_slowly())
             return {errc::timed_out, 0, node_errors.slow_replay};
@@ -202,7 +188,7 @@ private:
     static u32 bit_of(problem kind) noexcept { return 1U << static_cast<u32>(kind); }
 
     bool backoff_allows(const core::status& now, problem found, node_id successor) const noexcept {
-        if (may_be_full_too(found, successor) && state_.now < full_at_ + full_pause_) return false;
+        if (may_be_full_too(found, successor) && !state_.space.may_risk_transfer()) return false;
         // A node that is elected again with the same stuck command is not merely slow.
         const bool still_stuck = found == problem::slow_apply && now.applied == applied_then_ &&
                                  !last_target_ && claims_fitness(successor);
@@ -216,9 +202,7 @@ private:
         delay_ = std::clamp(delay_ * 8, timeout, timeout * 512);
         problem_since_ = state_.now;
         applied_then_ = now.applied;
-        if (found != problem::no_space || state_.now < full_at_ + full_pause_) return;
-        full_at_ = state_.now;
-        full_pause_ = std::clamp(full_pause_ * 2, minutes(10), minutes(24 * 60));
+        if (found == problem::no_space) state_.space.on_transfer();
     }
 
     // Transfers between full logs must be rare, because they use up the space that each log
@@ -227,7 +211,7 @@ private:
     bool may_be_full_too(problem found, node_id successor) const noexcept {
         return found == problem::no_space &&
                (!claims_fitness(successor) ||
-                admission_.missing_bytes() > state_.options.command_bytes_max);
+                state_.space.missing_bytes() > state_.options.command_bytes_max);
     }
 
     // ---- the successor ----
@@ -328,9 +312,6 @@ private:
     const core::peer_programs& peers_;
     progress_monitor monitor_;
     instant unhealthy_since_ = never, stalled_until_ = core::long_ago, unfit_until_;
-    bool is_full_ = false;  // This leader's log has had no space for a proposal for one second.
-    u64 lacked_bytes_ = 0;  // The space that this node needs before it is fit to lead again.
-    instant next_space_check_;
     instant probed_at_ = core::long_ago;
 
     error reason_;         // The reason for the current or last leadership transfer.
@@ -342,9 +323,6 @@ private:
     duration delay_;
     instant problem_since_ = never, problem_seen_at_;
     index_t applied_then_;  // The applied index at the last transfer.
-    // The start and the length of the pause between transfers to voters that may be full too.
-    instant full_at_;
-    duration full_pause_;
 
     // Each known leader with the last term in which it led, oldest first.
     lean_vector<std::pair<node_id, term_t>> past_leaders_;

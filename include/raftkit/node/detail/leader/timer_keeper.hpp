@@ -26,7 +26,7 @@ public:
         }
         const bool fits = admission_.has_space_for(clock_entry::bytes);
         // If the log stays full, leader_health transfers leadership, as it does for commands.
-        if (!fits) admission_.record_shortage(clock_entry::bytes);
+        if (!fits) state_.space.on_proposal_rejected(clock_entry::bytes);
         if (!fits || append_clock_entry(state_, admission_, {}))
             retry_at_ = state_.now + state_.options.heartbeat_interval;
     }

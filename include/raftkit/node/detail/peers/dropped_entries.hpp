@@ -7,6 +7,7 @@
 // entries, and at most one for each AppendEntries. Event loop only.
 
 #include <raftkit/core/message.hpp>
+#include <raftkit/node/detail/space/log_space.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -25,9 +26,10 @@ public:
 
     /// Passes a heartbeat to `core` if the first entry would now fit. The heartbeat fails the
     /// log consistency check, and the core's rejection makes the leader resend the entries.
-    void request_if_space_available(auto& core, const auto& admission) noexcept {
+    void request_if_space_available(auto& core, const log_space& space,
+                                    const auto& admission) noexcept {
         if (bytes_ == 0) return;
-        if (admission.rejects_leaders_entries() && core.term() == term_ && core.leader() &&
+        if (space.drops_entries() && core.term() == term_ && core.leader() &&
             core.status().last < last_.index) {
             if (!admission.storage_can_hold(bytes_)) return;
             core.receive(envelope{core.leader(), 0,

@@ -90,7 +90,7 @@ public:
         if constexpr (need::transport_shared<transport_type>)
             removal_.advance(status_.leader_heard_at(), peers_);
         if constexpr (need::storage_ready_despite_budget<typename Types::storage>)
-            dropped_.request_if_space_available(*state_.core, admission_);
+            dropped_.request_if_space_available(*state_.core, state_.space, admission_);
     }
 
     /// Handles a Raft message, such as AppendEntries or RequestVote.

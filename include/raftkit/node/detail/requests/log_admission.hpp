@@ -1,6 +1,6 @@
 #pragma once
-// Decides whether entries fit into the log, for a leader's proposals and for a follower's
-// AppendEntries. A full disk thus causes rejections instead of a failed write, which is fatal.
+// Checks a leader's proposals and a follower's AppendEntries against the storage's free space, by
+// the rules of log_space. A full disk thus causes rejections instead of a fatal failed write.
 //
 // Invariant: the storage knows only the entries that it has been given, so every check includes
 // the bytes admitted since the last batch was written. Event loop only.
@@ -10,15 +10,11 @@
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/core/run.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
-#include <raftkit/node/readiness.hpp>
 #include <raftkit/snapshot/coordinator.hpp>
 #include <raftkit/snapshot/replacement.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
-
-/// The result of checking again whether a rejected proposal would now fit.
-enum class space_shortage : u8 { not_checked, persists, resolved };
 
 template <class Storage, class Snapshots>
 class log_admission {
@@ -31,21 +27,16 @@ public:
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
         if (storage_can_hold(batch_bytes_ + bytes)) return true;
-        if (!exceeds_capacity(bytes)) snapshots_->scheduler.log_rejected(bytes);
+        if (!exceeds_capacity(bytes)) state_.space.on_append_rejected(bytes);
         return false;
     }
-    /// Returns true if the log has space for a chunk of a replace_state(). A host's budget has
-    /// admitted the whole state, and no snapshot can shrink the log before the last chunk.
-    bool has_space_for_chunk(u64 bytes) const noexcept {
-        return has_space_for(bytes) || fits_on_disk(bytes);
+    /// Returns true if an entry fits into the ordinary space, or into the reserve of its class.
+    bool admits(entry_class kind, u64 bytes) const noexcept {
+        return has_space_for(bytes) || fits_in_reserve(kind, bytes);
     }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
     bool storage_can_hold(u64 bytes) const noexcept {
-        return !snapshot_needs_space() && storage_is_ready_for(bytes);
-    }
-    /// Returns true if only the space that is reserved for the next snapshot can hold `bytes`.
-    bool fits_in_snapshot_reserve(u64 bytes) const noexcept {
-        return snapshot_needs_space() && storage_is_ready_for(batch_bytes_ + bytes);
+        return !state_.space.snapshot_needs_space() && storage_is_ready_for(bytes);
     }
     /// Returns the `where` of the error for `bytes` that has_space_for() has rejected. That is
     /// `disk_full`, unless a host's disk is too small or only its budget rejects the bytes.
@@ -68,52 +59,21 @@ public:
     void add_to_batch(u64 bytes) noexcept { batch_bytes_ += bytes; }
     void begin_batch() noexcept { batch_bytes_ = reserved_bytes_ = 0; }
 
-    /// Records that a proposal of `bytes` was rejected for lack of space.
-    void record_shortage(u64 bytes) noexcept {
-        if (missing_bytes_ == 0) recheck_at_ = state_.now + seconds(1);
-        missing_bytes_ = missing_bytes_ == 0 ? bytes : std::min(missing_bytes_, bytes);
-        if (bytes <= state_.options.command_bytes_max) rejected_at_ = state_.now;
-    }
-    void forget_shortage() noexcept {
-        missing_bytes_ = 0;
-        rejected_at_ = core::long_ago;
-    }
-    /// Returns the size of the smallest proposal that was rejected for lack of space, or 0.
-    u64 missing_bytes() const noexcept { return missing_bytes_; }
-    /// Returns true if an entry was rejected recently, and the log has found no space since then.
-    /// Also returns true while the next snapshot needs the remaining space.
-    bool lacks_space() const noexcept {
-        return state_.now < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
-    }
-    /// Returns true if this follower has rejected an AppendEntries in the last heartbeat interval.
-    bool rejects_leaders_entries() const noexcept { return state_.now < full_until_; }
-    /// Checks whether the smallest proposal that was rejected for lack of space would now fit. The
-    /// first check is one second after the rejection, and later ones are a heartbeat interval
-    /// apart.
-    space_shortage recheck_shortage() noexcept {
-        if (missing_bytes_ == 0 || state_.now < recheck_at_) return space_shortage::not_checked;
-        recheck_at_ = state_.now + state_.options.heartbeat_interval;
-        if (!has_space_for(missing_bytes_)) return space_shortage::persists;
-        forget_shortage();
-        return space_shortage::resolved;
-    }
-
     /// Returns nothing if the entries of an AppendEntries fit. Otherwise returns the request to
     /// pass to the core instead, which lacks some or all of them but still counts as a heartbeat.
     /// Also returns nothing if the entries are corrupt, because the core then rejects them.
     std::optional<append_request> trim_if_full(const append_request& request) noexcept {
         if (request.entries.bytes == 0) return std::nullopt;
-        const bool was_full = state_.now < full_until_;
+        const bool was_full = state_.space.drops_entries();
         const bool fits = has_space_for(request.entries.bytes) ||
                           fits_beyond_budget(request, request.entries.bytes) ||
                           may_use_snapshot_reserve(request);
         // After rejecting an AppendEntries for lack of space, also reject the ones pipelined behind
         // it for one heartbeat interval, even if they would fit.
-        if (!fits) full_until_ = state_.now + state_.options.heartbeat_interval;
-        if (!fits) rejected_at_ = state_.now;
+        if (!fits) state_.space.on_entries_dropped();
         if (fits && (!was_full || matches_log(request.previous))) {
             batch_bytes_ += request.entries.bytes;
-            forget_shortage();
+            state_.space.forget_rejections();
             return std::nullopt;
         }
         // Trimming follows the lengths in the records, which no checksum has verified yet.
@@ -126,7 +86,7 @@ public:
                                         : request.previous.index > state_.core->status().last;
         append_request trimmed = request;
         const index_t first = request.entries.first;
-        trimmed.entries = !after_gap && may_use_reserve(request)
+        trimmed.entries = !after_gap && first_entry_fits(request)
                               ? request.entries.slice(first, first)
                               : run_view{};
         if (after_gap) trimmed.previous = {};
@@ -142,8 +102,16 @@ private:
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
         return true;
     }
-    bool snapshot_needs_space() const noexcept {
-        return snapshots_ && snapshots_->scheduler.needs_remaining_space();
+    bool fits_in_reserve(entry_class kind, u64 bytes) const noexcept {
+        switch (log_space::reserve_for(kind)) {
+            case log_reserve::none: return false;
+            case log_reserve::next_snapshot:
+                return state_.space.snapshot_needs_space() &&
+                       storage_is_ready_for(batch_bytes_ + bytes);
+            case log_reserve::beyond_budget: return fits_on_disk(bytes);
+            case log_reserve::votes: return true;
+        }
+        return false;
     }
 
     // A follower stores a membership change even if the next snapshot needs the space. The change
@@ -152,7 +120,7 @@ private:
     // snapshot anyway, the follower therefore accepts all entries that the leader has at that time.
     [[gnu::cold]] bool may_use_snapshot_reserve(const append_request& request) noexcept {
         const run_view& all = request.entries;
-        if (!fits_in_snapshot_reserve(all.bytes)) return false;
+        if (!fits_in_reserve(entry_class::membership, all.bytes)) return false;
         if (request.commit != stalled_commit_ || request.commit >= request.last) {
             stalled_commit_ = request.commit;
             stalled_since_ = state_.now;
@@ -204,7 +172,8 @@ private:
         if constexpr (need::storage_ready_despite_budget<Storage>) {
             const core::status& log = state_.core->status();
             const bool undecided = log.last > log.commit && log.last_term < request.term;
-            if (undecided || snapshots_->saves().replacing()) return fits_on_disk(bytes);
+            if (undecided || snapshots_->saves().replacing())
+                return fits_in_reserve(entry_class::precedes_snapshot, bytes);
         }
         return false;
     }
@@ -217,16 +186,17 @@ private:
                (compacted || state_.core->term_at(previous.index) == previous.term);
     }
 
-    // Two kinds of small entries may use the space that a full log reserves for votes. Without a
-    // new leader's first entry, the cluster cannot even serve reads. Without the entry that
-    // concludes a replace_state(), no snapshot can be taken, so the log would never shrink.
-    bool may_use_reserve(const append_request& request) const noexcept {
+    // Without a new leader's first entry, the cluster cannot even serve reads. Without the entry
+    // that concludes a replace_state(), no snapshot can be taken, so the log would never shrink.
+    bool first_entry_fits(const append_request& request) const noexcept {
         if (request.previous.index > state_.core->status().last) return false;
         const entry_view first = *request.entries.begin();
         if (clock_entry::matches(first)) return false;
-        return first.kind == entry_kind::barrier ||
-               (snapshots_->saves().replacing() && first.kind == entry_kind::replacement &&
-                first.body.size() <= replacement_header_bytes);
+        const bool is_essential =
+            first.kind == entry_kind::barrier ||
+            (snapshots_->saves().replacing() && first.kind == entry_kind::replacement &&
+             first.body.size() <= replacement_header_bytes);
+        return is_essential && fits_in_reserve(entry_class::essential, first.body.size());
     }
 
     node_state& state_;
@@ -234,8 +204,6 @@ private:
     const owned<Snapshots>& snapshots_;
     u64 batch_bytes_ = 0;     // The bytes admitted since the last batch was written.
     u64 reserved_bytes_ = 0;  // The bytes that are known to fit, including batch_bytes_.
-    u64 missing_bytes_ = 0;   // The size of the smallest rejected proposal, or 0.
-    instant recheck_at_{}, full_until_{}, rejected_at_ = core::long_ago;
     // The leader's commit index, and the time since which the leader has been waiting to raise it.
     index_t stalled_commit_;
     instant stalled_since_{};

@@ -55,9 +55,8 @@ public:
             return {appends ? errc::busy : errc::timed_out, 0, node_errors.timed_out,
                     u64(errc::timed_out)};
         }
-        // A membership change is the operator's way to replace a disk that is too small.
-        if (appends && !idempotent && state_.leads() && !admission_.has_space_for(bytes) &&
-            (kind == propose || !admission_.fits_in_snapshot_reserve(bytes)))
+        const entry_class space = kind == propose ? entry_class::ordinary : entry_class::membership;
+        if (appends && !idempotent && state_.leads() && !admission_.admits(space, bytes))
             return {errc::busy, 0, admission_.shortage_cause(bytes, request_errors.no_space),
                     u64(errc::no_space)};
         if (reads && state_.phase != node_phase::serving)
@@ -79,7 +78,7 @@ public:
     void reject(operation& request, error why, u64 bytes) noexcept {
         // A membership change counts as 0 bytes, which would mean that there is no shortage.
         if (why.code == errc::busy && why.detail == u64(errc::no_space))
-            admission_.record_shortage(std::max<u64>(bytes, 1));
+            state_.space.on_proposal_rejected(std::max<u64>(bytes, 1));
         state_.complete(request, why);
     }
 
@@ -142,7 +141,7 @@ public:
     /// replacement has ended.
     result<log_id> append_state_chunk(byte_span chunk) noexcept {
         if (chunk.size() > replacement_header_bytes &&
-            !admission_.has_space_for_chunk(chunk.size()))
+            !admission_.admits(entry_class::precedes_snapshot, chunk.size()))
             return error{errc::busy, 0,
                          admission_.shortage_cause(chunk.size(), snapshot_errors.replace_no_space),
                          u64(errc::no_space)};

@@ -93,11 +93,13 @@ public:
         if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(manifest);
         return 0;
     }
-    /// Whether the log has free space for `bytes` of entries.
-    bool log_has_space(u64 bytes) const noexcept {
-        if constexpr (need::storage_ready_for<typename Parts::storage_type>)
-            return parts_.storage.ready_for(bytes);
-        return true;
+    /// Returns a function that tells whether the log has free space for a number of bytes.
+    auto fits() const noexcept {
+        return [&]([[maybe_unused]] u64 bytes) {
+            if constexpr (need::storage_ready_for<typename Parts::storage_type>)
+                return bool(parts_.storage.ready_for(bytes));
+            return true;
+        };
     }
 
     snapshot_actions actions;
@@ -113,8 +115,6 @@ public:
     u64 shared_bytes = 0;   ///< The bytes that the last save shared with earlier snapshots.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
-    /// The log needs the next snapshot to shrink, or the snapshot replaces corrupt entries.
-    bool save_is_urgent = false;
     /// Whether the next advance() must consult the trigger policy and the compaction policy,
     /// respectively.
     bool check_trigger = false, check_compaction = false;

@@ -31,8 +31,6 @@ struct null_snapshot_handler {
     log_id restore_position() const noexcept { return {}; }
     void set_initial_applied(index_t) noexcept {}
     void log_corrupt_upto(index_t) noexcept {}
-    bool needs_remaining_space() const noexcept { return false; }
-    void log_rejected(u64) noexcept {}
     void log_over_budget() noexcept {}
 };
 

@@ -1,36 +1,18 @@
 #pragma once
-// Keeps the log out of the disk space that the next snapshot needs. Only a snapshot lets the node
-// compact its log, so a log that used that space could never shrink again.
-//
-//   reserve = 9/8 of the newest snapshot + the entries after it
-//
-//   free space < reserve + those entries again    the node saves a snapshot
-//   free space < reserve                          the node also rejects entries, and compacts fully
-//
-// The reserve is an estimate, and the next snapshot may be much smaller. The log may therefore
-// always grow by an eighth of the newest snapshot's size.
+// Estimates the size of the next snapshot, and times the measurements of the free space. log_space
+// uses both to keep the log out of the space that this snapshot needs.
 //
 // Invariant: no further entry is needed to end the rejections, because a follower counts only
 // committed entries and a snapshot can cover those. Event loop only.
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
-
-/// Returns true if a store with `free` bytes may be on the log's disk. Components do not identify
-/// their disks, so two disks are told apart by their free space. The tolerance covers the segment
-/// that the log leaves free, and writes since the measurement.
-bool may_share_disk(u64 free, const auto& context) noexcept {
-    constexpr u64 tolerance = u64{1} << 30;
-    return !context.log_has_space(free + tolerance) &&
-           (free <= tolerance || context.log_has_space(free - tolerance));
-}
 
 template <class Parts>
 class snapshot_reserve {
@@ -42,7 +24,7 @@ public:
     /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
     bool update(bool applies) noexcept {
         if (!is_supported || !applies || !store_capabilities_of(parts_.snapshots).measures_space) {
-            is_low_ = is_reached_ = false;
+            parts_.space.release_reserve();
             return false;
         }
         const u64 written = parts_.appended_bytes + parts_.appended_entries * padding_bytes_max;
@@ -51,8 +33,8 @@ public:
         compare();
         newest_ = newest;
         check_at_ = parts_.now + parts_.options.heartbeat_interval;
-        check_at_bytes_ = written + std::max<u64>(wanted_bytes_ / 16, 16U << 10);
-        return needs_save();
+        check_at_bytes_ = written + std::max<u64>(parts_.space.wanted_bytes() / 16, 16U << 10);
+        return parts_.space.reserve_needs_save();
     }
     /// Returns true, once, if the caller must pass the store's free space to measured().
     bool take_measurement_request() noexcept {
@@ -65,19 +47,8 @@ public:
     bool measured(std::optional<u64> free) noexcept {
         if (measurement_ != measurement::running) return false;
         measurement_ = measurement::none;
-        const bool competes = free && *free / 2 < wanted_bytes_ && may_share_disk(*free, shared_);
-        if (std::exchange(competes_, competes) != competes) check_at_ = {};
+        if (parts_.space.on_store_measured(free, shared_.fits())) check_at_ = {};
         return true;
-    }
-
-    bool needs_save() const noexcept { return is_low_ && competes_.value_or(false); }
-    /// Returns true if a shortage has forced a save, and later saves would still violate
-    /// `snapshot_free_min`. Failing them would only postpone them until the next shortage.
-    bool is_disk_small() const noexcept { return is_disk_small_ || needs_save(); }
-    /// Returns true if the log must reject entries. A running save may delay the measurement of the
-    /// store, so it is protected meanwhile.
-    bool is_reached() const noexcept {
-        return is_reached_ && competes_.value_or(shared_.saves.phase() == save_phase::saving);
     }
 
 private:
@@ -106,16 +77,10 @@ private:
             stored -= std::min(stored, shared_.shared_bytes);
             saved -= std::min(saved, shared_.shared_bytes);
         }
-        const u64 reserve = stored + stored / 8 + growth;
-        wanted_bytes_ = reserve + growth;
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
-        is_low_ =
-            may_shrink && growth + padding > stored / 8 && !shared_.log_has_space(wanted_bytes_);
-        is_reached_ = is_low_ && !shared_.log_has_space(reserve - std::min(reserve, saved));
-        const u64 free_min = std::min(parts_.options.snapshot_free_min, u64{1} << 60);
-        is_disk_small_ = is_disk_small() && !shared_.log_has_space(reserve + free_min);
-        if (!is_low_) competes_.reset();
-        if (is_low_ && measurement_ == measurement::none) measurement_ = measurement::wanted;
+        parts_.space.compare_reserve({stored, growth, padding, saved, may_shrink}, shared_.fits());
+        if (parts_.space.is_low() && measurement_ == measurement::none)
+            measurement_ = measurement::wanted;
     }
 
     // A leader's uncommitted entries count twice. If a later leader overwrites them, the log needs
@@ -129,10 +94,6 @@ private:
 
     Parts& parts_;
     const snapshot_context<Parts>& shared_;
-    u64 wanted_bytes_ = 0;  // The free space below which a snapshot is due.
-    bool is_low_ = false, is_reached_ = false, is_disk_small_ = false;
-    // Whether the store is short of the same space as the log. Empty until it has been measured.
-    std::optional<bool> competes_;
     measurement measurement_ = measurement::none;
     // The next comparison is due at this time, at this log position, or after another snapshot.
     instant check_at_{};

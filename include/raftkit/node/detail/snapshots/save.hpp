@@ -126,8 +126,6 @@ private:
         maybe_incremental<typename context::machine> && (chaining_store<store> || is_proxy<store>);
     static constexpr bool may_merge = merging_store<store> || is_proxy<store>;
     using merge_job = std::conditional_t<is_proxy<store>, job_t, consolidate_job<store>>;
-    static constexpr u64 vote_reserve_bytes = u64{4} << 20;
-    static constexpr u64 urgent_reserve_bytes = u64{256} << 10;
 
     // Returns 0 if the node has no wall clock.
     i64 unix_ms() const noexcept {
@@ -160,14 +158,8 @@ private:
         cancel_merge();
         manifest.schema = detail::capabilities_of(parts_.machine).schema;
         snapshot_options options = parts_.options.for_snapshots();
-        // If the log is already full, only a snapshot can free disk space. The snapshot may then
-        // use the space that `snapshot_free_min` normally keeps free, except for a small part that
-        // remains for writing votes.
-        if (shared_.save_is_urgent)
-            options.snapshot_free_min = std::min(options.snapshot_free_min, urgent_reserve_bytes);
-        if (options.snapshot_free_min > vote_reserve_bytes &&
-            !shared_.log_has_space(parts_.options.command_bytes_max))
-            options.snapshot_free_min = std::min(options.snapshot_free_min, vote_reserve_bytes);
+        options.snapshot_free_min = parts_.space.free_bytes_min(shared_.fits());
+        parts_.space.set_saving(true);
         job_.emplace(parts_.snapshots, std::move(*image_), std::move(manifest), options,
                      parts_.port());
         image_.reset();
@@ -185,6 +177,7 @@ private:
         if (job_->stage() == job_t::stage_t::publish) {
             job_->took(parts_.now - began_);
             if (!shared_.saves.may_publish()) job_->cancel();
+            parts_.space.set_saving(shared_.saves.phase() == save_phase::saving);
         }
         shared_.progress.update(bulk_use::save, job_->saved_bytes());
         shared_.run_throttled(*job_);
@@ -192,6 +185,7 @@ private:
 
     void finish_save() {
         quota_slot_.give();
+        parts_.space.set_saving(false);
         const error status = job_->status;
         const snapshot_manifest* published =
             !status && job_->published() ? &*job_->published() : nullptr;

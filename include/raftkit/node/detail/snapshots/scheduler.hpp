@@ -48,8 +48,6 @@ public:
     }
     bool serving() const noexcept { return serving_; }
     snapshot_reserve<Parts>& reserve() noexcept { return reserve_; }
-    /// Returns true if the log must reject entries, because the next snapshot needs the space.
-    bool needs_remaining_space() const noexcept { return reserve_.is_reached(); }
 
     /// Records the result of a step of the applier.
     void applied(const typename snapshot_context<Parts>::apply_progress& step_result) {
@@ -65,21 +63,11 @@ public:
         if (step_result.first || replaced_at_ < step_result.replaced) shared_.check_trigger = true;
         replaced_at_ = step_result.replaced;
     }
-    /// Records that the log had no space for `bytes`. A snapshot may free some.
-    void log_rejected(u64 bytes) noexcept {
-        rejected_bytes_ = std::max(rejected_bytes_, bytes);
-        shared_.check_trigger = shared_.check_compaction = true;
-    }
-    /// Records that a shared log or an install needs the space of applied entries. The log repeats
-    /// the request until it has shrunk, so at most one request per second is followed. A group
-    /// whose log rejects entries does not wait, because that would limit it to one batch a second.
+    /// Records that a shared log or an install needs the space of applied entries.
     void log_over_budget() noexcept {
         if (!serving_ || compaction::keeps_for_ever(parts_.policies.compaction)) return;
-        shrink_is_deferred_ = parts_.now < next_shrink_at_ && !must_shrink_at_once();
-        if (shrink_is_deferred_) return;
-        next_shrink_at_ = parts_.now + seconds(1);
-        request_urgent_save(is_shrinking());
-        if (!is_shrinking()) shrink_upto_ = parts_.core->applied();
+        const bool is_repeated = parts_.space.is_shrinking(extent());
+        if (parts_.space.request_shrink(extent(), shared_.fits())) request_urgent_save(is_repeated);
     }
     /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
     /// entry, after saving a snapshot if none covers it.
@@ -94,15 +82,17 @@ public:
     /// Consults the policies whose inputs have changed or whose wake_at() time has come.
     void advance() {
         if (serving_) wake_policies();
-        if (reserve_.update(save_can_shrink_log())) request_urgent_save(shared_.save_is_urgent);
+        if (reserve_.update(save_can_shrink_log()))
+            request_urgent_save(parts_.space.is_save_urgent());
+        if (parts_.space.take_new_rejection())
+            shared_.check_trigger = shared_.check_compaction = true;
         if (std::exchange(shared_.check_trigger, false)) save_if_due();
         if (std::exchange(shared_.check_compaction, false)) compact_log({.policy = true});
     }
     instant deadline() const noexcept {
         // A const reference would make a policy with state fail the concepts that are tested below.
         auto& policies = parts_.policies;
-        instant next =
-            shrink_is_deferred_ && parts_.now < next_shrink_at_ ? next_shrink_at_ : never;
+        instant next = parts_.space.deadline();
         if constexpr (timed_trigger<bare<decltype((policies.trigger))>>) {
             if (shared_.saves.asks_trigger(parts_.now) || uses_marks())
                 next = earliest(next, policies.trigger.wake_at(trigger_input()));
@@ -124,8 +114,7 @@ public:
         const bool replaces_entries =
             shared_.saves.newest() < corrupt_upto_ && corrupt_upto_ <= parts_.core->applied();
         shared_.needs_repair_save |= replaces_entries;
-        shared_.save_is_urgent =
-            replaces_entries || shrinking_needs_save() || reserve_.is_disk_small();
+        parts_.space.update_urgency(extent(), replaces_entries);
         if (uses_marks()) return mark_if_due();
         if (!shared_.saves.asks_trigger(parts_.now)) return;
         const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);
@@ -133,9 +122,7 @@ public:
         // Until a snapshot covers the entries of a replace_state(), every start has to replay them
         // from the log.
         if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
-        if (cause == nullptr && log_is_full() && save_frees_space()) cause = "log full";
-        if (cause == nullptr && shrinking_needs_save()) cause = "log full";
-        if (cause == nullptr && reserve_.needs_save()) cause = "log full";
+        if (cause == nullptr && log_needs_save(extent())) cause = "log full";
         if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
         if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
     }
@@ -174,17 +161,7 @@ public:
             if (now.first > corrupt_upto_) corrupt_upto_ = {};
         }
         index_t keep = clamp_keep_from(wanted, bounds);
-        if (must_free_space()) {
-            // First discard the entries that were kept for lagging peers. If there are none,
-            // discard the entries that an older snapshot would need.
-            keep = clamp_keep_from(bounds.newest.next(), bounds);
-            bounds.fallback &= keep > now.first;
-            // If the log still rejects entries, a peer's snapshot transfer must not hold it either,
-            // because that peer may be stuck. The peer then needs a newer snapshot.
-            if (clamp_keep_from(bounds.newest.next(), bounds) == now.first && log_is_full())
-                bounds.shipped = {};
-            keep = clamp_keep_from(bounds.newest.next(), bounds);
-        }
+        if (must_free_space()) keep = parts_.space.keep_from(bounds, shared_.fits());
         if (parts_.archived && !corrupt_upto_)
             keep = keep_for_archive(keep, *parts_.archived, bounds);
         RAFTKIT_ASSERT(keep <= std::max(bounds.first, bounds.newest.next()));
@@ -292,10 +269,8 @@ private:
 
     // ---- A full log ----
 
-    // Whether the largest rejected append would still be rejected, or the reserve is reached.
-    bool log_is_full() noexcept {
-        if (rejected_bytes_ != 0 && shared_.log_has_space(rejected_bytes_)) rejected_bytes_ = 0;
-        return rejected_bytes_ != 0 || reserve_.is_reached();
+    log_extent extent() const noexcept {
+        return {parts_.core->status().first, parts_.core->applied(), shared_.saves.newest()};
     }
     // An urgent save may use more of the disk than the one that failed. If it fails too, a
     // compaction or another group may soon free the space that it needs.
@@ -317,29 +292,15 @@ private:
         return loads && !parts_.core->status().fenced;
     }
     bool must_free_space() noexcept {
-        if (is_shrinking()) return true;
-        return !compaction::keeps_for_ever(parts_.policies.compaction) && log_is_full();
+        return !compaction::keeps_for_ever(parts_.policies.compaction) &&
+               parts_.space.must_compact(extent(), shared_.fits());
     }
-    bool is_shrinking() const noexcept {
-        return shrink_upto_ && parts_.core->status().first <= shrink_upto_;
-    }
-    bool must_shrink_at_once() noexcept {
-        return !is_shrinking() && parts_.core->status().first <= parts_.core->applied() &&
-               log_is_full();
-    }
-    bool shrinking_needs_save() const noexcept {
-        return is_shrinking() && shared_.saves.newest() < shrink_upto_;
-    }
-    // Returns true if a new snapshot is worthwhile for a full log. A nearly full log may still
-    // accept small entries, which should not cause one snapshot each. The snapshot need not cover
-    // as many bytes as a large rejected append, because some space may be free already, and
-    // compaction also releases older entries that share a segment with the covered ones.
-    bool save_frees_space() const noexcept {
+    bool log_needs_save(const log_extent& log) noexcept {
         const kept_snapshots::entry* newest = shared_.saves.kept().newest();
-        if (newest == nullptr) return true;
-        const u64 worthwhile = std::min<u64>(rejected_bytes_, 64U << 10);
-        return shared_.cost.replay_bytes(newest->manifest.meta.id.at.index) >= worthwhile ||
-               parts_.now - newest->published_at >= seconds(60);
+        const duration age =
+            parts_.now - (newest != nullptr ? newest->published_at : core::long_ago);
+        const u64 growth = shared_.cost.replay_bytes(shared_.saves.newest());
+        return parts_.space.must_save(log, growth, age, shared_.fits());
     }
 
     // ---- Compaction at the state machine's durable index ----
@@ -359,9 +320,9 @@ private:
             return shared_.saves.due("damage", parts_.now, shared_.actions);
         // If the state machine syncs only when more commands arrive, a full log would never shrink.
         // A real snapshot is saved in that case.
-        if (marks_.synced() < last_command_ && log_is_full() && save_frees_space())
-            shared_.saves.due("log full", parts_.now, shared_.actions);
-        if (shrinking_needs_save() && marks_.synced() < std::min(last_command_, shrink_upto_))
+        log_extent log = extent();
+        log.snapshot = std::max(log.snapshot, marks_.synced());
+        if (marks_.synced() < last_command_ && log_needs_save(log))
             shared_.saves.due("log full", parts_.now, shared_.actions);
     }
 
@@ -391,13 +352,9 @@ private:
     snapshot_reserve<Parts> reserve_;
     bool serving_ = false;
     instant serving_since_{};
-    u64 rejected_bytes_ = 0;  // The size of the largest append that did not fit, or 0 once it fits.
-    index_t replaced_at_;     // The entry that completed the last state replacement, or 0.
-    index_t corrupt_upto_;    // The last corrupt log entry, or 0.
-    index_t last_command_;    // The last command that a durable state machine has applied, or 0.
-    index_t shrink_upto_;     // The last entry that a shared log has asked to discard, or 0.
-    instant next_shrink_at_{};
-    bool shrink_is_deferred_ = false;  // A request of a shared log waits for `next_shrink_at_`.
+    index_t replaced_at_;   // The entry that completed the last state replacement, or 0.
+    index_t corrupt_upto_;  // The last corrupt log entry, or 0.
+    index_t last_command_;  // The last command that a durable state machine has applied, or 0.
     durable_marks marks_;
 };
 

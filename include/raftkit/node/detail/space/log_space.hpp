@@ -1,0 +1,292 @@
+#pragma once
+// Decides what a node does when its log is short of space: which entries still fit, whether the
+// node must save a snapshot, how far it must compact, and whether it may lead. log_admission
+// reports the rejections, and snapshot_reserve the measurements.
+//
+//   Shortage                              Way out
+//   The storage has rejected an append.   Save, and compact beyond the policy's wishes.
+//   The next snapshot needs the space.    Save early, and reject commands until the log shrinks.
+//   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
+//   A leader's shortage lasts a second.   Give up leadership until the rejected command would fit.
+//
+// Invariant: the way out never waits for an entry that the shortage rejects. The entries that a
+// snapshot, a new leader or a replacement disk depends on may use a reserve.
+//
+// The class does no I/O. Each parameter `fits` is a function that returns whether the log has space
+// for a number of bytes. Event loop only.
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include <raftkit/core/progress.hpp>
+#include <raftkit/node/options.hpp>
+#include <raftkit/node/readiness.hpp>
+#include <raftkit/snapshot/bounds.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// The classes of entries that differ in the space that they may use.
+enum class entry_class : u8 {
+    ordinary,
+    membership,         ///< It lets an operator replace a disk that is too small.
+    precedes_snapshot,  ///< No snapshot can be saved until this entry has been applied.
+    essential           ///< A leader's first entry, or the small one that ends a replace_state().
+};
+/// The space that ordinary entries leave free.
+enum class log_reserve : u8 { none, next_snapshot, beyond_budget, votes };
+
+/// The first index of the log, the applied index and the index of the newest snapshot.
+struct log_extent {
+    index_t first, applied, snapshot;
+};
+/// The sizes from which the size of the next snapshot is estimated.
+struct snapshot_forecast {
+    u64 stored = 0;           ///< The newest snapshot, without the files that a save would link.
+    u64 growth = 0;           ///< The entries after it. A follower counts only committed ones.
+    u64 padding = 0;          ///< The most that the log may have added to those entries.
+    u64 written = 0;          ///< The part of the next snapshot that a running save has written.
+    bool may_shrink = false;  ///< A new snapshot would cover more of the log.
+};
+
+class log_space {
+public:
+    /// Borrows the node's options and its current time.
+    log_space(const node_options& options, const instant& now) noexcept
+        : options_(options), now_(now) {}
+
+    // ---- Rejections ----
+
+    /// Records that the log had no space for `bytes`, which a snapshot may change.
+    void on_append_rejected(u64 bytes) noexcept {
+        largest_rejected_ = std::max(largest_rejected_, bytes);
+        has_new_rejection_ = true;
+    }
+    /// Returns true once after each call of on_append_rejected().
+    bool take_new_rejection() noexcept { return std::exchange(has_new_rejection_, false); }
+    /// Records that this leader has failed a proposal of `bytes`.
+    void on_proposal_rejected(u64 bytes) noexcept {
+        RAFTKIT_ASSERT(bytes != 0);
+        if (smallest_rejected_ == 0) recheck_at_ = now_ + seconds(1);
+        smallest_rejected_ = smallest_rejected_ == 0 ? bytes : std::min(smallest_rejected_, bytes);
+        if (bytes <= options_.command_bytes_max) rejected_at_ = now_;
+    }
+    /// Records that this follower has dropped the entries of an AppendEntries.
+    void on_entries_dropped() noexcept {
+        drops_until_ = now_ + options_.heartbeat_interval;
+        rejected_at_ = now_;
+    }
+    void forget_rejections() noexcept {
+        smallest_rejected_ = 0;
+        rejected_at_ = core::long_ago;
+    }
+    /// Returns the size of the smallest proposal that has failed for lack of space, or 0.
+    u64 missing_bytes() const noexcept { return smallest_rejected_; }
+    /// Returns true if this follower has dropped entries in the last heartbeat interval.
+    bool drops_entries() const noexcept { return now_ < drops_until_; }
+    /// Returns true if the node reports the health `no_space`.
+    bool lacks_space() const noexcept {
+        return now_ < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
+    }
+
+    // ---- The reserve for the next snapshot ----
+
+    /// Compares the free space with the reserve, which is 9/8 of the newest snapshot plus the
+    /// entries after it. A save is due once those entries would not fit again beside the reserve.
+    /// The next snapshot may be much smaller, so the log may always grow by an eighth of the last.
+    void compare_reserve(const snapshot_forecast& next, auto fits) noexcept {
+        const u64 reserve = next.stored + next.stored / 8 + next.growth;
+        wanted_bytes_ = reserve + next.growth;
+        is_low_ =
+            next.may_shrink && next.growth + next.padding > next.stored / 8 && !fits(wanted_bytes_);
+        is_reached_ = is_low_ && !fits(reserve - std::min(reserve, next.written));
+        const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
+        is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
+        if (!is_low_) shares_disk_.reset();
+    }
+    /// Gives up the reserve, because no snapshot can shrink the log now.
+    void release_reserve() noexcept { is_low_ = is_reached_ = false; }
+    /// Records the store's free space, if it is known. Returns true if that changes the decisions.
+    bool on_store_measured(std::optional<u64> free, auto fits) noexcept {
+        const bool shares = free && *free / 2 < wanted_bytes_ && may_share_disk(*free, fits);
+        return std::exchange(shares_disk_, shares) != shares;
+    }
+    /// Returns true if a store with `free` bytes may be on the log's disk. Components do not
+    /// identify their disks, so two disks are told apart by their free space. The tolerance covers
+    /// the segment that the log leaves free, and writes since the measurement.
+    static bool may_share_disk(u64 free, auto fits) noexcept {
+        constexpr u64 tolerance = u64{1} << 30;
+        return !fits(free + tolerance) && (free <= tolerance || fits(free - tolerance));
+    }
+    void set_saving(bool is_saving) noexcept { is_saving_ = is_saving; }
+    /// Returns the free space below which is_low() is true.
+    u64 wanted_bytes() const noexcept { return wanted_bytes_; }
+    bool is_low() const noexcept { return is_low_; }
+
+    // ---- A host's budget ----
+
+    /// Records that a shared log or an install needs the space of applied entries. The log repeats
+    /// the request until it has shrunk, so at most one request per second is followed. A group
+    /// whose log rejects entries does not wait, because that would limit it to one batch a second.
+    /// Returns false if the request is deferred.
+    bool request_shrink(const log_extent& log, auto fits) noexcept {
+        const bool can_start = !is_shrinking(log) && log.first <= log.applied;
+        shrink_is_deferred_ = now_ < next_shrink_at_ && !(can_start && is_full(fits));
+        if (shrink_is_deferred_) return false;
+        next_shrink_at_ = now_ + seconds(1);
+        if (!is_shrinking(log)) shrink_upto_ = log.applied;
+        return true;
+    }
+    bool is_shrinking(const log_extent& log) const noexcept {
+        return shrink_upto_ && log.first <= shrink_upto_;
+    }
+    /// Returns when a deferred request_shrink() would be followed.
+    instant deadline() const noexcept {
+        return shrink_is_deferred_ && now_ < next_shrink_at_ ? next_shrink_at_ : never;
+    }
+
+    // ---- Does an entry fit? ----
+
+    /// Returns true if ordinary entries must be rejected even though the storage has space. A
+    /// running save may delay the measurement of the store, so that save is protected meanwhile.
+    bool snapshot_needs_space() const noexcept {
+        return is_reached_ && shares_disk_.value_or(is_saving_);
+    }
+    /// Returns the reserve that an entry may use if the ordinary space is exhausted.
+    static constexpr log_reserve reserve_for(entry_class kind) noexcept {
+        switch (kind) {
+            case entry_class::ordinary: return log_reserve::none;
+            case entry_class::membership: return log_reserve::next_snapshot;
+            case entry_class::precedes_snapshot: return log_reserve::beyond_budget;
+            case entry_class::essential: return log_reserve::votes;
+        }
+        return log_reserve::none;
+    }
+
+    // ---- Must the node save? ----
+
+    /// Returns true if the largest rejected append still does not fit, or the reserve is reached.
+    bool is_full(auto fits) noexcept {
+        if (largest_rejected_ != 0 && fits(largest_rejected_)) largest_rejected_ = 0;
+        return largest_rejected_ != 0 || snapshot_needs_space();
+    }
+    /// Returns true if the log needs a snapshot. The newest one has the age `age`, and `growth`
+    /// bytes have been applied since. A nearly full log may still accept small entries, which must
+    /// not cause one snapshot each. The snapshot need not cover as much as a large rejected append,
+    /// because compaction also releases older entries that share a segment with the covered ones.
+    bool must_save(const log_extent& log, u64 growth, duration age, auto fits) noexcept {
+        if (is_full(fits) &&
+            (growth >= std::min<u64>(largest_rejected_, 64U << 10) || age >= minutes(1)))
+            return true;
+        return shrinking_needs_save(log) || reserve_needs_save();
+    }
+    bool reserve_needs_save() const noexcept { return is_low_ && shares_disk_.value_or(false); }
+    /// Decides whether the next save is urgent, which lets it use nearly all of the disk.
+    void update_urgency(const log_extent& log, bool replaces_corrupt_entries) noexcept {
+        is_urgent_ = replaces_corrupt_entries || shrinking_needs_save(log) || is_disk_small();
+    }
+    bool is_save_urgent() const noexcept { return is_urgent_; }
+    /// Returns the space that a save must leave free. If only the save can free space, that is
+    /// just enough for writing votes.
+    u64 free_bytes_min(auto fits) const noexcept {
+        constexpr u64 when_urgent = u64{256} << 10, when_full = u64{4} << 20;
+        const u64 usual = options_.snapshot_free_min;
+        if (is_urgent_) return std::min(usual, when_urgent);
+        return usual > when_full && !fits(options_.command_bytes_max) ? when_full : usual;
+    }
+
+    // ---- How far must the node compact? ----
+
+    /// Returns true if compaction must go beyond the policy's wishes.
+    bool must_compact(const log_extent& log, auto fits) noexcept {
+        return is_shrinking(log) || is_full(fits);
+    }
+    /// Returns the first index to keep if must_compact(), and relaxes `bounds` accordingly. The
+    /// entries for lagging peers are discarded first, and then those that an older snapshot needs.
+    /// If the log is still full, a snapshot transfer must not hold it either, because the receiver
+    /// may be stuck.
+    index_t keep_from(log_bounds& bounds, auto fits) noexcept {
+        const auto highest = [&] { return clamp_keep_from(bounds.newest.next(), bounds); };
+        bounds.fallback &= highest() > bounds.first;
+        if (highest() == bounds.first && is_full(fits)) bounds.shipped = {};
+        RAFTKIT_ASSERT(highest() <= std::max(bounds.first, bounds.newest.next()));
+        return highest();
+    }
+
+    // ---- May the node lead? ----
+
+    /// Returns true if this leader has had no space for its smallest rejected proposal for a
+    /// second. It calls `fits` at most once per heartbeat interval.
+    bool must_step_down(auto fits) noexcept {
+        if (smallest_rejected_ == 0 || now_ < recheck_at_) return blocks_leader_;
+        recheck_at_ = now_ + options_.heartbeat_interval;
+        blocks_leader_ = !fits(smallest_rejected_);
+        if (blocks_leader_) return true;
+        forget_rejections();
+        transfer_pause_ = {};
+        return false;
+    }
+    /// Returns true if leadership may move to a voter whose log may be full too. That must be rare,
+    /// because each election uses up some of the space that the logs reserve for votes.
+    bool may_risk_transfer() const noexcept { return now_ >= transferred_at_ + transfer_pause_; }
+    /// Records a transfer of leadership for lack of space.
+    void on_transfer() noexcept {
+        if (!may_risk_transfer()) return;
+        transferred_at_ = now_;
+        transfer_pause_ = std::clamp(transfer_pause_ * 2, minutes(10), minutes(24 * 60));
+    }
+    void on_role_change(bool stepped_down_for_space) noexcept {
+        if (stepped_down_for_space) {
+            const u64 command = std::min<u64>(smallest_rejected_, options_.command_bytes_max);
+            needed_to_lead_ = std::max<u64>(command, options_.message_bytes_max);
+            next_lead_check_ = now_ + minutes(1);
+        }
+        forget_rejections();
+        blocks_leader_ = false;
+    }
+    /// Returns false from stepping down for lack of space until the rejected command would fit.
+    bool may_lead(auto fits) noexcept {
+        if (needed_to_lead_ == 0 || now_ < next_lead_check_) return needed_to_lead_ == 0;
+        next_lead_check_ = now_ + options_.election_timeout_min;
+        if (!fits(needed_to_lead_)) return false;
+        needed_to_lead_ = 0;
+        transfer_pause_ = {};
+        return true;
+    }
+
+private:
+    bool shrinking_needs_save(const log_extent& log) const noexcept {
+        return is_shrinking(log) && log.snapshot < shrink_upto_;
+    }
+    // Returns true if a shortage has forced a save, and later saves would still violate
+    // `snapshot_free_min`. Failing them would only postpone them until the next shortage.
+    bool is_disk_small() const noexcept { return is_disk_small_ || reserve_needs_save(); }
+
+    const node_options& options_;
+    const instant& now_;
+
+    // Compaction continues until the largest rejected append fits. A leader stays as long as the
+    // smallest rejected proposal does. Both sizes are 0 if there is no such rejection.
+    u64 largest_rejected_ = 0, smallest_rejected_ = 0;
+    instant rejected_at_ = core::long_ago, drops_until_;
+    bool has_new_rejection_ = false;
+
+    u64 wanted_bytes_ = 0;
+    bool is_low_ = false, is_reached_ = false, is_disk_small_ = false;
+    bool is_saving_ = false, is_urgent_ = false;
+    // Whether the store is short of the same space as the log. Empty until it has been measured.
+    std::optional<bool> shares_disk_;
+
+    index_t shrink_upto_;  // The last entry that a shared log has asked to discard, or 0.
+    instant next_shrink_at_;
+    bool shrink_is_deferred_ = false;
+
+    bool blocks_leader_ = false;
+    u64 needed_to_lead_ = 0;
+    instant recheck_at_, next_lead_check_, transferred_at_;
+    duration transfer_pause_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
