@@ -77,10 +77,9 @@ public:
         if (log_.tick()) flush_disk();
         if (parts_.closing) advance_close();
         if (stopped()) parts_.listeners.report_stop(parts_.failure);
+        duties_.update_troubles();
         if constexpr (types::peers::has_extensions) {
-            if (parts_.transport_open)
-                peers_.announce(duties_.can_lead(), duties_.is_stalled(), duties_.agreed(),
-                                duties_.wants_traits());
+            if (parts_.transport_open) peers_.announce(duties_.agreed(), duties_.wants_traits());
         }
         report_to_host();
         status_.report_commit();
@@ -497,7 +496,7 @@ private:
         peers_.describe(status);
         duties_.describe(status);
         messages_.describe(status);
-        status_.describe_readiness(status, duties_.stays_unhealthy());
+        status_.describe_readiness(status);
         return status;
     }
 

@@ -32,6 +32,30 @@ constexpr const char* name_of(state now) noexcept {
     return "?";
 }
 
+/// The first reason why a node should not lead, or cannot supply a snapshot.
+enum class obstacle : u8 {
+    none,
+    stopped,          ///< The node is closing, has closed or has failed.
+    witness,          ///< The node stores no state.
+    starting,         ///< The node is loading its snapshot, or replaying or repairing its log.
+    no_state,         ///< The node waits for a snapshot from the leader.
+    no_store,         ///< The node's store keeps no snapshots.
+    blocked,          ///< The node's event loop does not run.
+    corrupt_state,    ///< A file of the state machine is corrupt.
+    slow_log,         ///< Writes to the log are stuck, or keep blocking the event loop.
+    slow_apply,       ///< The state machine is stuck, or has a backlog of committed entries.
+    no_space,         ///< The log lacks space.
+    recently_failed,  ///< The node has recently given up leadership because it was unhealthy.
+};
+
+/// Returns the name of the enumerator, for machine-readable output.
+constexpr const char* name_of(obstacle what) noexcept {
+    constexpr const char* names[] = {"none",     "stopped",    "witness",  "starting",
+                                     "no_state", "no_store",   "blocked",  "corrupt_state",
+                                     "slow_log", "slow_apply", "no_space", "recently_failed"};
+    return names[static_cast<u8>(what)];
+}
+
 }  // namespace node_health
 
 RAFTKIT_NAMESPACE_END

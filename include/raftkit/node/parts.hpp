@@ -32,6 +32,7 @@ struct node_parts : detail::node_state {
         const detail::machine_capabilities& declared = detail::capabilities_of(machine);
         options.apply_off_loop |= declared.applies_off_loop;
         is_witness = declared.keeps_no_state;
+        keeps_snapshots = keeping_store<store_type> && !detail::keeps_metadata_only(snapshots);
         machine_needs_time = declared.needs_time;
         machine_has_timers = declared.keeps_clock;
         wants_typed_deltas = declared.captures_typed_deltas && saves_deltas();

@@ -95,6 +95,10 @@ struct node_status : core::status {
     /// True if a member has confirmed that the removal of this hosted replica is committed. The
     /// replica may be deleted if this is still true after it has stopped.
     bool removed = false;
+    /// Why this node should not become the leader, or `none` (docs/reference/status.md).
+    node_health::obstacle leadership_obstacle = node_health::obstacle::starting;
+    /// Why this node cannot supply a snapshot, or `none`.
+    node_health::obstacle snapshot_obstacle = node_health::obstacle::starting;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.

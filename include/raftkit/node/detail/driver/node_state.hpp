@@ -14,6 +14,7 @@
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/detail/driver/event_feed.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
+#include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/node/detail/peers/capture_pauses.hpp>
 #include <raftkit/node/detail/space/log_space.hpp>
 #include <raftkit/node/group_resources.hpp>
@@ -101,6 +102,10 @@ struct node_state {
     capture_pauses& pauses() noexcept {
         return options.resources != nullptr ? options.resources->pauses : unhosted_pauses;
     }
+    health_verdict verdict(
+        node_readiness::state progress = node_readiness::state::starting) const noexcept {
+        return assess_replica({phase, closing, is_witness, keeps_snapshots, troubles, progress});
+    }
     completion_port port() noexcept { return {&inbox}; }
 
     // Queues the callback of a completed operation in the applier. Successful proposals and reads
@@ -113,6 +118,7 @@ struct node_state {
     identity self;                        // The identity that is stored in the data directory.
     // At startup, a corrupt snapshot shared files with the state machine. A save verifies them.
     bool has_unverified_files = false;
+    bool keeps_snapshots = false;  // The store keeps the state, and not only metadata.
 
     // Constant properties of the state machine.
     bool is_witness = false, machine_needs_time = false, machine_has_timers = false;
@@ -136,6 +142,7 @@ struct node_state {
     listener_list listeners;
     event_feed feed;
     blocking_writes blocked;
+    replica_troubles troubles;
     capture_pauses unhosted_pauses;
     duration last_capture_took;
     capture_stage capture = capture_stage::none;

@@ -43,7 +43,7 @@ public:
         if (!status.ready() || due == never || state_.clocks.monotonic == nullptr) return status;
         if (state_.clocks.monotonic() - due <= node_readiness::lag_max) return status;
         status.health = node_health::state::blocked;
-        status.readiness = node_readiness::state::catching_up;
+        assess_replica({.is_blocked = true}).describe(status);
         status.outdated_since = due;
         return status;
     }
@@ -135,20 +135,18 @@ public:
         into.snapshot_term = into.newest_snapshot.at.term;
     }
 
-    /// Derives `into.readiness` from the other fields of `into`. Each call also updates the
+    /// Adds the health verdict, given the other fields of `into`. Each call also updates the
     /// measurement of how far this node lags behind the leader's commit index.
-    void describe_readiness(node_status& into, bool stays_unhealthy) const noexcept {
+    void describe_readiness(node_status& into) const noexcept {
         using node_readiness::state;
-        const bool stopping = into.closing || into.stopped || into.phase == node_phase::failed ||
-                              into.phase == node_phase::stopped;
-        into.readiness = stopping ? state::stopped : state::starting;
+        state_.verdict().describe(into);
         if (!state_.core) return;
         const core::consensus& raft = *state_.core;
         readiness_facts facts;
         if (into.phase == node_phase::serving) facts.by_phase = state::ready;
         if (into.fenced) facts.by_phase = state::repairing;
         if (into.needs_install) facts.by_phase = state::no_state;
-        if (stopping) facts.by_phase = state::stopped;
+        if (into.stopped || into.readiness == state::stopped) facts.by_phase = state::stopped;
         facts.membership = membership_state_of(into.self, raft.members(),
                                                raft.members_at(into.commit), into.joined);
         if (into.removed) facts.membership = membership_state::outside;
@@ -161,8 +159,7 @@ public:
         facts.leader_commit = std::max(raft.leaders_commit(), into.commit);
         facts.applied = raft.applied();
         facts.applied_in_term = raft.term_at(facts.applied) == into.term;
-        into.readiness = readiness_.update(state_.now, facts);
-        if (stays_unhealthy && into.ready()) into.readiness = state::catching_up;
+        state_.verdict(readiness_.update(state_.now, facts)).describe(into);
         // A node applies only durable entries, so no earlier process got beyond the recovered log.
         // An empty log proves nothing, because the disk may have been wiped.
         const bool replayed_all = recovered_last_ && facts.applied >= recovered_last_;

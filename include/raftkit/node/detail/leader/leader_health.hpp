@@ -32,9 +32,12 @@ public:
 
     void advance() noexcept {
         monitor_.update();
+        const obstacle stall = state_.space.drops_entries() ? obstacle::no_space : monitor_.stall();
         // The announcement outlasts the stall, so that it has no gaps in a series of slow commands.
-        if (monitor_.is_stuck() || state_.space.drops_entries())
+        if (stall != obstacle::none) {
+            state_.troubles.stall = stall;
             stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
+        }
         unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
         // A closing leader is watched too, because a stuck apply or disk also holds up its close.
         if (state_.leads()) watch_leader();
@@ -63,24 +66,19 @@ public:
         const bool restores = into.installing || into.phase != node_phase::serving;
         into.health = restores && health() == problem::slow_apply ? problem::ok : health();
     }
-    /// Returns true if this node has been unhealthy for so long that it is not ready.
-    bool stays_unhealthy() const noexcept {
-        return unhealthy_since_ != never && state_.now - unhealthy_since_ > node_readiness::lag_max;
-    }
-    /// Returns true if this node cannot store or apply its pending entries, or is closing.
-    bool is_stalled() const noexcept { return state_.closing || state_.now < stalled_until_; }
-
-    /// Returns true if the node is fit to serve as a leader. A witness never is, because it leads
-    /// only to pass its entries to the other voters.
-    bool can_lead() noexcept {
-        const bool has_space =
-            state_.space.may_lead([this](u64 bytes) { return admission_.storage_can_hold(bytes); });
-        return state_.phase == node_phase::serving && !state_.is_witness &&
-               state_.now >= unfit_until_ && !is_stalled() && has_space &&
-               !monitor_.blocks_on_disk();
+    /// Updates the inputs of the health verdict. The driver calls it once in each poll().
+    void update_troubles() noexcept {
+        const auto fits = [this](u64 bytes) { return admission_.storage_can_hold(bytes); };
+        replica_troubles& troubles = state_.troubles;
+        if (state_.now >= stalled_until_) troubles.stall = obstacle::none;
+        troubles.stays_unhealthy = unhealthy_since_ < state_.now - node_readiness::lag_max;
+        troubles.blocks_on_disk = monitor_.blocks_on_disk();
+        troubles.awaits_space = state_.storage_open && !state_.space.may_lead(fits);
+        troubles.recently_failed = state_.now < unfit_until_;
     }
 
 private:
+    using obstacle = node_health::obstacle;
     using problem = node_health::state;
 
     problem health() const noexcept {

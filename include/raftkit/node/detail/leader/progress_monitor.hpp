@@ -46,9 +46,13 @@ public:
         replies_are_late_ = false;
     }
 
-    /// Returns true if the log or the state machine is stuck. A leader waits longer before it acts,
+    /// Returns whether the log or the state machine is stuck. A leader waits longer before it acts,
     /// so followers that are stuck on the same command have announced it by then.
-    bool is_stuck() const noexcept { return std::max(log_.waited, apply_.waited) >= timeout(); }
+    node_health::obstacle stall() const noexcept {
+        using enum node_health::obstacle;
+        if (log_.waited >= timeout()) return slow_log;
+        return apply_.waited >= timeout() ? slow_apply : none;
+    }
 
     /// Returns true if slow log writes have recently blocked the event loop several times in a row.
     bool blocks_on_disk() const noexcept {

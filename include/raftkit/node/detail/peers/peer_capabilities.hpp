@@ -47,17 +47,18 @@ public:
     }
 
     /// Announces this node's capabilities to its peers again if they have changed. A node that
-    /// cannot lead announces priority 0.
-    void announce(bool can_lead, bool stalled, core::level_changed agreed,
-                  bool wants_traits) noexcept {
+    /// should not lead announces priority 0.
+    void announce(core::level_changed agreed, bool wants_traits) noexcept {
         RAFTKIT_ASSERT(state_.transport_open);
+        const health_verdict verdict = state_.verdict();
+        const bool is_fit = verdict.to_lead == node_health::obstacle::none;
         core::about next = own_;
-        next.priority = static_cast<u8>(can_lead ? state_.options.priority : 0);
+        next.priority = static_cast<u8>(is_fit ? state_.options.priority : 0);
         next.level_min = static_cast<u16>(agreed.level);
         next.commands_min = agreed.commands;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
         next.wants_traits = wants_traits;
-        next.stalled = stalled;
+        next.stalled = verdict.is_stalled;
         if (std::exchange(own_, next) != next) transport_.announce_program(own_);
     }
 

@@ -31,7 +31,7 @@ public:
     /// installed a snapshot and has fallen behind again.
     void ship(const ship_snapshot& what) {
         // A closing node and a witness leave the transfer to the next leader.
-        if (shared_.closing() || detail::keeps_metadata_only(parts_.snapshots)) return;
+        if (parts_.verdict().to_supply != node_health::obstacle::none) return;
         const snapshot_options& options = parts_.options.for_snapshots();
         if (followers_.needs(what, parts_.now, options.snapshot_backoff_min,
                              options.snapshot_backoff_max))

@@ -12,23 +12,12 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/remote/detail/node_link.hpp>
 #include <raftkit/remote/detail/status/recorder.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
-
-inline void mark_stopped(node_status& status, error cause) noexcept {
-    if (cause) status.stop_cause = cause;
-    const bool failed = status.stop_cause && status.stop_cause.code != errc::stopped;
-    status.phase = failed ? node_phase::failed : node_phase::stopped;
-    status.readiness = node_readiness::state::stopped;
-    status.role = role_kind::follower;
-    status.stopped = true;
-    status.leader = {};
-    status.peer_count = 0;
-    status.snapshot_work = {};
-}
 
 class node_status_source {
 public:
@@ -111,24 +100,7 @@ public:
         loop_->subscribe(*recorder);
     }
 
-    // Returns the status of the first group that is not ready. Its `group` is 0 if none is open.
-    node_status status() const {
-        node_status worst;
-        worst.self = loop_->node_defaults().who.self;
-        worst.group = 0;
-        if (loop_->ended()) {
-            mark_stopped(worst, loop_->failure());
-        } else if (const auto failed = loop_->failed_groups(); !failed.empty()) {
-            worst.group = failed.front();
-            worst.readiness = node_readiness::state::stopped;
-        } else {
-            for (u64 group = 0; const std::optional<node_status> now = loop_->next_status(group);) {
-                worst = *now;
-                if (!worst.ready()) break;
-            }
-        }
-        return worst;
-    }
+    node_status status() const { return assess_host(*loop_); }
     std::string metrics() const {
         std::string text;
         loop_->metrics(text);
@@ -150,7 +122,7 @@ public:
         }
         if (page.groups.empty()) page.status = status();
         if (page.status.ready() && !page.failed_groups.empty())
-            page.status.readiness = node_readiness::state::stopped;
+            page.status.readiness = status().readiness;
         page.status.stopped = loop_->ended();
         page.status.log_bytes = facts.metrics.counted.wal_bytes.value();
         node_status without_leader;  // The connection alone decides whether a host is responsive.

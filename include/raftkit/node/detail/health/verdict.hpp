@@ -1,0 +1,127 @@
+#pragma once
+// Decides whether a replica can serve, should lead, and can supply a snapshot. The status and the
+// announcement to peers derive from this verdict. /readyz, raftctl, the status page, the metrics
+// and the alerts only present that status.
+//
+// The three answers are separate. A slow replica stops being a good leader within an election
+// timeout, but stays ready for ten seconds, and its snapshots remain useful.
+//
+// Invariant: a stopped replica gets three negative answers, and a stalled one should not lead. A
+// host is only as ready as its least ready replica, including those that have failed.
+
+#include <optional>
+
+#include <raftkit/node/status.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// The troubles of a running replica. leader_health measures all but the last.
+struct replica_troubles {
+    /// What has kept the replica from storing or applying entries in the last two timeouts.
+    node_health::obstacle stall = node_health::obstacle::none;
+    bool stays_unhealthy = false;  ///< node_status::health has not been `ok` for ten seconds.
+    bool blocks_on_disk = false;
+    bool awaits_space = false;  ///< log_space::may_lead() is false.
+    bool recently_failed = false;
+    bool has_corrupt_state = false;
+};
+
+struct replica_facts {
+    node_phase phase = node_phase::serving;
+    bool is_closing = false, is_witness = false, keeps_snapshots = true;
+    replica_troubles troubles{};
+    /// The result of readiness_tracker, which follows the startup, the membership and the lag
+    /// behind the leader.
+    node_readiness::state progress = node_readiness::state::ready;
+    bool is_blocked = false;  ///< The event loop is more than ten seconds late.
+};
+
+struct health_verdict {
+    node_readiness::state to_serve;
+    node_health::obstacle to_lead, to_supply;
+    /// The replica would be no better than a failing leader. After any other obstacle to leading,
+    /// the replica remains a successor of last resort.
+    bool is_stalled;
+
+    void describe(node_status& into) const noexcept {
+        into.readiness = to_serve;
+        into.leadership_obstacle = to_lead;
+        into.snapshot_obstacle = to_supply;
+    }
+};
+
+// Returns what keeps a replica both from leading and from supplying a snapshot.
+constexpr node_health::obstacle common_obstacle(const replica_facts& facts) noexcept {
+    using enum node_health::obstacle;
+    if (facts.is_closing || facts.phase == node_phase::failed || facts.phase == node_phase::stopped)
+        return stopped;
+    if (facts.phase == node_phase::needs_install) return no_state;
+    return facts.is_blocked ? blocked : none;
+}
+
+constexpr node_health::obstacle obstacle_to_leading(const replica_facts& facts) noexcept {
+    using enum node_health::obstacle;
+    const replica_troubles& troubles = facts.troubles;
+    if (facts.is_witness) return witness;
+    if (facts.phase != node_phase::serving) return starting;
+    if (troubles.has_corrupt_state) return corrupt_state;
+    if (troubles.stall != none) return troubles.stall;
+    if (troubles.blocks_on_disk) return slow_log;
+    if (troubles.awaits_space) return no_space;
+    return troubles.recently_failed ? recently_failed : none;
+}
+
+inline health_verdict assess_replica(const replica_facts& facts) noexcept {
+    using node_health::obstacle;
+    using node_readiness::state;
+    const obstacle common = common_obstacle(facts);
+    health_verdict verdict{facts.progress, common, common,
+                           facts.is_closing || facts.troubles.stall != obstacle::none};
+    if (facts.progress == state::ready && (facts.troubles.stays_unhealthy || facts.is_blocked))
+        verdict.to_serve = state::catching_up;
+    if (common == obstacle::stopped) verdict.to_serve = state::stopped;
+    if (common == obstacle::none) {
+        verdict.to_lead = obstacle_to_leading(facts);
+        if (!facts.keeps_snapshots)
+            verdict.to_supply = facts.is_witness ? obstacle::witness : obstacle::no_store;
+    }
+    RAFTKIT_ASSERT(!verdict.is_stalled || verdict.to_lead != obstacle::none);
+    return verdict;
+}
+
+/// Turns the last known status of a node or a host into the status after it has stopped.
+inline void mark_stopped(node_status& status, error cause) noexcept {
+    if (cause) status.stop_cause = cause;
+    const bool failed = status.stop_cause && status.stop_cause.code != errc::stopped;
+    status.phase = failed ? node_phase::failed : node_phase::stopped;
+    assess_replica({.phase = status.phase}).describe(status);
+    status.role = role_kind::follower;
+    status.stopped = true;
+    status.leader = {};
+    status.peer_count = 0;
+    status.snapshot_work = {};
+}
+
+/// Returns the status of the first replica of a drive::shared_loop that cannot serve, or else of
+/// any replica. If no replica is open or has failed, the result is not ready and its `group` is 0.
+node_status assess_host(const auto& host) {
+    node_status worst;
+    worst.self = host.node_defaults().who.self;
+    worst.group = 0;
+    if (host.ended()) {
+        mark_stopped(worst, host.failure());
+    } else if (const auto failed = host.failed_groups(); !failed.empty()) {
+        worst.group = failed.front();
+        assess_replica({.phase = node_phase::failed}).describe(worst);
+    } else {
+        for (u64 group = 0; const std::optional<node_status> now = host.next_status(group);) {
+            worst = *now;
+            if (!worst.ready()) break;
+        }
+    }
+    return worst;
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
