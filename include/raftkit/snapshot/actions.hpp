@@ -128,8 +128,7 @@ struct snapshot_actions {
         }
         bool asked() const noexcept { return policy || trailing != snapshot_ticket::by_policy; }
     };
-    /// Deferred calls to another controller or a policy. The snapshot manager makes the calls in
-    /// the order of the fields.
+    /// Deferred calls to another controller or a policy.
     struct calls {
         bool install_ended = false, installed = false;  ///< Calls coordinator::install_ended().
         compaction compact;

@@ -86,7 +86,7 @@ public:
         shared_.saves.close(deadline, shared_.actions);
         shipper.cancel_all();
         scrubber_.stop(shared_.actions);
-        shared_.check_trigger = true;
+        scheduler.on_close();
         execute_actions();
     }
     /// Cancels all work that can be cancelled, so that idle() soon becomes true.
@@ -176,7 +176,7 @@ public:
         if (step_result.commit_failed) installer.commit_failed();
     }
     /// Reports that more of the log has been archived, and may therefore be compacted.
-    void log_archived() noexcept { shared_.check_compaction = true; }
+    void log_archived() noexcept { shared_.actions.next.compact.ask(); }
 
     // ---- The event loop ----
 
@@ -302,11 +302,8 @@ private:
         const snapshot_actions::calls due = std::exchange(shared_.actions.next, {});
         if (due.install_ended) installer.install_ended(due.installed);
         if (offered) installer.admit_offer(saver_.waits_for_quota());
-        if (due.compact.asked()) scheduler.compact_log(due.compact);
-        if (due.retention) scheduler.remove_old_snapshots(false);
-        if (due.compact_again.asked()) scheduler.compact_log(due.compact_again);
+        scheduler.decide(due);
         if (due.resume_transfers) shipper.resume_transfers();
-        if (due.trigger) scheduler.save_if_due();
         return true;
     }
 

@@ -115,9 +115,6 @@ public:
     u64 shared_bytes = 0;   ///< The bytes that the last save shared with earlier snapshots.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
-    /// Whether the next advance() must consult the trigger policy and the compaction policy,
-    /// respectively.
-    bool check_trigger = false, check_compaction = false;
 
 private:
     struct destroy_job : work_job {

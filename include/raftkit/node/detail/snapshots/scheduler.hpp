@@ -13,6 +13,7 @@
 #include <utility>
 
 #include <raftkit/node/detail/apply/durable_marks.hpp>
+#include <raftkit/node/detail/snapshots/deferred_decisions.hpp>
 #include <raftkit/node/detail/snapshots/reserve.hpp>
 #include <raftkit/node/detail/snapshots/ship.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
@@ -24,6 +25,8 @@ namespace detail {
 
 template <class Parts>
 class snapshot_scheduler {
+    using decision = deferred_decisions::kind;
+
 public:
     snapshot_scheduler(Parts& parts, snapshot_context<Parts>& shared,
                        const snapshot_shipper<Parts>& shipper) noexcept
@@ -43,9 +46,10 @@ public:
         serving_ = on;
         serving_since_ = parts_.now;
         shared_.saves.serving(on);
-        shared_.check_trigger = shared_.check_compaction = on;
+        if (on) reconsider_log();
         if (on && uses_marks()) set_mark();
     }
+    void on_close() noexcept { pending_.defer(decision::trigger); }
     bool serving() const noexcept { return serving_; }
     snapshot_reserve<Parts>& reserve() noexcept { return reserve_; }
 
@@ -58,9 +62,10 @@ public:
         }
         if (detail::capabilities_of(parts_.machine).is_durable) {
             last_command_ = step_result.last_command;
-            shared_.check_compaction |= marks_.machine_synced(step_result.synced);
+            if (marks_.machine_synced(step_result.synced)) pending_.defer(decision::compaction);
         }
-        if (step_result.first || replaced_at_ < step_result.replaced) shared_.check_trigger = true;
+        if (step_result.first || replaced_at_ < step_result.replaced)
+            pending_.defer(decision::trigger);
         replaced_at_ = step_result.replaced;
     }
     /// Records that a shared log or an install needs the space of applied entries.
@@ -76,7 +81,7 @@ public:
         const coordinator& saves = shared_.saves;
         shared_.needs_repair_save |= !saves.kept().newest() || saves.newest() < corrupt_upto_;
         shared_.saves.retry_for_space_by(parts_.now);
-        shared_.check_trigger = shared_.check_compaction = true;
+        reconsider_log();
     }
 
     /// Consults the policies whose inputs have changed or whose wake_at() time has come.
@@ -84,10 +89,14 @@ public:
         if (serving_) wake_policies();
         if (reserve_.update(save_can_shrink_log()))
             request_urgent_save(parts_.space.is_save_urgent());
-        if (parts_.space.take_new_rejection())
-            shared_.check_trigger = shared_.check_compaction = true;
-        if (std::exchange(shared_.check_trigger, false)) save_if_due();
-        if (std::exchange(shared_.check_compaction, false)) compact_log({.policy = true});
+        if (parts_.space.take_new_rejection()) reconsider_log();
+        pending_.begin_round();
+        make_pending_decisions();
+    }
+    /// Makes the decisions that the controllers have requested.
+    void decide(const snapshot_actions::calls& requested) {
+        pending_.add(requested);
+        make_pending_decisions();
     }
     instant deadline() const noexcept {
         // A const reference would make a policy with state fail the concepts that are tested below.
@@ -104,10 +113,38 @@ public:
         return next;
     }
 
+    /// Removes the snapshots that the retention policy does not keep. With `only_held`, it
+    /// considers only the snapshots that an earlier call could not remove because they were in use.
+    void remove_old_snapshots(bool only_held) {
+        // The newest applied snapshot stays even if a newer one was received. Otherwise status()
+        // would show no snapshot until the restore.
+        const auto* reached = shared_.saves.kept().reached(parts_.core->status().applied);
+        const snapshot_id newest_applied =
+            reached != nullptr ? reached->manifest.meta.id : snapshot_id{};
+        const auto pinned = [&](snapshot_id id) {
+            return id == newest_applied || shared_.pins.pinned(id);
+        };
+        shared_.saves.retain(parts_.policies.retention, parts_.now, pinned, shared_.actions,
+                             only_held);
+    }
+
+private:
     // ---- Decisions ----
 
-    /// Starts to save a snapshot if the trigger policy asks for one, or if the node needs one for
-    /// another reason, such as corruption or a full log.
+    void make_pending_decisions() {
+        for (auto next = pending_.take(); next.what != decision::none; next = pending_.take()) {
+            if (next.what == decision::compaction) compact_log(next.request);
+            if (next.what == decision::retention) remove_old_snapshots(false);
+            if (next.what == decision::trigger) save_if_due();
+        }
+    }
+    void reconsider_log() noexcept {
+        pending_.defer(decision::compaction);
+        pending_.defer(decision::trigger);
+    }
+
+    // Starts to save a snapshot if the trigger policy asks for one, or if the node needs one for
+    // another reason, such as corruption or a full log.
     void save_if_due() {
         if (!serving_) return;
         // A save that was already running when the corruption was found may not cover it.
@@ -142,7 +179,7 @@ public:
         // first log index. Compaction is retried until then.
         const kept_snapshots& kept = shared_.saves.kept();
         const kept_snapshots::entry* reached = kept.reached(now.applied);
-        shared_.check_compaction = !kept.empty() && reached != kept.entries().data();
+        if (!kept.empty() && reached != kept.entries().data()) pending_.defer(decision::compaction);
         bounds.newest = reached != nullptr ? reached->manifest.meta.id.at.index : index_t{};
         const index_t by_policy = parts_.policies.compaction.keep_from(now);
         index_t wanted = request.policy ? by_policy : index_t{};
@@ -169,29 +206,15 @@ public:
         if (uses_marks()) compact_to_durable_index(wanted, bounds);
     }
 
-    /// Removes the snapshots that the retention policy does not keep. With `only_held`, it
-    /// considers only the snapshots that an earlier call could not remove because they were in use.
-    void remove_old_snapshots(bool only_held) {
-        // The newest applied snapshot stays even if a newer one was received. Otherwise status()
-        // would show no snapshot until the restore.
-        const auto* reached = shared_.saves.kept().reached(parts_.core->status().applied);
-        const snapshot_id newest_applied =
-            reached != nullptr ? reached->manifest.meta.id : snapshot_id{};
-        const auto pinned = [&](snapshot_id id) {
-            return id == newest_applied || shared_.pins.pinned(id);
-        };
-        shared_.saves.retain(parts_.policies.retention, parts_.now, pinned, shared_.actions,
-                             only_held);
-    }
-
-private:
     void wake_policies() {
         auto& policies = parts_.policies;
-        if constexpr (timed_trigger<bare<decltype((policies.trigger))>>)
-            shared_.check_trigger |= policies.trigger.wake_at(trigger_input()) <= parts_.now;
+        if constexpr (timed_trigger<bare<decltype((policies.trigger))>>) {
+            if (policies.trigger.wake_at(trigger_input()) <= parts_.now)
+                pending_.defer(decision::trigger);
+        }
         if constexpr (timed_compaction<bare<decltype((policies.compaction))>>) {
             if (may_compact() && policies.compaction.wake_at(compaction_input()) <= parts_.now)
-                shared_.check_compaction = true;
+                pending_.defer(decision::compaction);
         }
     }
 
@@ -277,7 +300,7 @@ private:
     void request_urgent_save(bool is_repeated) noexcept {
         const duration wait = is_repeated ? parts_.options.snapshot_backoff_min * 10 : duration{};
         shared_.saves.retry_for_space_by(parts_.now + wait);
-        shared_.check_trigger = shared_.check_compaction = true;
+        reconsider_log();
     }
     bool save_can_shrink_log() const noexcept {
         return (serving_ || recovers_unaided()) && !shared_.closing() && !uses_marks() &&
@@ -350,6 +373,7 @@ private:
     snapshot_context<Parts>& shared_;
     const snapshot_shipper<Parts>& shipper_;
     snapshot_reserve<Parts> reserve_;
+    deferred_decisions pending_;
     bool serving_ = false;
     instant serving_since_{};
     index_t replaced_at_;   // The entry that completed the last state replacement, or 0.

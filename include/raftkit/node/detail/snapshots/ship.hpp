@@ -105,7 +105,7 @@ public:
     void cancel_transfer(node_id to) {
         sender_.cancel(to, shared_.actions);
         followers_.cancel(to);
-        shared_.check_compaction = true;
+        shared_.actions.next.compact.ask();
     }
     void cancel_all() { sender_.cancel_all(shared_.actions); }
     void leadership_lost() {
@@ -119,7 +119,7 @@ public:
             why == errc::timed_out ? snapshot_errors.receiver_silent : snapshot_errors.sender;
         parts_.notify(snapshot_failed{bulk_use::send, id.at, {why, 0, where}, {}, to});
         parts_.core->ship_ended(to, id, why);
-        shared_.check_compaction = true;
+        shared_.actions.next.compact.ask();
     }
 
     void resume_transfers() { sender_.resume_transfers(kept(), parts_.now, shared_.actions); }
@@ -193,7 +193,7 @@ private:
     void track_followers() {
         if (followers_.empty()) return;
         const core::status& now = parts_.core->status();
-        bool& released = shared_.check_compaction;
+        bool& released = shared_.actions.next.compact.policy;
         for (u32 i = 0; i < now.peer_count; ++i)
             released |= followers_.reached(now.peers[i].id, now.peers[i].match, parts_.now);
         released |= followers_.lapse(parts_.now, parts_.options.snapshot_lease);
