@@ -167,6 +167,35 @@ struct member_cared {
     node_id id{};
     node_id instead_of{};  // of `replaced`
 };
+
+/// Why a leader gives up leadership (docs/reference/events.md).
+enum class transfer_reason : u8 {
+    requested,
+    closing,
+    witness,
+    corrupt_state,
+    rejected_by_member,
+    priority,
+    slow_capture,
+    slow_log,
+    slow_apply,
+    slow_network,
+    no_space,
+    stuck_entries
+};
+/// Returns the name of the enumerator, for machine-readable output.
+constexpr const char* name_of(transfer_reason why) noexcept {
+    constexpr const char* names[] = {
+        "requested",          "closing",      "witness",      "corrupt_state",
+        "rejected_by_member", "priority",     "slow_capture", "slow_log",
+        "slow_apply",         "slow_network", "no_space",     "stuck_entries"};
+    return names[static_cast<u8>(why)];
+}
+/// This leader has begun a transfer of leadership, which can still fail.
+struct transfer_begun {
+    transfer_reason reason{};
+    node_id to{};  ///< 0 for `stuck_entries`.
+};
 }  // namespace core
 struct stopped {  // the last event
     error why{};  // ok: it was asked to
@@ -182,8 +211,9 @@ struct future_event {};
 template <class Observer, class Event>
 concept takes_event = requires(Observer& observer, const Event& event) { observer.on(event); };
 template <class Event>
-concept later_event = std::same_as<Event, core::level_changed> ||
-                      std::same_as<Event, core::member_cared> || std::same_as<Event, future_event>;
+concept later_event =
+    std::same_as<Event, core::level_changed> || std::same_as<Event, core::member_cared> ||
+    std::same_as<Event, core::transfer_begun> || std::same_as<Event, future_event>;
 // An observer that forwards every event must use this constraint, or it misses the later events.
 template <class Event>
 concept known_event = !std::same_as<Event, future_event>;
@@ -212,7 +242,8 @@ using observed_events =
                snapshot_progress, snapshot_published, snapshot_failed, snapshot_shipped,
                snapshot_restored, snapshot_removed, compacted, rejected, peer_changed,
                phase_changed, recovery_progress, disk_measured, log_archived, damage_found,
-               divergence_found, stopped, core::level_changed, core::member_cared>;
+               divergence_found, stopped, core::level_changed, core::member_cared,
+               core::transfer_begun>;
 
 // A hook with a misspelt name or a wrong parameter is silence: hence an observer must hear
 // something.

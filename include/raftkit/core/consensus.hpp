@@ -89,9 +89,13 @@ public:
         programs_ = &known;
         touch();
     }
+    /// Returns the announcement of a connected peer, or null.
+    const about* announcement_of(node_id peer) const noexcept {
+        return programs_ != nullptr ? programs_->running_at(peer) : nullptr;
+    }
     /// Returns true if `peer` has announced a version that cannot follow the configuration.
     bool runs_older_version(node_id peer) const noexcept {
-        const about* program = programs_ != nullptr ? programs_->running_at(peer) : nullptr;
+        const about* program = announcement_of(peer);
         return program != nullptr && members().level > 1 && !can_follow(*program, members());
     }
     /// Starts a ReadIndex read, or a lease read if that is allowed. A `read_ready` completes it.

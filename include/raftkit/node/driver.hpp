@@ -254,7 +254,7 @@ private:
     // Returns true if a step ran on this thread. Every capture on this thread is announced, because
     // the duration of a first capture, or of one of a grown state, cannot be predicted.
     bool step_applier() noexcept {
-        const bool may_block = parts_.capture == detail::capture_stage::queued &&
+        const bool may_block = snapshots_ && snapshots_->capture_is_queued() &&
                                apply_.stays_on_loop() && !parts_.closing;
         if (may_block) peers_.announce_capture(true);
         const bool ran = apply_.template step<attempt_finish()>(parts_.policies.apply_on);
@@ -362,6 +362,7 @@ private:
     bool run_effects() noexcept {
         admission_.begin_batch();
         if (!parts_.core->has_effects()) return false;
+        if (const auto begun = parts_.succession.take_event()) notify_(*begun);
         effects& todo = parts_.core->take_effects();
         const bool rare = (todo.has & effects::rarely) != 0;
         if (rare && todo.rare.members) {
@@ -426,6 +427,7 @@ private:
         if (!leads && parts_.options.on_leadership_lost == lost_leadership::unknown_now)
             requests_.fail_proposals(errc::not_leader, detail::node_errors.leadership_lost);
         requests_.fail_if_removed();
+        parts_.succession.on_role_change(now);
         duties_.on_role_change(now);
         notify_(role_changed{now.role, now.term, now.leader, duties_.take_step_down_reason()});
         publish();

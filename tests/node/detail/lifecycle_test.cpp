@@ -110,12 +110,12 @@ TEST_CASE("a witness that leads transfers leadership to a voter other than the p
     node.is_witness = true;
     role_change followed;
     followed.role = role_kind::follower;
-    followed.leader = {3};
+    followed.leader = {2};
     // A change of role also makes the witness forget its last target.
     for (int attempt = 0; attempt < 2; ++attempt) {
-        duty.on_role_change(followed);
+        node.succession.on_role_change(followed);
         duty.advance();
-        CHECK(node.core->status().transfer_target == node_id{2});
+        CHECK(node.core->status().transfer_target == node_id{3});
         let_transfer_expire(node);
     }
 }
@@ -128,12 +128,12 @@ TEST_CASE("a witness tries the reachable voters in turn while its transfers fail
         detail::node_state& state;
     } context{node};
     detail::witness_transfer duty(context);
-    for (const u64 expected : {3U, 2U, 3U}) {
+    for (const u64 expected : {2U, 3U, 2U}) {
         duty.advance();
         REQUIRE(node.core->status().transfer_target == node_id{expected});
         let_transfer_expire(node);
     }
-    node.core->peer_changed({2}, false);
+    node.core->peer_changed({3}, false);
     duty.advance();
-    CHECK(node.core->status().transfer_target == node_id{3});
+    CHECK(node.core->status().transfer_target == node_id{2});
 }

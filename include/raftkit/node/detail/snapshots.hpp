@@ -14,6 +14,7 @@
 //
 // Invariant: when advance() returns, no order is left to execute.
 
+#include <algorithm>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -205,7 +206,7 @@ public:
     /// The time by which advance() must be called again.
     instant deadline() const noexcept {
         instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
-        next = earliest(next, earliest(shipper.deadline(), installer.deadline()));
+        next = std::min({next, saver_.deadline(), shipper.deadline(), installer.deadline()});
         if (stalls_at_ > parts_.now) next = earliest(next, stalls_at_);
         if (measures_disk()) next = earliest(next, measure_at_);
         if (!scheduler.serving()) return next;
@@ -215,6 +216,7 @@ public:
     // ---- Status ----
 
     const coordinator& saves() const noexcept { return shared_.saves; }
+    bool capture_is_queued() const noexcept { return saver_.capture_is_queued(); }
     bool installing() const noexcept { return shared_.install.runs(); }
     /// Describes the most important work in progress: a restore, else a transfer, else a save.
     snapshot_activity activity() const noexcept {

@@ -48,6 +48,10 @@ RAFTKIT_INLINE void log_lines::on(const role_changed& now) noexcept {
     log_line(level::all, 0, "role=%s term=%llu leader=%llu", name_of(now.role),
              log_text::n(now.term.value), log_text::n(now.leader.value));
 }
+RAFTKIT_INLINE void log_lines::on(const core::transfer_begun& now) noexcept {
+    log_line(level::all, 0, "transferring leadership to=%llu reason=%s", log_text::n(now.to.value),
+             name_of(now.reason));
+}
 RAFTKIT_INLINE void log_lines::on(const prepare_failed& now) noexcept {
     log_line(
         level::problems, log_text::key_of('p'),

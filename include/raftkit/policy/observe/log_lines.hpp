@@ -69,6 +69,7 @@ public:
     void on(const divergence_found& now) noexcept;
     void on(const core::level_changed& now) noexcept;
     void on(const core::member_cared& now) noexcept;
+    void on(const core::transfer_begun& now) noexcept;
     void on(const stopped& now) noexcept;
 
     /// Logs a message of the application, formatted as by printf().

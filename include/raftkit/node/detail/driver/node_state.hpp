@@ -15,6 +15,7 @@
 #include <raftkit/node/detail/driver/event_feed.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/detail/health/verdict.hpp>
+#include <raftkit/node/detail/leader/succession.hpp>
 #include <raftkit/node/detail/peers/capture_pauses.hpp>
 #include <raftkit/node/detail/space/log_space.hpp>
 #include <raftkit/node/group_resources.hpp>
@@ -36,10 +37,6 @@ struct blocking_writes {
     duration total;
     instant last_at;
 };
-
-/// The progress of a save up to its capture. Only a leader whose last capture was slow passes
-/// through `awaits_transfer` and `released` (leader/capture_transfer.hpp).
-enum class capture_stage : u8 { none, awaits_transfer, released, queued };
 
 /// Returns whether status() must show the effect of such a request as soon as it completes.
 /// Commands and reads are too frequent for that.
@@ -116,6 +113,7 @@ struct node_state {
     mailbox inbox;
     std::optional<core::consensus> core;  // Empty until the recovered log is durable.
     identity self;                        // The identity that is stored in the data directory.
+    detail::succession succession{core};
     // At startup, a corrupt snapshot shared files with the state machine. A save verifies them.
     bool has_unverified_files = false;
     bool keeps_snapshots = false;  // The store keeps the state, and not only metadata.
@@ -144,8 +142,6 @@ struct node_state {
     blocking_writes blocked;
     replica_troubles troubles;
     capture_pauses unhosted_pauses;
-    duration last_capture_took;
-    capture_stage capture = capture_stage::none;
     u64 expired_writes = 0;  // The number of proposals that timed out after entering the log.
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.

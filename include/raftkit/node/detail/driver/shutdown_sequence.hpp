@@ -31,7 +31,7 @@ public:
     void transfer_leadership() noexcept {
         RAFTKIT_ASSERT(state_.closing);
         if (!state_.leads() || state_.failure || close_at_ <= state_.now) return;
-        transferring_ = bool(state_.core->transfer_to({}));
+        transferring_ = bool(state_.succession.transfer(core::transfer_reason::closing));
         const duration timeout = std::min(state_.options.election_timeout_min, transfer_max);
         transfer_until_ = earliest(close_at_, state_.now + timeout);
     }

@@ -93,8 +93,8 @@ private:
         const bool has_quorum = track_peers(status);
         if (now.joint || now.index > status.commit || !status.serving_reads) return;
         if (!has_quorum) return void(wait_for(wait::majority, {}));
-        (void)(transfer_if_rejected(now, find(rejected_by)) || remove_wiped(now) ||
-               add_removed(now) || promote(now) || replace_silent(now));
+        (void)(transfer_if_rejected(find(rejected_by)) || remove_wiped(now) || add_removed(now) ||
+               promote(now) || replace_silent(now));
     }
 
     // Updates the record of each peer, and returns true if a majority of the voters responds. Under
@@ -136,7 +136,7 @@ private:
     // and missed the replacement of this node's data directory does so until it catches up from
     // another leader. The successor is the next voter by id, wrapping around, because two rejected
     // nodes could otherwise choose each other forever.
-    bool transfer_if_rejected(const configuration& now, tracked_peer* rejecter) noexcept {
+    bool transfer_if_rejected(tracked_peer* rejecter) noexcept {
         if (rejecter == nullptr) return false;
         rejecter->rejects_us_since = earliest(rejecter->rejects_us_since, state_.now);
         const bool enabled =
@@ -144,16 +144,15 @@ private:
         if (!enabled || !has_lasted(changed_at_, state_.options.care.steady) ||
             !has_lasted(rejecter->rejects_us_since, state_.options.election_timeout_max))
             return false;
-        const auto distance = [this](node_id id) { return id.value - state_.self.self.value; };
-        node_id successor;
-        for (const tracked_peer& peer : tracked_) {
-            const bool is_voter = now.find(peer.id)->role == member_role::voter;
-            if (!is_voter || peer.keeps_up_since == never) continue;
-            if (!successor || distance(peer.id) < distance(successor)) successor = peer.id;
-        }
-        if (!successor) return false;
+        const auto nearness = [this](const successor& voter) -> u64 {
+            const bool keeps_up = find(voter.id)->keeps_up_since != never;
+            return keeps_up ? state_.self.self.value - voter.id.value : 0;
+        };
+        constexpr auto reason = core::transfer_reason::rejected_by_member;
+        const node_id next = state_.succession.choose(reason, nearness).id;
+        if (!next) return false;
         changed_at_ = state_.now;
-        (void)state_.core->transfer_to(successor);
+        (void)state_.succession.transfer(reason, next);
         return true;
     }
 

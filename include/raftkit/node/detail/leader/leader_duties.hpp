@@ -4,7 +4,6 @@
 #include <type_traits>
 
 #include <raftkit/node/detail/leader/autopilot.hpp>
-#include <raftkit/node/detail/leader/capture_transfer.hpp>
 #include <raftkit/node/detail/leader/leader_health.hpp>
 #include <raftkit/node/detail/leader/leadership_notifier.hpp>
 #include <raftkit/node/detail/leader/level_keeper.hpp>
@@ -61,7 +60,6 @@ using leader_duties =
               leader_health<typename Types::admission>, level_keeper<typename Types::notify>,
               autopilot<typename Types::notify>, member_replacement,
               overwritten_level<typename Types::storage, typename Types::store>, priority_transfer,
-              capture_transfer,
               duty_if<clocked_machine<Machine>,
                       timer_keeper<typename Types::admission, typename Types::notify>>,
               leadership_notifier>;

@@ -10,9 +10,6 @@
 // Invariant: every transfer that this duty starts for a problem has a reason, which the observer
 // receives with the role change.
 
-#include <array>
-
-#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/quorum.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/detail/leader/progress_monitor.hpp>
@@ -25,10 +22,7 @@ template <class Admission>
 class leader_health : public leader_duty {
 public:
     explicit leader_health(const auto& context) noexcept
-        : leader_duty(context.state),
-          admission_(context.admission),
-          peers_(context.peers),
-          monitor_(context.state) {}
+        : leader_duty(context.state), admission_(context.admission), monitor_(context.state) {}
 
     void advance() noexcept {
         monitor_.update();
@@ -44,14 +38,9 @@ public:
     }
 
     void on_role_change(const role_change& now) noexcept {
-        if (now.leader) {
-            past_leaders_.erase_if([&](const auto& known) { return known.first == now.leader; });
-            if (past_leaders_.size() == peers_max) past_leaders_.erase(past_leaders_.begin());
-            past_leaders_.push_back({now.leader, now.term});
-        }
         monitor_.on_role_change();
         problem_since_ = never;
-        last_target_ = {};
+        has_attempted_ = false;
         if (now.role == role_kind::leader) reason_ = {};
         if (reason_) unfit_until_ = state_.now + minutes(1);
         state_.space.on_role_change(reason_.code == errc::no_space);
@@ -79,6 +68,7 @@ public:
 
 private:
     using obstacle = node_health::obstacle;
+    using reason = core::transfer_reason;
     using problem = node_health::state;
 
     problem health() const noexcept {
@@ -89,45 +79,45 @@ private:
         const core::status& now = state_.core->status();
         if (now.transfer_target) return;
         reason_ = {};  // This node still leads, so any earlier transfer has failed.
-        if (state_.closing && transfer_while_closing(now)) return;
+        if (state_.closing && transfer_while_closing()) return;
         if (monitor_.needs_probe_write(probed_at_)) write_probe();
         const problem found = find_problem();
         if (found == problem::ok) {
             problem_since_ = never;
-            if (!state_.closing) last_target_ = {};
+            if (!state_.closing) has_attempted_ = false;
             return;
         }
         if (problem_since_ == never) on_new_problem();
         problem_seen_at_ = state_.now;
-        const node_id successor = choose_successor(now, found);
-        if (!successor) return;
+        const successor next = choose_successor(found);
+        if (!next.id) return;
         // Another leader helps against a slow disk or link only if it can commit without this node.
         const bool dispensable = followers_form_quorum(now, found);
         if (!dispensable && (found == problem::slow_log || found == problem::slow_network)) return;
 
-        const bool transfer_failed = last_target_ && dispensable && found != problem::no_space;
+        const bool transfer_failed = has_attempted_ && dispensable && found != problem::no_space;
         if (!transfer_failed) {
-            if (!backoff_allows(now, found, successor)) return;
+            if (!backoff_allows(now, found, next)) return;
             extend_backoff(now, found);
         }
-        reason_ = reason_for(found);
-        last_target_ = successor;
+        reason_ = error_for(found);
+        has_attempted_ = true;
         // A transfer waits for the successor's reply, which a slow link would deliver too late.
         if (transfer_failed || found == problem::slow_network)
-            return state_.core->step_aside_for(choose_candidate(now, found, successor));
-        (void)state_.core->hand_over(successor);
+            return state_.succession.step_down_for(reason_for(found), next);
+        (void)state_.succession.transfer(reason_for(found), next.id);
     }
 
     // A closing node rejects writes, and its last snapshot can take long. It still leads if the
     // transfer in close() has failed, or if it has been elected since. The pause keeps leadership
     // from circulating among closing nodes that announce nothing. Returns true if a transfer began.
-    bool transfer_while_closing(const core::status& now) noexcept {
+    bool transfer_while_closing() noexcept {
         if (state_.now < next_closing_transfer_) return false;
-        const node_id successor = choose_successor(now, problem::ok);
-        if (!successor) return false;
+        const successor next = choose_successor(problem::ok);
+        if (!next.id || next.health <= fitness::stalled) return false;
         next_closing_transfer_ = state_.now + state_.options.election_timeout_min * 2;
-        last_target_ = successor;
-        return bool(state_.core->hand_over(successor));
+        has_attempted_ = true;
+        return bool(state_.succession.transfer(reason::closing, next.id));
     }
 
     void write_probe() noexcept {
@@ -148,21 +138,22 @@ private:
         if (!blocks && !monitor_.replays_slowly()) return problem::ok;
         const problem suspected = blocks ? problem::slow_log : problem::slow_apply;
         // A successor that announces nothing may be equally slow. The back-off covers that case.
-        const node_id successor = choose_successor(state_.core->status(), suspected);
-        if (!successor) return problem::ok;
-        return !denies_fitness(successor) || (blocks && has_fit_voter()) ? suspected : problem::ok;
-    }
-    // A fit voter may lag only because it waits for this disk. Another leader lets it catch up.
-    bool has_fit_voter() const noexcept {
-        const core::status& now = state_.core->status();
-        for (u32 i = 0; i < now.peer_count; ++i) {
-            const core::peer_status& peer = now.peers[i];
-            if (may_campaign(peer, problem::slow_log) && claims_fitness(peer.id)) return true;
-        }
-        return false;
+        const successor next = choose_successor(suspected);
+        if (!next.id) return problem::ok;
+        if (next.health != fitness::reluctant) return suspected;
+        // A fit voter may lag only because it waits for this disk. Another leader lets it catch up.
+        const auto is_fit = [](const successor& voter) { return voter.health == fitness::fit; };
+        return blocks && state_.succession.choose(reason::slow_log, is_fit).id ? suspected
+                                                                               : problem::ok;
     }
 
-    error reason_for(problem found) const noexcept {
+    static reason reason_for(problem found) noexcept {
+        if (found == problem::ok) return reason::closing;
+        if (found == problem::slow_log) return reason::slow_log;
+        if (found == problem::slow_apply) return reason::slow_apply;
+        return found == problem::no_space ? reason::no_space : reason::slow_network;
+    }
+    error error_for(problem found) const noexcept {
         if (found == problem::no_space)
             return {errc::no_space, 0,
                     admission_.shortage_cause(state_.space.missing_bytes(), node_errors.no_space)};
@@ -179,17 +170,19 @@ private:
     // much longer to circulate among equally slow members.
     void on_new_problem() noexcept {
         problem_since_ = state_.now;
+        if (!has_attempted_) state_.succession.forget_attempts();
         if (state_.now > problem_seen_at_ + state_.options.election_timeout_min * 60 + delay_ * 8)
             delay_ = {};
     }
 
     static u32 bit_of(problem kind) noexcept { return 1U << static_cast<u32>(kind); }
 
-    bool backoff_allows(const core::status& now, problem found, node_id successor) const noexcept {
-        if (may_be_full_too(found, successor) && !state_.space.may_risk_transfer()) return false;
+    bool backoff_allows(const core::status& now, problem found,
+                        const successor& next) const noexcept {
+        if (may_be_full_too(found, next) && !state_.space.may_risk_transfer()) return false;
         // A node that is elected again with the same stuck command is not merely slow.
         const bool still_stuck = found == problem::slow_apply && now.applied == applied_then_ &&
-                                 !last_target_ && claims_fitness(successor);
+                                 !has_attempted_ && next.health == fitness::fit;
         const bool is_repeated = (handled_ & bit_of(found)) != 0;
         return still_stuck || !is_repeated || state_.now >= problem_since_ + delay_;
     }
@@ -206,46 +199,20 @@ private:
     // Transfers between full logs must be rare, because they use up the space that each log
     // reserves for terms and votes. A node that found its log full claims no fitness until the
     // rejected command would fit, but that says nothing about a larger replace_state().
-    bool may_be_full_too(problem found, node_id successor) const noexcept {
+    bool may_be_full_too(problem found, const successor& next) const noexcept {
         return found == problem::no_space &&
-               (!claims_fitness(successor) ||
+               (next.health != fitness::fit ||
                 state_.space.missing_bytes() > state_.options.command_bytes_max);
     }
 
     // ---- the successor ----
 
-    // Returns true if `peer` has announced the result `true` of its can_lead().
-    bool claims_fitness(node_id peer) const noexcept {
-        const core::about* announced = peers_.running_at(peer);
-        return announced != nullptr && announced->speaks_max > 1 && announced->priority != 0;
-    }
-    // Returns true if `peer` has announced priority 0, which protocol version 1 cannot express.
-    bool denies_fitness(node_id peer) const noexcept {
-        const core::about* announced = peers_.running_at(peer);
-        return announced != nullptr && announced->speaks_max > 1 && announced->priority == 0;
-    }
-    bool is_witness(node_id peer) const noexcept {
-        const core::about* announced = peers_.running_at(peer);
-        return announced != nullptr && announced->traits == witness_traits;
-    }
-
-    // If replies are late, a follower has probably stored all that it was sent.
-    static index_t estimate_stored(const core::peer_status& peer, problem found) noexcept {
-        const bool presumed =
-            found == problem::slow_network && peer.mode == core::peer_mode::replicating;
-        return presumed ? peer.next.previous() : peer.match;
-    }
-
-    // On a slow inbound link, one forwarded request can hold up a follower's replies for seconds.
-    static bool seems_alive(const core::peer_status& peer, problem found) noexcept {
-        return peer.reachable && (peer.active || found == problem::slow_network);
-    }
-
     bool followers_form_quorum(const core::status& now, problem found) const noexcept {
         if (found != problem::slow_network) return state_.core->followers_keep_up({});
         const auto ballot_of = [&](node_id voter) {
             for (u32 i = 0; i < now.peer_count; ++i) {
-                if (now.peers[i].id == voter && seems_alive(now.peers[i], found))
+                if (now.peers[i].id == voter &&
+                    succession::seems_alive(now.peers[i], reason::slow_network))
                     return core::ballot::granted;
             }
             return core::ballot::refused;
@@ -253,67 +220,23 @@ private:
         return core::tally(state_.core->members(), ballot_of) == core::vote_outcome::won;
     }
 
-    bool may_campaign(const core::peer_status& peer, problem found) const noexcept {
-        if (peer.role != member_role::voter || !seems_alive(peer, found)) return false;
-        const core::about* announced = peers_.running_at(peer.id);
-        return announced == nullptr ||
-               (!announced->stalled && core::can_follow(*announced, state_.core->members()));
-    }
-
-    // Returns the voter that is most likely to do better than this node, or 0 if there is none.
-    node_id choose_successor(const core::status& now, problem found) const noexcept {
-        node_id best;
-        std::array<u64, 6> best_rank{};
-        for (u32 i = 0; i < now.peer_count; ++i) {
-            const core::peer_status& peer = now.peers[i];
-            const index_t stored = estimate_stored(peer, found);
-            const bool current = stored >= now.commit;
-            // A leader with a hung disk or a slow link cannot wait for a follower to catch up.
-            const bool may_lag = found == problem::slow_log || found == problem::slow_network;
-            if (!may_campaign(peer, found) || is_witness(peer.id) || (!current && !may_lag))
-                continue;
-            if (may_be_full_too(found, peer.id) && peer.match != now.last) continue;
-            term_t led;
-            for (const auto& [id, term] : past_leaders_) led = id == peer.id ? term : led;
-            const std::array<u64, 6> rank{current,
-                                          peer.id != last_target_,
-                                          claims_fitness(peer.id),
-                                          stored.value,
-                                          peer.active,
-                                          ~led.value};
-            if (rank <= best_rank) continue;
-            best = peer.id;
-            best_rank = rank;
-        }
-        return best;
-    }
-
-    // Returns the node that should campaign when this leader steps down for `successor`. A voter
-    // with a longer log would deny the successor its vote, so that voter campaigns instead. If it
-    // is a witness, it replicates its entries and then transfers leadership.
-    node_id choose_candidate(const core::status& now, problem found,
-                             node_id successor) const noexcept {
-        node_id best = successor;
-        index_t longest;
-        for (u32 i = 0; i < now.peer_count; ++i) {
-            const core::peer_status& peer = now.peers[i];
-            const index_t stored = estimate_stored(peer, found);
-            const bool better = peer.id == successor ? stored >= longest : stored > longest;
-            if (!better || !may_campaign(peer, found)) continue;
-            best = peer.id;
-            longest = stored;
-        }
-        return best;
+    successor choose_successor(problem found) const noexcept {
+        // A leader with a hung disk or a slow link cannot wait for a follower to catch up.
+        const bool may_lag = found == problem::slow_log || found == problem::slow_network;
+        const core::status& now = state_.core->status();
+        return state_.succession.choose(reason_for(found), [&](const successor& voter) -> u64 {
+            if (may_be_full_too(found, voter) && voter.stored != now.last) return 0;
+            return voter.stored >= now.commit ? 2 : u64{may_lag};
+        });
     }
 
     Admission& admission_;
-    const core::peer_programs& peers_;
     progress_monitor monitor_;
     instant unhealthy_since_ = never, stalled_until_ = core::long_ago, unfit_until_;
     instant probed_at_ = core::long_ago;
 
-    error reason_;         // The reason for the current or last leadership transfer.
-    node_id last_target_;  // The target of the last transfer for the current problem.
+    error reason_;                // The reason for the current or last leadership transfer.
+    bool has_attempted_ = false;  // A transfer has begun for the current problem.
     instant next_closing_transfer_ = core::long_ago;
 
     // A kind of problem that is in `handled_` must last for `delay_` before the leader acts again.
@@ -321,9 +244,6 @@ private:
     duration delay_;
     instant problem_since_ = never, problem_seen_at_;
     index_t applied_then_;  // The applied index at the last transfer.
-
-    // Each known leader with the last term in which it led, oldest first.
-    lean_vector<std::pair<node_id, term_t>> past_leaders_;
 };
 
 }  // namespace detail

@@ -246,7 +246,7 @@ private:
         stuck_since_ = stuck ? earliest(stuck_since_, state_.now) : never;
         if (!stuck || state_.now - stuck_since_ < state_.options.election_timeout_max) return;
         stuck_since_ = state_.now;
-        state_.core->give_way();
+        state_.succession.abandon_uncommitted_entries();
     }
 
     const core::about& own_;

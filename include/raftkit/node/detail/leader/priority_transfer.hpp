@@ -11,45 +11,39 @@ namespace detail {
 
 class priority_transfer : public leader_duty {
 public:
-    explicit priority_transfer(const auto& context) noexcept
-        : leader_duty(context.state), peers_(context.peers) {}
+    explicit priority_transfer(const auto& context) noexcept : leader_duty(context.state) {}
 
     void advance() noexcept {
         if (state_.options.priority >= 100 || state_.now < next_check_) return;
         next_check_ = state_.now + state_.options.heartbeat_interval;
         const core::status& now = state_.core->status();
-        const node_id best = now.serving_reads && !state_.closing ? best_voter(now) : node_id{};
+        const node_id best = now.serving_reads && !state_.closing ? best_voter() : node_id{};
         RAFTKIT_ASSERT(best != state_.self.self);
         previous_commit_ = now.commit;
         if (std::exchange(candidate_, best) != best) candidate_since_ = state_.now;
         const bool steady =
             state_.now - candidate_since_ >= state_.options.election_timeout_min * 10;
-        if (!best || !steady || state_.now < retry_at_ || !state_.core->transfer_to(best)) return;
+        if (!best || !steady || state_.now < retry_at_ || !state_.succession.transfer(reason, best))
+            return;
         const bool came_back_soon = state_.now - retry_at_ < pause_;
         pause_ = came_back_soon ? std::min(pause_ * 2, minutes(24 * 60)) : minutes(1);
         retry_at_ = state_.now + pause_;
     }
 
 private:
+    static constexpr auto reason = core::transfer_reason::priority;
+
     // Returns the up-to-date voter with the highest priority above this node's, or 0. Under load no
     // follower has the whole log, so a voter counts as up to date if it has reached the commit
     // index of the previous check.
-    node_id best_voter(const core::status& now) const noexcept {
-        node_id best;
-        u32 highest = state_.options.priority;
-        for (u32 i = 0; i < now.peer_count; ++i) {
-            const core::peer_status& peer = now.peers[i];
-            const core::about* announced = peers_.running_at(peer.id);
-            const bool eligible =
-                peer.role == member_role::voter && peer.active && peer.match >= previous_commit_;
-            if (!eligible || announced == nullptr || announced->priority <= highest) continue;
-            best = peer.id;
-            highest = announced->priority;
-        }
-        return best;
+    node_id best_voter() const noexcept {
+        const auto priority = [this](const successor& voter) {
+            const bool is_higher = voter.priority > state_.options.priority;
+            return is_higher && voter.stored >= previous_commit_ ? voter.priority : 0;
+        };
+        return state_.succession.choose(reason, priority).id;
     }
 
-    const core::peer_programs& peers_;
     instant next_check_{}, candidate_since_{}, retry_at_{};
     node_id candidate_;
     index_t previous_commit_;

@@ -29,7 +29,7 @@ public:
         } else if (state_.now - stuck_since_ >= state_.options.election_timeout_max) {
             RAFTKIT_ASSERT(state_.leads() && stuck_at_ == now.commit);
             stuck_since_ = state_.now;
-            state_.core->give_way();
+            state_.succession.abandon_uncommitted_entries();
         }
     }
 

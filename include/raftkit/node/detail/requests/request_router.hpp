@@ -230,7 +230,8 @@ private:
         // request.
         if (waiting.transfers())
             return state_.complete(request, {errc::busy, 0, membership_errors.transfer_running});
-        const result<void> begun = state_.core->transfer_to(request.to);
+        const result<void> begun =
+            state_.succession.transfer(core::transfer_reason::requested, request.to);
         begun ? waiting.transferring(request) : state_.complete(request, begun.why());
     }
 

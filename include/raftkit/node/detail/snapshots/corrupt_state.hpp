@@ -24,11 +24,12 @@ public:
         const index_t at = parts_.core->applied();
         found_.reset(new damage{damaged_part::snapshot, at, at, 0, why.where, subject_of(why)});
         shared_.needs_repair_save = true;
-        if (parts_.leads()) (void)parts_.core->transfer_to({});
+        if (parts_.leads()) (void)parts_.succession.transfer(core::transfer_reason::corrupt_state);
         advance();
     }
 
     void advance() {
+        parts_.troubles.has_corrupt_state = bool(found_);
         if (!found_) return;
         // A later save or an install has succeeded, so the state no longer has the file.
         if (!shared_.needs_repair_save) return found_.reset();

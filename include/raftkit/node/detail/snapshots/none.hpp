@@ -68,6 +68,7 @@ public:
     bool idle() const noexcept { return true; }
     instant deadline() const noexcept { return never; }
     const coordinator& saves() const noexcept { return idle_coordinator_; }
+    bool capture_is_queued() const noexcept { return false; }
     bool installing() const noexcept { return false; }
     snapshot_activity activity() const noexcept { return {}; }
 

@@ -17,6 +17,7 @@
 
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/node/delta_states.hpp>
+#include <raftkit/node/detail/snapshots/capture_transfer.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
 #include <raftkit/snapshot/jobs/consolidate_job.hpp>
 #include <raftkit/snapshot/jobs/save_job.hpp>
@@ -45,14 +46,17 @@ public:
     }
     void advance() {
         if (quota_slot_.came()) prepare_capture();
-        if (parts_.capture == capture_stage::released) queue_capture();
+        if (transfer_ && !transfer_->advance()) queue_capture();
     }
+    instant deadline() const noexcept { return transfer_ ? transfer_->deadline() : never; }
+    /// Returns true if the applier's next step may capture the state.
+    bool capture_is_queued() const noexcept { return is_queued_; }
 
     /// Takes the result of a capture from the applier, and saves the image if the coordinator
     /// agrees.
     void captured(apply_progress& step_result) {
-        parts_.capture = capture_stage::none;
-        parts_.last_capture_took = step_result.capture_took;
+        is_queued_ = false;
+        last_capture_took_ = step_result.capture_took;
         shared_.cost.captured();
         if (step_result.captured_image) image_.emplace(std::move(*step_result.captured_image));
         result<snapshot_basis> basis = image_ ? parts_.core->basis_at(step_result.captured_at)
@@ -77,9 +81,8 @@ public:
     }
 
     void cancel_save() {
-        if (quota_slot_.waits() || parts_.capture == capture_stage::awaits_transfer ||
-            parts_.capture == capture_stage::released) {
-            parts_.capture = capture_stage::none;
+        if (quota_slot_.waits() || transfer_) {
+            transfer_.reset();
             quota_slot_.give();
             const error why{errc::cancelled, 0, "snapshot_quota"};
             return void(shared_.saves.captured(why, 0, parts_.now, shared_.actions));
@@ -139,12 +142,13 @@ private:
         const duration slow = std::max(parts_.options.election_timeout_min, milliseconds(500));
         const std::string_view cause = shared_.saves.cause();
         const bool must_stay = cause == "peer" || cause == "log full";
-        if (!parts_.leads() || parts_.last_capture_took < slow || must_stay) return queue_capture();
-        parts_.capture = capture_stage::awaits_transfer;
+        if (last_capture_took_ >= slow && !must_stay) transfer_.emplace(parts_, last_capture_took_);
+        if (!transfer_ || !transfer_->advance()) queue_capture();
     }
 
     void queue_capture() {
-        parts_.capture = capture_stage::queued;
+        transfer_.reset();
+        is_queued_ = true;
         began_ = parts_.now;
         const image* base = choose_delta_base();
         parts_.queue.capture(base, delta_of_.at.index);
@@ -298,6 +302,9 @@ private:
     Parts& parts_;
     snapshot_context<Parts>& shared_;
     typename context::quota_slot quota_slot_;
+    std::optional<capture_transfer> transfer_;  // The capture waits for this transfer.
+    bool is_queued_ = false;
+    duration last_capture_took_;
     std::optional<image> image_;  // The captured state, until it is passed to the job.
     lean_optional<job_t> job_;
     instant began_{};  // When the capture was queued.

@@ -1,0 +1,184 @@
+#pragma once
+// Chooses a leader's successor, and starts every transfer of leadership. A caller decides when to
+// transfer, and supplies its reason and optionally a score. The driver reports each transfer.
+//
+// The candidates are the voters that respond. Their fitness comes from their announcements, which
+// derive from health/verdict.hpp and include the backlog of `apply`. Fitness never affects a vote.
+//
+// Invariant: choose() returns a witness or a stalled voter only if the reason leaves no choice,
+// and no other acceptable voter receives the leader's entries. Event loop only.
+
+#include <array>
+#include <optional>
+#include <utility>
+
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/concepts/observer.hpp>
+#include <raftkit/core/consensus.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+enum class fitness : u8 {
+    witness,
+    stalled,    ///< The voter is closing, or cannot store or apply entries in time.
+    reluctant,  ///< The voter works, but has another obstacle to leading.
+    unknown,    ///< The voter's software or transport announces no health.
+    fit
+};
+
+/// A voter that could succeed this leader. The id 0 means that there is none.
+struct successor {
+    node_id id;
+    fitness health = fitness::unknown;
+    u32 priority = 0;
+    index_t stored;
+    bool led_last = false;  ///< The voter was the previous leader.
+};
+
+class succession {
+public:
+    using reason = core::transfer_reason;
+
+    explicit succession(std::optional<core::consensus>& raft) noexcept : core_(raft) {}
+
+    /// Returns the lowest fitness that is acceptable for a transfer with this reason.
+    static constexpr fitness fitness_min(reason why) noexcept {
+        if (why == reason::priority || why == reason::slow_capture) return fitness::unknown;
+        return is_failure(why) ? fitness::reluctant : fitness::witness;
+    }
+
+    /// Returns the best successor. `score(successor)` returns 0 to exclude a voter, and otherwise
+    /// a higher number for a better one.
+    successor choose(reason why, auto score) const noexcept {
+        const core::status& now = core_->status();
+        successor best;
+        std::array<u64, 10> best_rank{};
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const core::peer_status& peer = now.peers[i];
+            const successor voter = describe(peer, why);
+            if (!voter.id || voter.health < fitness_min(why) || !score(voter)) continue;
+            const bool has_committed = voter.stored >= now.commit;
+            const bool receives = peer.mode == core::peer_mode::replicating;
+            const std::array<u64, 10> rank{
+                has_committed || receives,  // Any other transfer would probably time out.
+                voter.health > fitness::stalled,
+                static_cast<u64>(score(voter)),
+                has_committed || (receives && peer.next > now.commit),
+                tried_.age_of(peer.id),
+                static_cast<u64>(voter.health),
+                voter.priority,
+                voter.stored.value,
+                peer.active,
+                leaders_.age_of(peer.id)};
+            if (rank <= best_rank) continue;
+            best = voter;
+            best_rank = rank;
+        }
+        RAFTKIT_ASSERT(!best.id || (core_->leads() && core_->members().votes(best.id)));
+        return best;
+    }
+    successor choose(reason why) const noexcept {
+        return choose(why, [](const successor&) { return true; });
+    }
+
+    /// Begins a transfer to `target`, or to the best successor if that is 0. A leader that has
+    /// failed also delays its campaigns for a minute. Fails as consensus::transfer_to() does.
+    result<void> transfer(reason why, node_id target = {}) noexcept {
+        if (!target) target = choose(why).id;
+        const bool hesitates = is_failure(why) || why == reason::closing;
+        const result<void> begun =
+            hesitates ? core_->hand_over(target) : core_->transfer_to(target);
+        if (begun) record(why, core_->status().transfer_target);
+        return begun;
+    }
+    /// Steps down at once, without waiting for `preferred` to catch up. A voter with a longer log
+    /// would deny it the vote, so that voter campaigns instead. If that is a witness, it replicates
+    /// its entries and then transfers leadership.
+    void step_down_for(reason why, successor preferred) noexcept {
+        RAFTKIT_ASSERT(is_failure(why) && preferred.id);
+        const core::status& now = core_->status();
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const successor voter = describe(now.peers[i], why);
+            if (voter.stored > preferred.stored && !is_stalled(voter.id)) preferred = voter;
+        }
+        record(why, preferred.id);
+        core_->step_aside_for(preferred.id);
+    }
+    /// Replaces a leader whose last entries no quorum can store. Only a voter without those entries
+    /// can be elected, so fitness does not count.
+    void abandon_uncommitted_entries() noexcept {
+        record(reason::stuck_entries, {});
+        core_->give_way();
+    }
+
+    void on_role_change(const role_change& now) noexcept {
+        if (now.leader && now.role != role_kind::leader) leaders_.add(now.leader);
+        forget_attempts();
+    }
+    /// Stops avoiding the targets of failed transfers.
+    void forget_attempts() noexcept { tried_.ids.clear(); }
+    /// Returns the transfer that has begun since the last call, if any.
+    std::optional<core::transfer_begun> take_event() noexcept { return std::exchange(event_, {}); }
+
+    /// On a slow inbound link, one forwarded request can hold up a follower's replies for seconds.
+    static bool seems_alive(const core::peer_status& peer, reason why) noexcept {
+        return peer.reachable && (peer.active || why == reason::slow_network);
+    }
+
+private:
+    struct recent_nodes {
+        void add(node_id id) noexcept {
+            ids.erase_if([id](node_id each) { return each == id; });
+            if (ids.size() == peers_max) ids.erase(ids.begin());
+            ids.push_back(id);
+        }
+        // Returns 1 for the node that was added last, and the highest value for an unlisted one.
+        u64 age_of(node_id id) const noexcept {
+            for (std::size_t at = 0; at < ids.size(); ++at) {
+                if (ids[at] == id) return ids.size() - at;
+            }
+            return ~u64{0};
+        }
+        lean_vector<node_id> ids;
+    };
+
+    static constexpr bool is_failure(reason why) noexcept {
+        return why == reason::slow_log || why == reason::slow_apply ||
+               why == reason::slow_network || why == reason::no_space;
+    }
+    bool is_stalled(node_id id) const noexcept {
+        const core::about* announced = core_->announcement_of(id);
+        return announced != nullptr &&
+               (announced->stalled || !core::can_follow(*announced, core_->members()));
+    }
+    fitness fitness_of(node_id id, const core::about& announced) const noexcept {
+        if (announced.traits == witness_traits) return fitness::witness;
+        if (is_stalled(id)) return fitness::stalled;
+        if (announced.speaks_max < 2) return fitness::unknown;
+        return announced.priority != 0 ? fitness::fit : fitness::reluctant;
+    }
+    successor describe(const core::peer_status& peer, reason why) const noexcept {
+        if (peer.role != member_role::voter || !seems_alive(peer, why)) return {};
+        successor voter{peer.id, fitness::unknown, 0, peer.match, leaders_.age_of(peer.id) == 1};
+        // If replies are late, a follower has probably stored all that it was sent.
+        if (why == reason::slow_network && peer.mode == core::peer_mode::replicating)
+            voter.stored = peer.next.previous();
+        if (const core::about* announced = core_->announcement_of(peer.id)) {
+            voter.health = fitness_of(peer.id, *announced);
+            voter.priority = announced->priority;
+        }
+        return voter;
+    }
+    void record(reason why, node_id target) noexcept {
+        if (target) tried_.add(target);
+        event_ = {why, target};
+    }
+
+    std::optional<core::consensus>& core_;
+    recent_nodes tried_, leaders_;  // The targets of this term's transfers, and earlier leaders.
+    std::optional<core::transfer_begun> event_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
