@@ -191,6 +191,11 @@ public:
     request_id oldest_load_for_voter() const noexcept;
     /// Appends a no-op entry, even if the limits on uncommitted entries reject proposals.
     void append_no_op() noexcept;
+    /// While `delayed`, the first campaign after the loss of a leader starts one longest timeout
+    /// later. Votes and TimeoutNow are not affected.
+    void delay_campaign(bool delayed) noexcept {
+        timer_.delay_first_timeout(delayed ? options_.election_timeout_max : duration{});
+    }
     /// Calls transfer_to(), and delays this node's campaigns for a minute.
     result<void> hand_over(node_id target) noexcept;
     /// Steps down, and delays this node's campaigns for a minute.

@@ -16,7 +16,11 @@ namespace core {
 // The randomised timeout, and when a leader was last heard.
 class election_timer {
 public:
-    instant deadline() const noexcept { return deadline_; }
+    instant deadline() const noexcept {
+        return deadline_ == never || leaderless_ != 0 ? deadline_ : deadline_ + first_delay_;
+    }
+    /// Extends the first timeout after a leader was heard, even if that timeout is running.
+    void delay_first_timeout(duration by) noexcept { first_delay_ = by; }
     void restart(instant now, const options& numbers, prng& random) noexcept {
         const u64 low = static_cast<u64>(numbers.election_timeout_min.ns);
         const u64 high = static_cast<u64>(numbers.election_timeout_max.ns);
@@ -79,12 +83,12 @@ public:
     }
     // A machine that was suspended must not campaign before it could hear its leader again.
     bool overslept(instant now, const options& numbers) const noexcept {
-        return deadline_ != never && now > deadline_ + numbers.election_timeout_max;
+        return deadline_ != never && now > deadline() + numbers.election_timeout_max;
     }
 
 private:
     instant deadline_ = never;
-    duration timeout_;
+    duration timeout_, first_delay_;
     instant hesitates_until_{};
     instant yields_until_{};
     instant latest_{};  // The deadline before hurry(), beyond which the node does not yield.

@@ -213,6 +213,9 @@ inline constexpr struct node_error_group : error_group {
     message slow_apply{"node: apply makes no progress",
         "this node's state machine has applied no committed entry for three election timeouts",
         "Look for a slow command, and check the files and locks that the state machine uses"};
+    message apply_backlog{"node: apply has a backlog",
+        "this node's state machine is several seconds behind the committed entries",
+        "That is normal after a downtime. Otherwise, check this host's CPU and disk"};
     message slow_replay{"node: the replay is slow",
         "this node is still replaying its log, and cannot accept writes yet",
         "If restarts take too long, save snapshots more often and check this host's disk"};

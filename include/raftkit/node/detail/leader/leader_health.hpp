@@ -26,6 +26,7 @@ public:
 
     void advance() noexcept {
         monitor_.update();
+        state_.core->delay_campaign(monitor_.has_backlog());
         const obstacle stall = state_.space.drops_entries() ? obstacle::no_space : monitor_.stall();
         // The announcement outlasts the stall, so that it has no gaps in a series of slow commands.
         if (stall != obstacle::none) {
@@ -135,7 +136,7 @@ private:
         if (measured != problem::ok) return measured;
         if (is_full) return problem::no_space;
         const bool blocks = monitor_.keeps_blocking_on_disk();
-        if (!blocks && !monitor_.replays_slowly()) return problem::ok;
+        if (!blocks && !monitor_.has_long_backlog()) return problem::ok;
         const problem suspected = blocks ? problem::slow_log : problem::slow_apply;
         // A successor that announces nothing may be equally slow. The back-off covers that case.
         const successor next = choose_successor(suspected);
@@ -158,10 +159,10 @@ private:
             return {errc::no_space, 0,
                     admission_.shortage_cause(state_.space.missing_bytes(), node_errors.no_space)};
         if (found == problem::slow_log) return {errc::timed_out, 0, node_errors.slow_log};
-        if (found == problem::slow_apply && monitor_.replays_slowly())
-            return {errc::timed_out, 0, node_errors.slow_replay};
-        if (found == problem::slow_apply) return {errc::timed_out, 0, node_errors.slow_apply};
-        return {errc::timed_out, 0, node_errors.slow_network};
+        if (found == problem::slow_network) return {errc::timed_out, 0, node_errors.slow_network};
+        if (state_.awaits_replay) return {errc::timed_out, 0, node_errors.slow_replay};
+        if (monitor_.leader_problem() == found) return {errc::timed_out, 0, node_errors.slow_apply};
+        return {errc::timed_out, 0, node_errors.apply_backlog};
     }
 
     // ---- the back-off ----

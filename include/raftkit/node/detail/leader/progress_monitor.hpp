@@ -5,6 +5,7 @@
 //
 // Invariant: the monitor's clock advances by at most a quarter of that timeout per update. A
 // process that was paused or starved of CPU time therefore does not blame its disk or its links.
+// The backlog of `apply` ages by up to a whole timeout, because a replay may block the event loop.
 
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/health.hpp>
@@ -19,14 +20,14 @@ public:
     /// Takes the measurements. Requires that the core has started.
     void update() noexcept {
         const core::status& now = state_.core->status();
-        const duration step =
-            std::clamp(state_.now - std::exchange(updated_at_, state_.now), {}, timeout() / 4);
+        const duration elapsed =
+            std::clamp(state_.now - std::exchange(updated_at_, state_.now), {}, timeout());
+        const duration step = std::min(elapsed, timeout() / 4);
+        time_unapplied_entries(now, elapsed);
         log_.update(now.stable, now.last, step);
         apply_.update(now.applied, std::min(now.commit, now.stable), step);
         if (!state_.leads()) return;
         commit_.update(now.commit, now.last, step);
-        const bool replays = state_.awaits_replay && now.serving_reads;
-        replay_since_ = replays ? earliest(replay_since_, state_.now) : never;
         time_log_read(step);
         compare_log_with_followers(now, step);
         // The links are not to blame for the late replies of a peer that is capturing its state.
@@ -37,7 +38,6 @@ public:
     /// Discards the measurements that only a leader takes.
     void on_role_change() noexcept {
         commit_ = {};
-        replay_since_ = never;
         read_ = {};
         write_ = {};
         slow_writes_ = {};
@@ -46,12 +46,12 @@ public:
         replies_are_late_ = false;
     }
 
-    /// Returns whether the log or the state machine is stuck. A leader waits longer before it acts,
+    /// Returns whether the log is stuck, or `apply` is late. A leader waits longer before it acts,
     /// so followers that are stuck on the same command have announced it by then.
     node_health::obstacle stall() const noexcept {
         using enum node_health::obstacle;
         if (log_.waited >= timeout()) return slow_log;
-        return apply_.waited >= timeout() ? slow_apply : none;
+        return has_backlog() ? slow_apply : none;
     }
 
     /// Returns true if slow log writes have recently blocked the event loop several times in a row.
@@ -65,11 +65,12 @@ public:
                state_.blocked.total >= timeout() * 2;
     }
 
-    /// Returns true if only the replay of its log has long kept this leader from accepting writes.
-    /// This uses the real time, because slow reads may block the event loop.
-    bool replays_slowly() const noexcept {
-        return replay_since_ != never &&
-               state_.now - replay_since_ >= std::max(timeout(), seconds(1)) * 3;
+    /// Returns true if committed entries take more than half a timeout to be applied. As a leader,
+    /// this node would delay every write for that long.
+    bool has_backlog() const noexcept { return unapplied_.is_late; }
+    /// Returns true if one committed entry has waited so long that a fit voter should take over.
+    bool has_long_backlog() const noexcept {
+        return unapplied_.waited >= std::max(timeout(), seconds(1)) * 3;
     }
 
     /// Returns true if this leader should write an entry only to time its disk. Followers may be
@@ -109,6 +110,12 @@ private:
             pending = reached < goal;
         }
     };
+    // One entry that is committed and durable, and waits for the state machine.
+    struct timed_entry {
+        index_t index;
+        duration waited;
+        bool is_late = false;  // This entry or the one that was timed before it is late.
+    };
     // One read of entries that a voter lacks.
     struct timed_read {
         request_id id;
@@ -146,6 +153,18 @@ private:
     }
     bool network_is_slow() const noexcept {
         return replies_are_late_ || backlog_.waited >= timeout();
+    }
+
+    void time_unapplied_entries(const core::status& now, duration elapsed) noexcept {
+        const index_t newest = std::min(now.commit, now.stable);
+        if (now.applied >= newest) {
+            unapplied_ = {};
+        } else if (now.applied >= unapplied_.index) {
+            unapplied_ = {newest, {}, unapplied_.waited >= timeout() / 2};
+        } else {
+            unapplied_.waited = unapplied_.waited + elapsed;
+            unapplied_.is_late |= unapplied_.waited >= timeout() / 2;
+        }
     }
 
     // A read counts only while nothing is committed, because the quorum may not need that voter.
@@ -225,7 +244,8 @@ private:
     }
 
     node_state& state_;
-    instant updated_at_, replay_since_ = never;
+    instant updated_at_;
+    timed_entry unapplied_;
     stall_timer log_, apply_, commit_;
     timed_read read_;
     timed_write write_;
