@@ -68,7 +68,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .wants_traits = true,
                                             .stalled = true,
                                             .accepts_large_notes = true,
-                                            .capturing = true}};
+                                            .capturing = true,
+                                            .fit_without_priority = true}};
 
 }  // namespace
 

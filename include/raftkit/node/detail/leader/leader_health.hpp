@@ -2,10 +2,10 @@
 // The progress watchdog. It moves leadership away from a leader whose log, state machine or links
 // hold up its work, whose log is full, or that is closing. It also reports every node's health.
 //
-//   a problem ─▶ outlasts the back-off ─▶ a healthier voter exists ─▶ transfer ─▶ (fails) step down
+//   a problem ─▶ succession has a healthier voter ─▶ transfer ─▶ (fails) step down
 //
-// Afterwards the node delays its campaigns for a minute, so it leads again only if no other node
-// can. "Unhealthy leaders" in node/README.md has the details.
+// Afterwards the node counts as unfit for a minute, and for twice as long after each relapse.
+// "Unhealthy leaders" in node/README.md has the details.
 //
 // Invariant: every transfer that this duty starts for a problem has a reason, which the observer
 // receives with the role change.
@@ -43,7 +43,7 @@ public:
         problem_since_ = never;
         has_attempted_ = false;
         if (now.role == role_kind::leader) reason_ = {};
-        if (reason_) unfit_until_ = state_.now + minutes(1);
+        if (reason_) begin_probation();
         state_.space.on_role_change(reason_.code == errc::no_space);
     }
     /// Returns the problem for which this node gave up leadership, and clears it. Returns no error
@@ -98,8 +98,8 @@ private:
 
         const bool transfer_failed = has_attempted_ && dispensable && found != problem::no_space;
         if (!transfer_failed) {
-            if (!backoff_allows(now, found, next)) return;
-            extend_backoff(now, found);
+            if (!backoff_allows(found, next)) return;
+            extend_backoff(found);
         }
         reason_ = error_for(found);
         has_attempted_ = true;
@@ -167,6 +167,14 @@ private:
 
     // ---- the back-off ----
 
+    // A full log has its own test of recovery, which is log_space::may_lead().
+    void begin_probation() noexcept {
+        if (reason_.code == errc::no_space || state_.now > unfit_until_ + minutes(60))
+            probation_ = {};
+        probation_ = std::clamp(probation_ * 2, minutes(1), minutes(64));
+        unfit_until_ = state_.now + probation_;
+    }
+
     // The quiet period that ends the back-off grows with the delay, because leadership takes that
     // much longer to circulate among equally slow members.
     void on_new_problem() noexcept {
@@ -178,22 +186,20 @@ private:
 
     static u32 bit_of(problem kind) noexcept { return 1U << static_cast<u32>(kind); }
 
-    bool backoff_allows(const core::status& now, problem found,
-                        const successor& next) const noexcept {
+    // The back-off only keeps leadership from circulating among members that may be equally slow.
+    // It does not apply to the first transfer to a voter that is known to do better.
+    bool backoff_allows(problem found, const successor& next) const noexcept {
         if (may_be_full_too(found, next) && !state_.space.may_risk_transfer()) return false;
-        // A node that is elected again with the same stuck command is not merely slow.
-        const bool still_stuck = found == problem::slow_apply && now.applied == applied_then_ &&
-                                 !has_attempted_ && next.health == fitness::fit;
+        if (!has_attempted_ && (next.health == fitness::fit || monitor_.log_hangs())) return true;
         const bool is_repeated = (handled_ & bit_of(found)) != 0;
-        return still_stuck || !is_repeated || state_.now >= problem_since_ + delay_;
+        return !is_repeated || state_.now >= problem_since_ + delay_;
     }
 
-    void extend_backoff(const core::status& now, problem found) noexcept {
+    void extend_backoff(problem found) noexcept {
         const duration timeout = state_.options.election_timeout_min;
         handled_ = (delay_ != duration{} ? handled_ : 0) | bit_of(found);
         delay_ = std::clamp(delay_ * 8, timeout, timeout * 512);
         problem_since_ = state_.now;
-        applied_then_ = now.applied;
         if (found == problem::no_space) state_.space.on_transfer();
     }
 
@@ -234,6 +240,7 @@ private:
     Admission& admission_;
     progress_monitor monitor_;
     instant unhealthy_since_ = never, stalled_until_ = core::long_ago, unfit_until_;
+    duration probation_;
     instant probed_at_ = core::long_ago;
 
     error reason_;                // The reason for the current or last leadership transfer.
@@ -244,7 +251,6 @@ private:
     u32 handled_ = 0;
     duration delay_;
     instant problem_since_ = never, problem_seen_at_;
-    index_t applied_then_;  // The applied index at the last transfer.
 };
 
 }  // namespace detail

@@ -54,6 +54,11 @@ public:
         return has_backlog() ? slow_apply : none;
     }
 
+    /// Returns true if this leader's disk has long failed to store an entry that its followers have
+    /// stored promptly.
+    bool log_hangs() const noexcept {
+        return write_.lag >= stall_limit() && write_.followers_took < timeout();
+    }
     /// Returns true if slow log writes have recently blocked the event loop several times in a row.
     bool blocks_on_disk() const noexcept {
         return state_.blocked.count >= 2 && state_.now < state_.blocked.last_at + minutes(1);

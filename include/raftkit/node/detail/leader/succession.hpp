@@ -156,7 +156,8 @@ private:
         if (announced.traits == witness_traits) return fitness::witness;
         if (is_stalled(id)) return fitness::stalled;
         if (announced.speaks_max < 2) return fitness::unknown;
-        return announced.priority != 0 ? fitness::fit : fitness::reluctant;
+        return announced.priority != 0 || announced.fit_without_priority ? fitness::fit
+                                                                         : fitness::reluctant;
     }
     successor describe(const core::peer_status& peer, reason why) const noexcept {
         if (peer.role != member_role::voter || !seems_alive(peer, why)) return {};

@@ -54,6 +54,7 @@ public:
         const bool is_fit = verdict.to_lead == node_health::obstacle::none;
         core::about next = own_;
         next.priority = static_cast<u8>(is_fit ? state_.options.priority : 0);
+        next.fit_without_priority = is_fit && next.priority == 0;
         next.level_min = static_cast<u16>(agreed.level);
         next.commands_min = agreed.commands;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
