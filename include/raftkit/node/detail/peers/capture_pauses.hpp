@@ -3,8 +3,8 @@
 // the silence is not mistaken for a failure. A peer announces the start and the end of each capture
 // (about::capturing). All groups of a host share one record, because they share the event loop.
 //
-// Invariant: a peer's pause counts for at most limit(), so a node that hangs or loses power during
-// a capture is still replaced. Event loop only.
+// Invariant: a peer's consecutive pauses count for at most limit() together. A node is therefore
+// replaced if it hangs in a capture, or captures one group after another. Event loop only.
 
 #include <algorithm>
 
@@ -25,7 +25,13 @@ public:
     /// Records that `node` has begun a capture for `group`. A repeated call changes nothing.
     void begin(node_id node, u64 group, instant now, const core::options& options) {
         if (find_running(node, group) != nullptr) return;
-        pauses_.push_back({node, group, now + options.heartbeat_interval, now + limit(options)});
+        pause next{node, group, now + options.heartbeat_interval, now + limit(options)};
+        next.series_limit = next.until;
+        for (const pause& each : pauses_) {
+            if (each.node == node && now < each.until + options.election_timeout_min)
+                next.series_limit = earliest(next.series_limit, each.series_limit);
+        }
+        pauses_.push_back(next);
     }
     /// Records that `node` has finished its capture for `group`, if one was running.
     void end(node_id node, u64 group, instant now) noexcept {
@@ -51,13 +57,13 @@ public:
         pauses_.erase_if(
             [&](const pause& each) { return each.until + options.election_timeout_max * 2 < now; });
         for (const pause& each : pauses_) {
-            if (now >= each.counts_from) excuse(each.node, earliest(each.until, now));
+            if (now >= each.counts_from) excuse(each.node, earliest(each.counts_until(), now));
         }
     }
     bool empty() const noexcept { return pauses_.empty(); }
     bool is_any_peer_paused(instant now) const noexcept {
         return some_of(pauses_, [now](const pause& each) {
-            return each.is_running && each.counts_from <= now && now < each.until;
+            return each.is_running && each.counts_from <= now && now < each.counts_until();
         });
     }
 
@@ -68,6 +74,9 @@ private:
         instant counts_from;  // A capture that ends within a heartbeat interval has no effect.
         instant until;
         bool is_running = true;
+        instant series_limit = never;  // limit() after the first of the consecutive pauses began.
+
+        instant counts_until() const noexcept { return earliest(until, series_limit); }
     };
 
     pause* find_running(node_id node, u64 group) noexcept {
