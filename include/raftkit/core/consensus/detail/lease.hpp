@@ -8,8 +8,9 @@
 // heartbeat. Once a quorum has replied, the leader holds a lease for that timeout, less
 // `lease_drift_max`, counted from the time at which it sent the heartbeat. Every election needs a
 // member of that quorum, whose promise began later than the lease and lasts longer. The leader
-// itself denies votes until it steps down, which destroys its lease. All members must run with
-// `lease_reads`, and must start with the same `election_timeout_min`.
+// itself denies votes until it steps down, which destroys its lease. A follower that has started
+// without `lease_reads` forgets its promise when it restarts, so its replies grant no lease. All
+// members must start with the same `election_timeout_min`.
 //
 // A promise survives a new term and a restart. It has two exceptions, and neither leaves a lease:
 //
@@ -27,6 +28,13 @@ namespace core {
 
 template <class Unused>
 inline void basic_consensus<Unused>::renew_lease(leader_state& office) noexcept {
+    if (!options_.lease_reads) return;
+    const u64 promised = office.voters.agreed(office.reads.round(), [&](u8 at) -> u64 {
+        const progress& each = office.peers[at];
+        const auto* known = programs_ != nullptr ? programs_->find(each.id) : nullptr;
+        return known != nullptr && known->program.takes_no_lease ? 0 : each.read_round;
+    });
+    if (promised < office.reads.confirmed()) return;
     office.lease.on_round_confirmed(office.reads.confirmed(), office.reads.confirmed_round_start());
 }
 
