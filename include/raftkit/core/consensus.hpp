@@ -220,6 +220,9 @@ public:
     /// taken last have been carried out.
     void release_memory() noexcept;
 
+    /// Returns, once, a follower that has lost acknowledged entries and now receives them again.
+    node_id take_rolled_back_peer() noexcept { return std::exchange(rolled_back_, {}); }
+
     // Queries.
     /// Returns whether to process a snapshot chunk, or a request for one, from this sender.
     bool admits(node_id from, term_t term, snapshot_id id) const noexcept;
@@ -536,6 +539,7 @@ private:
 
     // Output. The core fills one set of effects while the node carries out the other.
     error stopped_;
+    node_id rolled_back_;
     u64 rejected_ = 0, elections_ = 0, leaderships_ = 0;
     role_change announced_{};
     turn turns_[2];

@@ -196,6 +196,17 @@ public:
         return true;
     }
 
+    /// Returns true if a rejection of the entry `rejected` proves that the peer has lost entries
+    /// that it had acknowledged. A delayed reply looks the same, so the rejection must recur for a
+    /// heartbeat round that began later. `answered` is the reply's round, and `round` the newest.
+    bool proves_rollback(index_t rejected, u64 answered, u64 round) noexcept {
+        if (rejected > match_) return false;
+        if (rejected <= suspect_match_) return answered > suspect_round_;
+        suspect_match_ = match_;
+        suspect_round_ = round;
+        return false;
+    }
+
     void become_probing(index_t next) noexcept {
         mode_.emplace<probing>();
         window_.clear();
@@ -210,7 +221,7 @@ public:
     }
     // The peer lost its disk or its tail: nothing it once acknowledged counts.
     void forget(index_t next) noexcept {
-        match_ = {};
+        match_ = suspect_match_ = {};
         read_round = 0;
         become_probing(next);
     }
@@ -233,6 +244,8 @@ private:
     snapshotting beside_;  // its shipment
     inflight_window window_;
     bool single_message_ = false;
+    index_t suspect_match_;  // The match index and the round at the first sign of a rollback.
+    u64 suspect_round_ = 0;
 };
 
 }  // namespace core

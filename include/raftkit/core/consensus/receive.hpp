@@ -353,6 +353,10 @@ inline void basic_consensus<Unused>::handle_append_entries_reply(
         return;
     }
     if (reply.rejected) {
+        if (each->proves_rollback(reply.rejected, reply.read_round, office->reads.round())) {
+            reset_progress(*each);
+            rolled_back_ = from;
+        }
         // A rejection also carries a match index, which the follower may not repeat soon.
         if (each->accept(reply.match)) try_commit();
         const log_id ours = log_.terms().last_not_above(reply.conflict.index, reply.conflict.term);

@@ -194,6 +194,10 @@ inline constexpr struct node_error_group : error_group {
     message corrupt_entries{"node: a peer's entries are damaged",
         "a peer sent corrupt log entries, which were dropped",
         "If this happens again, check the network and the memory of both hosts"};
+    message rolled_back{"node: a peer has lost acknowledged entries",
+        "node # has lost log entries that it had acknowledged, and the leader sends them again",
+        "Check whether its disk ignores fsync or was restored from an older copy. Either can lose "
+        "committed writes"};
     message witness{"node: a witness", "this node is a witness and stores no data",
         "Send the request to another member"};
     message cancelled{"node: cancelled before it was begun",

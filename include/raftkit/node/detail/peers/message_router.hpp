@@ -87,6 +87,8 @@ public:
         histories.release_announcements(
             [this](node_id from, const core::about& held) { on_announcement(from, held); });
         conflicts.advance();
+        if (const node_id peer = state_.core->take_rolled_back_peer())
+            notify_(rejected{peer, {errc::corrupt, 0, node_errors.rolled_back, peer.value}});
         if constexpr (need::transport_shared<transport_type>)
             removal_.advance(status_.leader_heard_at(), peers_);
         if constexpr (need::storage_ready_despite_budget<typename Types::storage>)
