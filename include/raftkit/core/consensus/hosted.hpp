@@ -70,6 +70,7 @@ inline bool basic_consensus<Unused>::has_nothing_to_do(leader_state& office) con
     if (!options_.check_quorum || now_ < quiet_since + options_.election_timeout_min) return false;
     if (apply_.applied() < last || !office.reads.empty() || office.transfer || office.resigning)
         return false;
+    if (members_.latest().joint) return false;
     for (progress& each : office.peers) {
         if (each.leaving) return false;
         const bool up_to_date = each.is_replicating() && each.match() == last &&

@@ -178,6 +178,9 @@ template <class Unused>
     leader_state* office = leading();
     if (office == nullptr) return;
     if (unnamed_learners_) name_learners();
+    // The entry that leaves a committed joint configuration may have found no memory.
+    if (office->heartbeat_due && members_.latest().joint && commit_ >= office->barrier)
+        members_committed(index_t{});
     builder_.end_batch();
     const bool round_begins =
         office->reads.wants_round() ||
