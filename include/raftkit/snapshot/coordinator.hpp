@@ -32,6 +32,11 @@ RAFTKIT_NAMESPACE_BEGIN
 
 enum class save_phase : u8 { idle, capturing, saving, publishing };
 
+namespace detail {
+/// What a save is for. Decisions use this instead of the cause, whose text a trigger can choose.
+enum class save_purpose : u8 { routine, lagging_peer, log_space };
+}  // namespace detail
+
 /// The outcomes of saves and installs since the node started.
 struct save_counts {
     u64 saved = 0, failed = 0, cancelled = 0, installed = 0;
@@ -112,6 +117,13 @@ public:
         if (applied_ == nothing_new_at_ && !closing_) return;
         final_save_begun_ = closing_;
         begin_save(cause, out);
+    }
+
+    /// Calls due() for a log that is short of space.
+    void due_for_space(instant now, snapshot_actions& out) {
+        if (phase_ != save_phase::idle) return;
+        due("log full", now, out);
+        purpose_ = detail::save_purpose::log_space;
     }
 
     // ---- The steps of a save ----
@@ -316,6 +328,8 @@ public:
     save_phase phase() const noexcept { return phase_; }
     /// The reason for the current or most recent save.
     const char* cause() const noexcept { return cause_; }
+    /// The purpose of the running save.
+    detail::save_purpose purpose() const noexcept { return purpose_; }
     /// The log position of the snapshot that is being written, or 0.
     log_id saving() const noexcept { return saving_.at; }
     /// Whether no save is running and no request is waiting.
@@ -367,12 +381,14 @@ private:
         }
         if (closing_ && now >= close_at_) return;
         begin_save(waiting_.empty() ? "peer" : "request", out);
+        if (waiting_.empty()) purpose_ = detail::save_purpose::lagging_peer;
     }
 
     void begin_save(const char* cause, snapshot_actions& out) {
         RAFTKIT_ASSERT(phase_ == save_phase::idle);
         phase_ = save_phase::capturing;
         cause_ = cause;
+        purpose_ = detail::save_purpose::routine;
         applied_at_save_start_ = applied_;
         cancelled_ = false;
         out.add(order::capture{});
@@ -484,6 +500,7 @@ private:
 
     save_phase phase_ = save_phase::idle;
     const char* cause_ = "";
+    detail::save_purpose purpose_{};
     snapshot_id saving_;
     bool cancelled_ = false;
     tickets waiting_, sharing_save_;

@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -140,8 +139,7 @@ private:
     // Only the leader's snapshot helps a lagging peer, and a full log has little space for votes.
     void prepare_capture() {
         const duration slow = std::max(parts_.options.election_timeout_min, milliseconds(500));
-        const std::string_view cause = shared_.saves.cause();
-        const bool must_stay = cause == "peer" || cause == "log full";
+        const bool must_stay = shared_.saves.purpose() != save_purpose::routine;
         if (last_capture_took_ >= slow && !must_stay) transfer_.emplace(parts_, last_capture_took_);
         if (!transfer_ || !transfer_->advance()) queue_capture();
     }

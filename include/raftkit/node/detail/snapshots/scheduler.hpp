@@ -159,7 +159,8 @@ private:
         // Until a snapshot covers the entries of a replace_state(), every start has to replay them
         // from the log.
         if (cause == nullptr && shared_.saves.newest() < replaced_at_) cause = "replaced";
-        if (cause == nullptr && log_needs_save(extent())) cause = "log full";
+        if (cause == nullptr && log_needs_save(extent()))
+            return shared_.saves.due_for_space(parts_.now, shared_.actions);
         if (cause == nullptr && shared_.state_is_only_in_machine()) cause = "archive";
         if (cause != nullptr) shared_.saves.due(cause, parts_.now, shared_.actions);
     }
@@ -346,7 +347,7 @@ private:
         log_extent log = extent();
         log.snapshot = std::max(log.snapshot, marks_.synced());
         if (marks_.synced() < last_command_ && log_needs_save(log))
-            shared_.saves.due("log full", parts_.now, shared_.actions);
+            shared_.saves.due_for_space(parts_.now, shared_.actions);
     }
 
     void set_mark() {
