@@ -194,6 +194,7 @@ private:
         const auto* listing = job_->listing() ? &*job_->listing() : nullptr;
         if (published != nullptr) {
             shared_.needs_repair_save = false;
+            has_merged_ = false;
             shared_.cost.saved();
             shared_.shared_bytes = job_->shared_bytes();
             const u64 bytes = published->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
@@ -240,12 +241,20 @@ private:
             if (is_only_snapshot && parts_.options.snapshot_fallback &&
                 parts_.policies.retention.keeps(as_second_newest, parts_.now))
                 return nullptr;
+            if (has_merged_ && fallback_is_outdated(base_meta)) return nullptr;
             delta_of_ = base_meta.id;
             return state;
         }
         return nullptr;
     }
 
+    // A merge replaces the newest chain, so only a full save retires the snapshot before it. That
+    // save is due once the log that is kept for the older snapshot is larger than the state.
+    bool fallback_is_outdated(const snapshot_meta& newest) const noexcept {
+        const kept_snapshots::entry* older = shared_.saves.kept().previous();
+        return older != nullptr && shared_.cost.replay_bytes(older->manifest.meta.id.at.index) >
+                                       std::max<u64>(newest.bytes, 1U << 20);
+    }
     bool can_extend_chain(const snapshot_manifest& chain) const noexcept {
         return takes_delta(chain, parts_.options.snapshot_chain_max);
     }
@@ -286,6 +295,7 @@ private:
             shared_.saves.relisted(*merge_->listing(), parts_.now, shared_.actions);
         const error why = merge_->status;
         merge_.reset();
+        has_merged_ = !why;
         // A newer snapshot cancels the merge or removes its chain, which is not a failure.
         if (why && why.code != errc::cancelled && why.code != errc::not_found)
             report_merge_failure(why);
@@ -309,6 +319,7 @@ private:
     // The snapshot against which the current one is a delta, or 0 if the current one is a full
     // snapshot.
     snapshot_id delta_of_;
+    bool has_merged_ = false;  // The newest snapshot is the result of a merge.
     [[no_unique_address]] std::conditional_t<incremental, delta_states<image>, unused> bases_;
     lean_optional<std::conditional_t<may_merge, merge_job, unused>> merge_;
 };
