@@ -2,10 +2,8 @@
 // The functions of replicated<Machine> and of its calls that do not depend on the type of the state
 // machine. They are declared in node/detail/handle/.
 
-#include <raftkit/base/detail/error_subject.hpp>
-#include <raftkit/core/configuration_change.hpp>
-#include <raftkit/io/address.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
+#include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
 #include <raftkit/port/mailbox.hpp>
@@ -118,8 +116,15 @@ RAFTKIT_INLINE transfer_call::transfer_call(node_id target) noexcept : basic_cal
 
 RAFTKIT_INLINE edit_member_call::edit_member_call(member_edit edit, node_id id,
                                                   std::string_view address)
-    : basic_call(kind::read), edit_(edit), id_(id), address_(address) {
+    : basic_call(kind::read), request_{edit, id, std::string(address)} {
     waits_for_leader = true;
+}
+
+RAFTKIT_INLINE bool has_changed_directory(const node_status& status, node_id id) noexcept {
+    for (u32 i = 0; i < status.peer_count; ++i) {
+        if (status.peers[i].id == id) return status.peers[i].directory_changed;
+    }
+    return false;
 }
 
 RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
@@ -134,7 +139,9 @@ RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
         next = latest;
         // A configuration that is not committed may yet be discarded, even if it shows the edit.
         const bool settled = !latest.joint && latest.index <= node.status().commit;
-        why = settled ? edit_configuration()
+        request_.allows_any_address = node.has_custom_transport;
+        request_.was_wiped = has_changed_directory(node.status(), request_.id);
+        why = settled ? edit_members(next, request_).why()
                       : error{errc::change_in_progress, 0, "core.change_members"};
         if (!why && next != latest) {
             node.submit(*this, kind::change);
@@ -145,37 +152,6 @@ RAFTKIT_INLINE bool edit_member_call::continues(error& why) noexcept {
     const bool temporary = is_not_ready(why) || outdated || why.code == errc::busy ||
                            why.code == errc::change_in_progress || why.code == errc::leader_changed;
     return attempts.retry_if(temporary, why);
-}
-
-RAFTKIT_INLINE bool has_changed_directory(const node_status& status, node_id id) noexcept {
-    for (u32 i = 0; i < status.peer_count; ++i) {
-        if (status.peers[i].id == id) return status.peers[i].directory_changed;
-    }
-    return false;
-}
-
-RAFTKIT_INLINE error edit_member_call::edit_configuration() {
-    const member* const known = next.find(id_);
-    if (edit_ == member_edit::remove) {
-        core::remove_member(next, id_);
-    } else if (has_changed_directory(attempts.node().status(), id_)) {
-        return {errc::invalid_change, 0, core_errors.directory_changed, id_.value};
-    } else if (edit_ == member_edit::promote) {
-        if (known == nullptr)
-            return {errc::invalid_change, 0, membership_errors.no_such_learner, id_.value};
-        core::set_role(next, id_, member_role::voter);
-    } else if (!attempts.node().has_custom_transport &&
-               (!may_be_address(address_) || address_.ends_with(":0"))) {
-        return about({errc::invalid_change, 0, membership_errors.bad_address}, address_);
-    } else if (known == nullptr) {
-        next.members.push_back({id_, member_role::learner, member_role::none, 0, address_});
-    } else if (known->role == member_role::learner && known->incarnation == 0) {
-        // The learner has never responded, so its address may have been mistyped.
-        next.members[static_cast<std::size_t>(known - next.members.data())].address = address_;
-    } else if (known->address != address_) {
-        return about({errc::invalid_change, 0, membership_errors.id_in_use}, known->address);
-    }
-    return {};
 }
 
 struct wait_for_leader_call : basic_call<operation> {

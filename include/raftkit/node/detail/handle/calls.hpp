@@ -9,6 +9,7 @@
 
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/detail/handle/call_forms.hpp>
+#include <raftkit/node/detail/membership/request.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -223,8 +224,6 @@ struct administration {
                   "update_policy() need #include <raftkit/admin.hpp>");
 };
 
-enum class member_edit : u8 { add, promote, remove };
-
 // Adds, promotes or removes one member. Each attempt first confirms leadership with ReadIndex, so
 // that a deposed leader cannot report that there is nothing to do. It then edits the configuration.
 class edit_member_call : public basic_call<membership_change> {
@@ -233,12 +232,7 @@ public:
     bool continues(error& why) noexcept;
 
 private:
-    // Applies the edit to `next`, unless `next` already shows it.
-    error edit_configuration();
-
-    member_edit edit_;
-    node_id id_;
-    std::string address_;
+    member_request request_;
 };
 
 }  // namespace detail

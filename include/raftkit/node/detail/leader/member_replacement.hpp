@@ -6,8 +6,8 @@
 // Invariants: at most one replacement runs at a time. The next step follows from the configuration
 // alone, so a repeated request continues an interrupted one under any leader.
 
-#include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
+#include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/pending.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -40,8 +40,8 @@ public:
     instant deadline() const noexcept { return request_ != nullptr ? request_->deadline : never; }
 
 private:
-    static bool is_listed(const configuration& members, node_id id) noexcept {
-        return members.find(id) != nullptr || core::find_away(members, id) != nullptr;
+    static member_request edit_for(const member_care::replacement& request) {
+        return {member_edit::replace, request.fresh, request.address, request.gone, true};
     }
     // Returns true if `members` shows the replacement as complete. The new member is a learner from
     // the first step on, so that role is final only if the old member was also a learner.
@@ -73,30 +73,9 @@ private:
     }
 
     error append_next_change(const configuration& latest) noexcept {
-        const member_care::replacement& request = *request_;
-        const member* fresh = latest.find(request.fresh);
-        if (!is_listed(latest, request.gone))
-            return {errc::invalid_change, 0, membership_errors.not_member, request.gone.value};
-        if (fresh != nullptr && fresh->role == member_role::voter)
-            return {errc::invalid_change, 0, membership_errors.already_voter, request.fresh.value};
         configuration next = latest;
-        if (fresh == nullptr) {
-            next.members.push_back({request.fresh, member_role::learner, {}, 0, request.address});
-        } else if (!request.address.empty() && request.address != fresh->address) {
-            // A mistyped address must not disconnect a learner that has already answered.
-            if (fresh->incarnation != 0)
-                return about({errc::invalid_change, 0, membership_errors.other_address},
-                             fresh->address);
-            for (member& each : next.members) {
-                if (each.id == request.fresh) each.address = request.address;
-            }
-        } else {
-            const bool offline = core::find_away(latest, request.gone) != nullptr;
-            const member_role role = offline ? member_role::voter : latest.find(request.gone)->role;
-            replaces_learner_ = role == member_role::learner;
-            core::remove_member(next, request.gone);
-            core::set_role(next, request.fresh, role);
-        }
+        if (const error why = edit_members(next, edit_for(*request_)).why()) return why;
+        replaces_learner_ = !is_listed(next, request_->gone) && !next.votes(request_->fresh);
         return state_.core->change_members(std::move(next)).why();
     }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include <raftkit/core/configuration_change.hpp>
+#include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/detail/requests/confirmed_transfer.hpp>
 #include <raftkit/remote/detail/admin/snapshots.hpp>
 
@@ -98,9 +99,8 @@ void edit_one_member(node_ref& node, const admin_request& request) {
 
 inline void replace_one_member(node_ref& node, const admin_request& request) {
     const std::string address = request.fields.text("address");
-    if (!node.has_custom_transport && (!may_be_address(address) || address.ends_with(":0")))
-        return request.fail(
-            about({errc::invalid_change, 0, membership_errors.bad_address}, address));
+    if (const error why = node.has_custom_transport ? error{} : check_member_address(address))
+        return request.fail(why);
     change_configuration<replace_member_call>(node, request, node_id{request.fields.number("old")},
                                               node_id{request.fields.number("id")}, address);
 }

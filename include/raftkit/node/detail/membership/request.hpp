@@ -1,0 +1,30 @@
+#pragma once
+// A request about one member. It is separate from edit.hpp, which needs the socket headers.
+
+#include <string>
+
+#include <raftkit/core/types.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+enum class member_edit : u8 {
+    add,        ///< Adds a learner.
+    add_voter,  ///< Adds a learner that the autopilot promotes.
+    promote,
+    remove,
+    /// Takes the next step of a replacement: adds the learner, or gives it the old member's role.
+    replace
+};
+
+struct member_request {
+    member_edit edit{};
+    node_id id;
+    std::string address{};  ///< A replacement may omit the address of an existing learner.
+    node_id old_id{};       ///< The member that `id` replaces.
+    bool allows_any_address = false;  ///< The transport does not need the form "host:port".
+    bool was_wiped = false;           ///< The member `id` answers with another data directory.
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
