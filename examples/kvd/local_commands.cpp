@@ -70,7 +70,7 @@ void change_members(session& self, words args) {
     }
     const raftkit::node_id id{static_cast<raftkit::u64>(number)};
     raftkit::configuration next = *group.membership();
-    using enum serving::member_change;
+    using enum raftkit::server_tools::member_edit;
     const auto how = voter                           ? add_voter
                      : adds                          ? add
                      : same_text(args[1], "promote") ? promote

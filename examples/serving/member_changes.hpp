@@ -1,7 +1,6 @@
 #pragma once
 // Adds, promotes and removes single members, independently of the server's client protocol.
 
-#include <algorithm>
 #include <cstdio>
 #include <string>
 
@@ -11,7 +10,7 @@
 
 namespace serving {
 
-enum class member_change : raftkit::u8 { add, add_voter, promote, remove };
+using member_change = raftkit::server_tools::member_edit;
 
 /// Formats a cluster id as --join expects it.
 inline std::string cluster_id_text(raftkit::u64 cluster) {
@@ -29,35 +28,20 @@ inline std::string member_ids(const raftkit::configuration& list) {
 }
 
 inline bool is_peer_address(const std::string& text) {
-    return raftkit::server_tools::may_be_address(text) && !text.ends_with(":0") &&
-           text.size() <= raftkit::address_bytes_max;
+    return !raftkit::server_tools::check_member_address(text);
 }
 
 /// Applies the change to `list`. Returns an error message or "". Only an addition uses `address`.
 inline std::string edit_members(raftkit::configuration& list, member_change change,
                                 raftkit::node_id id, const std::string& address) {
-    using raftkit::member_role;
-    const auto existing = std::find_if(list.members.begin(), list.members.end(),
-                                       [&](const raftkit::member& each) { return each.id == id; });
+    const auto changed = raftkit::server_tools::edit_members(list, {change, id, address});
+    // The leader itself rejects the promotion of a voter.
+    if (changed && (*changed || change == member_change::promote)) return {};
     const bool adds = change == member_change::add || change == member_change::add_voter;
-    const bool pending_voter = raftkit::core::find_away(list, id) != nullptr;
-    if (adds == (existing != list.members.end()) &&
-        !(pending_voter && change == member_change::remove)) {
-        return "node " + std::to_string(id.value) +
-               (adds ? " is a member already" : " is not a member") + ": the members are " +
-               member_ids(list);
-    }
-    if (adds) {
-        if (!is_peer_address(address)) return "give the new member's peer address as HOST:PORT";
-        list.members.push_back({id, member_role::learner, member_role::none, 0, address});
-        if (change == member_change::add_voter && !pending_voter)
-            list.away.push_back({id, member_role::voter, member_role::none, 0, address});
-    } else if (change == member_change::promote) {
-        existing->role = member_role::voter;
-    } else {
-        raftkit::core::remove_member(list, id);
-    }
-    return {};
+    if (adds && list.find(id) == nullptr) return "give the new member's peer address as HOST:PORT";
+    return "node " + std::to_string(id.value) +
+           (adds ? " is a member already" : " is not a member") + ": the members are " +
+           member_ids(list);
 }
 
 /// Checks the address of a replacement node, which may be empty if the node is already a member.

@@ -8,6 +8,7 @@
 #include <raftkit/io/detail/error_output.hpp>
 #include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/detail/resolver.hpp>
+#include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/detail/requests/confirmed_transfer.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/detail/startup/node_setup.hpp>
@@ -85,6 +86,17 @@ using detail::import_backup;
 /// leader is known. It also fails with `invalid_change` if the target lost the election, and with
 /// `outcome_unknown` if there is no leader by the deadline. The request cannot be cancelled.
 using detail::transfer_and_confirm;
+
+/// `edit_members(members, request)` applies a member_request to a configuration, by the rules of
+/// add_learner(), promote_learner() and remove_member(). Returns whether the configuration has
+/// changed, or fails with `invalid_change`.
+using detail::edit_members;
+/// The kind of a member_request.
+using detail::member_edit;
+/// The `edit`, the member's `id` and, for an addition, its `address`.
+using detail::member_request;
+/// Returns `invalid_change` unless other nodes can dial the given address over TCP.
+using detail::check_member_address;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;
