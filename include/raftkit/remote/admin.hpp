@@ -5,9 +5,12 @@
 #include <concepts>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include <raftkit/concepts/transport.hpp>
+#include <raftkit/node/detail/compiled/tcp.hpp>
 #include <raftkit/node/detail/handle/host_access.hpp>
 #include <raftkit/port/detail/reject_submitted.hpp>
 #include <raftkit/remote/detail/admin/service.hpp>
@@ -97,6 +100,9 @@ public:
         node = &managed;
         inbox = &managed.inbox();
         admin = &admin_of<Node>;
+        using transport = std::remove_reference_t<decltype(managed.transport())>;
+        has_custom_transport =
+            !detail::is_tcp_transport<transport> && !need::transport_shared<transport>;
     }
     /// Refers to a group of a drive::shared_loop. `hosted` is the group's hosting::hosted_node.
     managed_node(auto& managed, auto& hosted) noexcept : managed_node(managed) {
