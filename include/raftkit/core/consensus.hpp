@@ -80,6 +80,11 @@ public:
     result<log_id> propose_framed(byte_span frame, byte_span command, i64 unix_ns) noexcept;
     /// Begins a membership change, if `forced` even one that the responsive voters cannot commit.
     result<log_id> change_members(configuration next, bool forced = false) noexcept;
+    /// Sends heartbeats at once, and returns the number of their ReadIndex round. Leader only.
+    u64 begin_round() noexcept;
+    /// Calls change_members(), but fails with `busy` if the voters change and a majority of the new
+    /// ones has yet to answer `round`.
+    result<log_id> change_members_after(configuration next, u64 round) noexcept;
     /// Proposes the feature level of `wanted`, whose members are ignored. The caller guarantees
     /// that all current members support that level.
     result<log_id> raise_level(const configuration& wanted) noexcept;
@@ -458,14 +463,14 @@ private:
     void fail_reads(leader_state& office) noexcept;
 
     // consensus/change.hpp
-    result<log_id> propose_members(configuration next, bool forced) noexcept;
+    result<log_id> propose_members(configuration next, bool forced, u64 round = 0) noexcept;
     error check_promotion(const member& listed) noexcept;
     bool supports_level(const progress& peer) const noexcept;
     void cancel_shipment(progress& each) noexcept;
     void count_failed_loads(progress& each, error status) noexcept;
     void reset_progress(progress& each) noexcept;
     bool answers(const progress& peer) const noexcept;
-    error stops_cluster(const configuration& joint) noexcept;
+    error stops_cluster(const configuration& joint, u64 round) noexcept;
     void name_learners() noexcept;
     u64 directory_of(const member& of) const noexcept;
     void name_members(const configuration& now, configuration& next) noexcept;

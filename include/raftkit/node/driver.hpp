@@ -224,6 +224,7 @@ private:
     void run_round(bool first) noexcept {
         if (const error* why = messages_.histories.replaced()) fail(*why);
         if (parts_.core) messages_.advance();
+        requests_.resume_change();
         if (parts_.core) requests_.reads.flush(first);
         more_work_ = parts_.core && run_effects();
         // A follower acknowledges entries before it applies any, because its leader is waiting.

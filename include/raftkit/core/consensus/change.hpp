@@ -18,6 +18,22 @@ inline result<log_id> basic_consensus<Unused>::change_members(configuration next
 }
 
 template <class Unused>
+inline u64 basic_consensus<Unused>::begin_round() noexcept {
+    leader_state* office = leading();
+    RAFTKIT_ASSERT(office != nullptr);
+    office->times_rounds = office->heartbeat_due = true;
+    touch();
+    return office->reads.round() + 1;
+}
+
+template <class Unused>
+inline result<log_id> basic_consensus<Unused>::change_members_after(configuration next,
+                                                                    u64 round) noexcept {
+    copy_level(members_.latest(), next);
+    return propose_members(std::move(next), false, round);
+}
+
+template <class Unused>
 inline result<log_id> basic_consensus<Unused>::raise_level(const configuration& wanted) noexcept {
     configuration next = members_.latest();
     copy_level(wanted, next);
@@ -34,8 +50,8 @@ inline bool basic_consensus<Unused>::supports_level(const progress& peer) const 
 }
 
 template <class Unused>
-inline result<log_id> basic_consensus<Unused>::propose_members(configuration next,
-                                                               bool forced) noexcept {
+inline result<log_id> basic_consensus<Unused>::propose_members(configuration next, bool forced,
+                                                               u64 round) noexcept {
     if (result<void> may = may_propose(entry_kind::membership, 0); !may) return may.why();
     const configuration& now = members_.latest();
     const leader_state& office = *leading();
@@ -63,7 +79,7 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     }
     result<configuration> joint = join(now, std::move(next));
     if (!joint) return joint.why();
-    if (const error why = forced ? error{} : stops_cluster(*joint)) return why;
+    if (const error why = forced ? error{} : stops_cluster(*joint, round)) return why;
     name_members(now, *joint);
     const log_id at{log_.last_index().next(), gate_.term()};
     append_membership(std::move(*joint));
@@ -105,20 +121,24 @@ inline bool basic_consensus<Unused>::answers(const progress& peer) const noexcep
 // new ones, it would never be committed, this leader would step down, and nobody could be elected
 // to take it back.
 template <class Unused>
-inline error basic_consensus<Unused>::stops_cluster(const configuration& joint) noexcept {
+inline error basic_consensus<Unused>::stops_cluster(const configuration& joint,
+                                                    u64 round) noexcept {
     const bool same_voters = !detail::some_of(joint.members, [](const member& each) {
         return votes_incoming(each) != votes_outgoing(each, true);
     });
     if (same_voters) return {};
-    u32 voters = 0, answering = 0;
+    u32 voters = 0, answering = 0, confirmed = 0;
     for (const member& each : joint.members) {
         if (!votes_incoming(each)) continue;
         const progress* known = peer(each.id);
         ++voters;
-        answering += each.id == who_.self || (known != nullptr && answers(*known));
+        if (each.id != who_.self && (known == nullptr || !answers(*known))) continue;
+        ++answering;
+        confirmed += known == nullptr || known->read_round >= round;
     }
     const u32 majority = voters / 2 + 1;
-    if (answering >= majority) return {};
+    if (confirmed >= majority) return {};
+    if (answering >= majority) return {errc::busy, 0, detail::core_errors.round_pending};
     if (now_ < leading()->elected_at + options_.election_timeout_min) {
         return {errc::busy, 0, detail::core_errors.leader_is_new};
     }

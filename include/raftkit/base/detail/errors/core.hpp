@@ -59,6 +59,9 @@ inline constexpr struct core_error_group : error_group {
         "responding (# more needed)",
         "Start the missing voters first, or remove an unresponsive member instead. If you force "
         "the change, all writes stop until a quorum of the new voters responds"};
+    message round_pending{"core.change_members: the voters have not answered yet",
+        "the leader is still checking that a majority of the new voters responds",
+        "Try again in a moment"};
     message leader_is_new{
         "core.change_members: this leader is new and has not heard all voters yet",
         barrier_pending.text, barrier_pending.remedy};

@@ -8,6 +8,7 @@
 
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/detail/membership/edit.hpp>
+#include <raftkit/node/detail/membership/quorum_check.hpp>
 #include <raftkit/node/pending.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -28,6 +29,7 @@ public:
         request_ = &request;
         term_ = state_.core->term();
         retry_at_ = {};
+        quorum_ = {};
         appended_ = replaces_learner_ = false;
         advance_request();
     }
@@ -69,14 +71,15 @@ private:
         const error why = append_next_change(latest);
         appended_ |= !why;
         if (why && why.code != errc::busy) return complete(why);
-        if (why) retry_at_ = state_.now + state_.options.heartbeat_interval / 2;
+        if (why && !quorum_.is_pending())
+            retry_at_ = state_.now + state_.options.heartbeat_interval / 2;
     }
 
     error append_next_change(const configuration& latest) noexcept {
         configuration next = latest;
         if (const error why = edit_members(next, edit_for(*request_)).why()) return why;
         replaces_learner_ = !is_listed(next, request_->gone) && !next.votes(request_->fresh);
-        return state_.core->change_members(std::move(next)).why();
+        return quorum_.propose(*state_.core, next).why();
     }
 
     void complete(error status) noexcept {
@@ -87,6 +90,7 @@ private:
     }
 
     member_care::replacement* request_ = nullptr;
+    quorum_check quorum_;
     term_t term_;
     instant retry_at_{};
     // True if a configuration change was appended for this request. The replacement may then take

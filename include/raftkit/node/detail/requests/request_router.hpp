@@ -6,6 +6,7 @@
 // once. A rejection is queued like any other completion, so no callback runs inside the call that
 // submitted its operation. Event loop only.
 
+#include <raftkit/node/detail/membership/quorum_check.hpp>
 #include <raftkit/node/detail/requests/idempotent_requests.hpp>
 #include <raftkit/node/detail/requests/proposer.hpp>
 #include <raftkit/node/detail/requests/read_coordinator.hpp>
@@ -83,6 +84,13 @@ public:
         return true;
     }
 
+    /// Repeats the membership change that waits for its quorum check, including its validation.
+    void resume_change() noexcept {
+        if (checked_change_ == nullptr) return;
+        route(*std::exchange(checked_change_, nullptr));
+        if (checked_change_ == nullptr) quorum_ = {};
+    }
+
     /// Begins the operations that have waited for a step of the applier on another thread.
     void on_step_completed() noexcept {
         for (operation* request : between_steps_) run_between_steps(*request);
@@ -126,6 +134,7 @@ public:
     /// Fails all operations except the proposals that are already in the log, because the node is
     /// stopping.
     void fail_waiting() noexcept {
+        resume_change();
         waiting.end_all(errc::stopped, state_.completer());
         duties_.fail_requests(errc::stopped);
         idempotent.fail_all(errc::stopped);
@@ -148,7 +157,8 @@ public:
     }
     instant deadline() const noexcept {
         return std::min({proposals.deadline(), waiting.deadline(), reads.outgoing.deadline(),
-                         idempotent.deadline()});
+                         idempotent.deadline(),
+                         checked_change_ != nullptr ? checked_change_->deadline : never});
     }
 
 private:
@@ -191,11 +201,7 @@ private:
             case read_stale: return reads.read_stale(request);
             case read_anywhere:
                 return reads.outgoing.collect(static_cast<any_member::read&>(request));
-            case change: {
-                const auto& wanted = static_cast<membership_change&>(request);
-                return proposals.track(request,
-                                       state_.core->change_members(wanted.next, wanted.force));
-            }
+            case change: return begin_change(static_cast<membership_change&>(request));
             case replace_member:
                 return duties_.replace_member(static_cast<member_care::replacement&>(request));
             case raise_level: {
@@ -224,6 +230,16 @@ private:
         }
     }
 
+    void begin_change(membership_change& request) noexcept {
+        if (request.force)
+            return proposals.track(request, state_.core->change_members(request.next, true));
+        if (checked_change_ != nullptr)
+            return state_.reject(request, {errc::change_in_progress, 0, "core.change_members"});
+        const result<log_id> at = quorum_.propose(*state_.core, request.next);
+        if (!quorum_.is_pending()) return proposals.track(request, at);
+        checked_change_ = &request;
+    }
+
     void begin_transfer(leadership_transfer& request) noexcept {
         // The core may have just finished the previous leadership transfer, while the request for
         // that transfer is still waiting to be completed. The core alone would then accept a second
@@ -241,6 +257,8 @@ private:
     typename Types::duties& duties_;
     const owned<typename Types::snapshots>& snapshots_;
     lean_vector<operation*> between_steps_;
+    quorum_check quorum_;
+    operation* checked_change_ = nullptr;  // The change that waits for `quorum_`.
 };
 
 }  // namespace detail
