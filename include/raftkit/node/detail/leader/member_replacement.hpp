@@ -4,7 +4,8 @@
 //   add the new member as a learner ─▶ it catches up ─▶ swap both in one change ─▶ applied
 //
 // Invariants: at most one replacement runs at a time. The next step follows from the configuration
-// alone, so a repeated request continues an interrupted one under any leader.
+// alone, so a repeated request continues an interrupted one under any leader. A replacement never
+// undoes a later request: it adds its learner only once, and yields to a corrected replacement.
 
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/detail/membership/edit.hpp>
@@ -20,6 +21,7 @@ public:
 
     void replace_member(member_care::replacement& request) noexcept {
         if (!state_.leads()) return state_.reject(request, {errc::not_leader, 0, "replace_member"});
+        if (request_ != nullptr && is_corrected_by(request)) supersede();
         if (request_ != nullptr)
             return state_.reject(request, {errc::change_in_progress, 0, "core.change_members"});
         if (request.gone == request.fresh) {
@@ -30,7 +32,7 @@ public:
         term_ = state_.core->term();
         retry_at_ = {};
         quorum_ = {};
-        appended_ = replaces_learner_ = false;
+        appended_ = replaces_learner_ = has_learner_ = false;
         advance_request();
     }
     void advance() noexcept {
@@ -53,6 +55,23 @@ private:
         return fresh->role != member_role::learner || replaces_learner_;
     }
 
+    // Returns true if `later` is a valid request that differs from the running one in its address
+    // or in one of its ids. It comes too late once the members are being swapped.
+    bool is_corrected_by(const member_care::replacement& later) const noexcept {
+        const bool same_old = later.gone == request_->gone,
+                   same_new = later.fresh == request_->fresh;
+        const bool same_address = later.address.empty() || later.address == request_->address;
+        if (same_old == same_new && (!same_old || same_address)) return false;
+        configuration next = state_.core->members();
+        return !next.joint && is_listed(next, request_->gone) && later.gone != later.fresh &&
+               edit_members(next, edit_for(later));
+    }
+    // The error is definite, so that a client does not repeat the outdated request.
+    void supersede() noexcept {
+        appended_ = false;
+        complete({errc::invalid_change, 0, membership_errors.superseded, request_->fresh.value});
+    }
+
     // Success is checked before leadership, because a leader that replaces itself is no longer the
     // leader when the replacement completes.
     [[gnu::cold]] void advance_request() noexcept {
@@ -68,6 +87,7 @@ private:
         if (!state_.leads() || state_.core->term() != term_)
             return complete({errc::not_leader, 0, "replace_member", state_.leader().value});
         if (latest.joint || latest.index > state_.core->commit() || state_.now < retry_at_) return;
+        if (has_learner_ && latest.find(request_->fresh) == nullptr) return supersede();
         const error why = append_next_change(latest);
         appended_ |= !why;
         if (why && why.code != errc::busy) return complete(why);
@@ -77,9 +97,14 @@ private:
 
     error append_next_change(const configuration& latest) noexcept {
         configuration next = latest;
-        if (const error why = edit_members(next, edit_for(*request_)).why()) return why;
-        replaces_learner_ = !is_listed(next, request_->gone) && !next.votes(request_->fresh);
-        return quorum_.propose(*state_.core, next).why();
+        member_request edit = edit_for(*request_);
+        if (has_learner_) edit.address.clear();  // add_learner() may have corrected the address.
+        if (const error why = edit_members(next, edit).why()) return why;
+        const bool swaps = !is_listed(next, request_->gone);
+        replaces_learner_ = swaps && !next.votes(request_->fresh);
+        const error why = quorum_.propose(*state_.core, next).why();
+        has_learner_ |= swaps || !why;
+        return why;
     }
 
     void complete(error status) noexcept {
@@ -97,6 +122,7 @@ private:
     // effect even if the request fails.
     bool appended_ = false;
     bool replaces_learner_ = false;
+    bool has_learner_ = false;  // The new member has been listed with the requested address.
 };
 
 }  // namespace detail
