@@ -42,7 +42,9 @@ group_view parse_group(const record& line) {
             .health = line.text("health", "ok"),
             .readiness = line.text("readiness"),
             .members = {},
-            .pending_voters = {}};
+            .pending_voters = {},
+            .leadership_obstacle = line.text("leadership_obstacle", "unknown"),
+            .snapshot_obstacle = line.text("snapshot_obstacle", "unknown")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {
@@ -56,6 +58,7 @@ void read_status(connection& server, u64 group, node_view& node) try {
             node.id = id;
             node.is_host = line.name == "host";
             node.stores_every_group = line.number("every_group") != 0;
+            node.unready = line.number("unready") != 0;
             node.address = line.text("address");
         } else if (line.name == "group") {
             current = &(node.groups[id] = parse_group(line));

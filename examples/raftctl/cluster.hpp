@@ -34,6 +34,8 @@ struct group_view {
     std::string readiness;  ///< "closed" if a host stores the group but has not opened it.
     std::vector<member_view> members;
     std::vector<u64> pending_voters;  ///< The ids in configuration::away.
+    /// Both are "unknown" for a closed replica, and for a server of version 0.4.
+    std::string leadership_obstacle{}, snapshot_obstacle{};
 
     const member_view* find(u64 id) const {
         const auto found = std::ranges::find(members, id, &member_view::id);
@@ -50,6 +52,7 @@ struct node_view {
     bool stores_every_group = false;  ///< The application needs every group on every host.
     std::string address;              ///< The peer address in a host's own options, if any.
     std::map<u64, group_view> groups;
+    bool unready = false;  ///< The host stores replicas, and its /readyz would fail.
 };
 
 /// Returns the leader's view of each group, or else the view with the newest term and commit index.

@@ -17,7 +17,9 @@ json describe_replica(const group_view& view) {
     object.set("group", view.group).set("cluster", hexadecimal(view.cluster));
     object.set("role", view.role).set("term", view.term).set("leader", view.leader);
     object.set("commit", view.commit).set("applied", view.applied).set("snapshot", view.snapshot);
-    return object.set("readiness", view.readiness).set("health", view.health);
+    object.set("readiness", view.readiness).set("health", view.health);
+    object.set("leadership_obstacle", view.leadership_obstacle);
+    return object.set("snapshot_obstacle", view.snapshot_obstacle);
 }
 
 std::string member_state(const group_view& view, const member_view& member) {
@@ -71,6 +73,7 @@ exit_status run_status(const arguments& args) {
             healthy = false;
             continue;
         }
+        healthy &= !node.unready;
         const bool summarize = node.is_host && args.group == 0;
         std::vector<json> groups;
         u64 leading = 0, ready = 0;

@@ -46,8 +46,8 @@ public:
     ~replica_set() { stop(); }
 
     /// Calls open_host() with `options`, which may be the result of host_options::with(), and
-    /// reopens the stored groups. A group that fails to open is logged and stays closed. Call it
-    /// once. Fails as open_host() does.
+    /// reopens the stored groups. A group that fails to open is logged, and the host is not ready
+    /// until that group is opened or removed. Call it once. Fails as open_host() does.
     template <class Options>
     result<void> start(Options options) {
         RAFTKIT_ASSERT(!host_);
@@ -81,6 +81,7 @@ public:
                 opener_.discard(options.id);
         }
         result<replicated<Machine>> opened = opener_(*host_, options);
+        if (!opened) detail::host_access::loop_of(*host_)->report_open_failure(options.id);
         if (!opened) return opened.why();
         handle replica = std::make_shared<replicated<Machine>>(std::move(*opened));
         if (server_ != nullptr) add_to_server_(server_.get(), *replica);

@@ -184,6 +184,7 @@ result<node_ref*> open_group(const std::shared_ptr<drive::shared_loop>& loop, gr
     // nothing.
     import_outcome backup;
     if (created->options().bootstrap) backup = detail::import_backup(*created, options.begin_with);
+    if (backup.failure) loop->report_open_failure(options.id);
     if (backup.failure) return backup.failure;
     group->begin_with_ignored = !options.begin_with.empty() && !backup.imported;
     if (const error why = group->start(options.watcher).why()) return why;

@@ -137,8 +137,12 @@ public:
     /// Advances `group` to the next higher id of an open group, and returns that group's status, or
     /// nothing if there is no such group. Thread-safe.
     std::optional<node_status> next_status(u64& group) const;
-    /// Returns the groups that an error has closed, until they are opened or removed. Thread-safe.
+    /// Returns the stored groups that an error has closed or kept from opening, until they are
+    /// opened or removed. Thread-safe.
     std::vector<u64> failed_groups() const;
+    /// Counts `group` as failed if it is stored but not open. prepare() and add() report their own
+    /// failures, so call this if the state machine could not be created. Thread-safe.
+    void report_open_failure(u64 group);
     /// For internal use: passes the events of the host and its groups to `added`. Thread-safe.
     void subscribe(detail::event_subscriber& added) noexcept;
     /// Replaces the content of `text` with the host's metrics in the Prometheus text format.

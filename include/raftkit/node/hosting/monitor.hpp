@@ -92,6 +92,10 @@ public:
         counters_.on(disk_measured{bytes});
         feed_.publish(disk_measured{bytes});
     }
+    void on_open_failed(u64 group) {
+        const std::lock_guard hold(mutex_);
+        survey_.on_open_failed(group, clock_());
+    }
     /// Stops counting `group` as failed, unless it has failed after `time`.
     void forget_failure(u64 group, instant time) noexcept {
         const std::lock_guard hold(mutex_);

@@ -286,6 +286,7 @@ RAFTKIT_INLINE void shared_loop::run_here() noexcept { impl_->run_here(); }
 
 RAFTKIT_INLINE result<hosting::group_parts> shared_loop::prepare(const group_options& group) {
     result<node_options> options = impl_->scheduler_.prepare(group);
+    if (!options && options.why().code != errc::busy) report_open_failure(group.id);
     if (!options) return options.why();
     return hosting::group_parts{std::move(*options),
                                 impl_->log_->log_of(group.id),
@@ -301,6 +302,7 @@ RAFTKIT_INLINE result<void> shared_loop::add(hosting::hosted_node& node) {
     const u64 group = node.options().who.group;
     const result<void> added = impl_->scheduler_.add(node);
     if (added) impl_->monitor_.forget_failure(group, began);
+    if (!added && added.why().code != errc::busy) report_open_failure(group);
     return added;
 }
 RAFTKIT_INLINE void shared_loop::stop(hosting::hosted_node& node, duration timeout) noexcept {
@@ -354,6 +356,11 @@ RAFTKIT_INLINE std::optional<node_status> shared_loop::next_status(u64& group) c
 }
 RAFTKIT_INLINE std::vector<u64> shared_loop::failed_groups() const {
     return impl_->monitor_.failed_groups();
+}
+RAFTKIT_INLINE void shared_loop::report_open_failure(u64 group) {
+    u64 next = group - 1;
+    const bool is_open = next_status(next) && next == group;
+    if (!is_open && impl_->log_->find(group)) impl_->monitor_.on_open_failed(group);
 }
 RAFTKIT_INLINE void shared_loop::subscribe(detail::event_subscriber& added) noexcept {
     impl_->monitor_.subscribe(added);

@@ -43,6 +43,7 @@ public:
         open_.erase(group);
         if (event.why) failed_at_[group] = now;
     }
+    void on_open_failed(u64 group, instant now) { failed_at_[group] = now; }
     // Forgets a failure that preceded `time`, at which the group was opened again or removed.
     void forget_failure(u64 group, instant time) noexcept {
         const auto found = failed_at_.find(group);

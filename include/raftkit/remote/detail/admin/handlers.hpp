@@ -26,6 +26,8 @@ inline void describe_replica(const node_status& now, const configuration* member
     group.set("snapshot_progress", now.snapshot_work.bytes);
     group.set("level", now.level).set("commands", now.commands);
     group.set("readiness", name_of(now.readiness)).set("health", name_of(now.health));
+    group.set("leadership_obstacle", name_of(now.leadership_obstacle));
+    group.set("snapshot_obstacle", name_of(now.snapshot_obstacle));
     if (members == nullptr) return void(body += group.encode());
     group.set("configuration", members->index.value);
     body += group.set("changing", u64{members->joint || members->index > now.commit}).encode();

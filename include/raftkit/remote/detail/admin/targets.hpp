@@ -1,9 +1,11 @@
 #pragma once
 // Carries an admin request to the event loop of a node or of a host, and runs its handler there.
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
+#include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/remote/detail/admin/handlers.hpp>
 #include <raftkit/remote/detail/node_link.hpp>
 
@@ -58,8 +60,12 @@ struct host_admin_target {
     static std::string describe(const Loop& host, u64 group, bool every_group) {
         admin_record head("host");
         head.set("id", host.node_defaults().who.self.value).set("address", host.own_address());
+        const auto groups = host.groups();
+        const auto failed = host.failed_groups();
+        // A host without replicas serves nothing, but no quorum depends on it either.
+        if (group == 0 && !groups.empty()) head.set("unready", u64{!assess_host(host).ready()});
         std::string body = head.set("every_group", u64{every_group}).encode();
-        for (const auto& each : host.groups()) {
+        for (const auto& each : groups) {
             if (group != 0 && group != each.group) continue;
             if (const auto* const replica = host.find(each.group)) {
                 describe_replica(replica->status(), replica->members(), body);
@@ -67,6 +73,7 @@ struct host_admin_target {
             }
             admin_record line("group");
             line.set("id", each.group).set("cluster", each.cluster).set("term", each.term.value);
+            if (std::ranges::binary_search(failed, each.group)) line.set("health", "failed");
             body += line.set("role", "none").set("readiness", "closed").encode();
         }
         return body;
