@@ -11,24 +11,28 @@ namespace raftctl {
 namespace {
 
 // A leader that removes itself leaves the group without a leader for an election timeout. It keeps
-// its leadership if the removal is going to be rejected.
+// its leadership if the removal is going to be rejected. The leader chooses its successor, unless
+// it could choose a node that is not an endpoint.
 void transfer_before_removal(selection& selected, u64 leaving) {
     const group_view& view = selected.only_group();
     if (!view.leads || view.leader != leaving) return;
-    u64 voters = 0, responsive = 0;
-    const member_view* successor = nullptr;
+    u64 voters = 0, responsive = 0, endpoints = 0, fit_endpoint = 0;
     for (const member_view& each : view.members) {
         if (!each.voter || each.id == leaving) continue;
         ++voters;
         if (!each.responsive) continue;
         ++responsive;
-        const bool is_endpoint = std::ranges::count(selected.nodes, each.id, &node_view::id) != 0;
-        if (is_endpoint && (successor == nullptr || each.match > successor->match))
-            successor = &each;
+        const auto node = std::ranges::find(selected.nodes, each.id, &node_view::id);
+        if (node == selected.nodes.end() || !node->groups.contains(view.group)) continue;
+        ++endpoints;
+        const std::string& obstacle = node->groups.at(view.group).leadership_obstacle;
+        if (obstacle == "none" || obstacle == "unknown") fit_endpoint = each.id;
     }
-    if (successor == nullptr || responsive <= voters / 2) return;
+    const bool reaches_all = endpoints == responsive;
+    if (responsive <= voters / 2 || (!reaches_all && fit_endpoint == 0)) return;
     try {
-        selected.servers.call_leader(view.group, record("transfer").set("id", successor->id));
+        selected.servers.call_leader(view.group,
+                                     record("transfer").set("id", reaches_all ? 0 : fit_endpoint));
     } catch (const failure& why) {
         warn("continuing without a leadership transfer: " + why.text);
     }
