@@ -15,6 +15,7 @@ namespace exposition {
 struct node_condition {
     bool known = false, ready = false;
     u64 health = 0, foreign_peer = 0;
+    bool should_lead = false, can_supply_snapshot = false;
 };
 
 struct reading {
@@ -109,6 +110,10 @@ inline constexpr metric metrics[] = {
      gauge, unit::number, RAFTKIT_SAMPLES(out.add(of.counted.phase))},
     {"ready", "1 if the node is ready, otherwise 0.", gauge, unit::number,
      RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.ready}))},
+    {"should_lead", "1 if the node is fit to be the leader, otherwise 0.", gauge, unit::number,
+     RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.should_lead}))},
+    {"can_supply_snapshot", "1 if the node can supply a snapshot, otherwise 0.", gauge,
+     unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.can_supply_snapshot}))},
     {"health",
      "What holds up the node's pending work: 0 nothing, 1 slow_log, 2 slow_apply, 3 slow_network, "
      "4 no_space, 5 no_quorum, 6 blocked.",

@@ -57,8 +57,15 @@ struct prometheus {
 
 private:
     static exposition::node_condition condition_of(const auto& now) noexcept {
-        if constexpr (requires { now.readiness; })
-            return {true, now.ready(), static_cast<u64>(now.health), now.foreign_peer.value};
+        if constexpr (requires { now.readiness; }) {
+            constexpr auto none = decltype(now.leadership_obstacle)::none;
+            return {true,
+                    now.ready(),
+                    static_cast<u64>(now.health),
+                    now.foreign_peer.value,
+                    now.leadership_obstacle == none,
+                    now.snapshot_obstacle == none};
+        }
         return {};
     }
     identity labels_for(const auto& now) const noexcept {

@@ -342,6 +342,10 @@ inline health_report assess_health(const overview& view) {
             report.text += "The cluster can tolerate " + std::to_string(now.spare_voters) +
                            (now.spare_voters == 1 ? " voter failure. " : " voter failures. ");
     }
+    if (now.ready() && now.leadership_obstacle > node_health::obstacle::blocked) {
+        report.text += "Other voters are preferred as the leader, because this node reports " +
+                       std::string(name_of(now.leadership_obstacle)) + ". ";
+    }
     if (now.level == 1) report.text += old_versions;
     if (now.holds_overwritten_raise) {
         report.text +=

@@ -42,6 +42,8 @@ inline void write_node(json_writer& out, const overview& view) {
         out.add("level", json_number(now.level)).add("keyed_requests", json_bool(now.keyed));
         out.add("voters_away", json_number(now.voters_away));
         out.add_string("care_waits_for", name_of(now.care.waits_for));
+        out.add_string("leadership_obstacle", name_of(now.leadership_obstacle));
+        out.add_string("snapshot_obstacle", name_of(now.snapshot_obstacle));
     }
     out.add("ready", json_bool(now.ready())).add_string("readiness", name_of(now.readiness));
     out.add("uptime_seconds", json_number(static_cast<u64>(view.uptime.ns) / 1'000'000'000));
