@@ -110,6 +110,9 @@ private:
     // --- liveness while a minority is impaired: sim/detail/cluster_lasting_faults.hpp
     void run_with_lasting_faults();
     std::string impair(sim_seat& node, swarm::impairment how);
+    void repeat_hang_of_leader();
+    void return_with_backlog();
+    void request_transfer(node_id to);
     bool has_healthy_quorum();
     bool probe();
     void check_writes_continue(duration at_least, const std::string& situation);

@@ -70,6 +70,8 @@
     X(sim_member_replaced) /* in one change */                                   \
     X(sim_quorum_lost)     /* the run left the fault model */                    \
     X(sim_second_cluster)  /* all founders were wiped, and founded it again */   \
+    X(sim_leader_hangs_again)                                                    \
+    X(sim_returned_with_backlog)                                                 \
     X(sim_leader_impaired)                                                       \
     X(sim_second_cluster_contacted)                                              \
     X(sim_upgrade_requested) /* a leader reported a member as too old */         \

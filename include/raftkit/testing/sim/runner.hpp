@@ -40,6 +40,7 @@ struct sim_workshop {
     instant hangs_until;  // No disk operation that starts before this time completes before it.
     bool disk_hangs = false, apply_hangs = false;  // These faults have no planned end.
     duration apply_max{};                          // The longest step of an apply thread.
+    duration apply_delay{};                        // It is added to each of those steps.
 
     /// Runs `task` after `delay`, or later if the member `hangs` is set by then. The task must keep
     /// this object alive.
@@ -185,8 +186,8 @@ public:
 
     bool runs_in_poll() const noexcept { return in_ == nullptr; }
     void run(operation& job) noexcept {
-        in_->run_unless(&sim_workshop::apply_hangs, in_->drawn({}, in_->apply_max),
-                        [in = in_, &job] {
+        in_->run_unless(&sim_workshop::apply_hangs,
+                        in_->drawn({}, in_->apply_max) + in_->apply_delay, [in = in_, &job] {
                             job.finish(job, {}, {});
                             in->posted(in->who, {});
                         });

@@ -108,6 +108,8 @@ public:
     /// Gives the running node a fault that lasts until mend(), even across restarts. The caller is
     /// responsible for faults of the network.
     void impair(swarm::impairment how);
+    /// Delays each step of the running node's apply thread until work_fast() or a restart.
+    void delay_apply(duration by) { workshop_->apply_delay = by; }
     void mend();
     void work_fast();
     // --- its data directories: sim/seat/directories.hpp

@@ -109,6 +109,8 @@ struct swarm {
         duration at_least{};
         bool before_convergence = false;  ///< The faults begin as soon as all other faults end.
         bool follower_lags = false;       ///< A healthy follower has just missed some writes.
+        u32 repeated_hangs = 0;  ///< One node regains leadership and hangs this many times.
+        bool returns_with_backlog = false;  ///< A follower returns, and applies its entries slowly.
     } lasting{};
     /// A mistake that connects the cluster to a node of an unrelated cluster with the same ids.
     struct operator_mistake {
@@ -264,6 +266,8 @@ inline void draw_lasting_faults(swarm& made) noexcept {
         random.below(32) == 0 ? seconds(80) : drawn(random, seconds(2), seconds(8));
     made.lasting.before_convergence = random.below(3) == 0;
     made.lasting.follower_lags = random.below(2) == 0;
+    made.lasting.repeated_hangs = random.below(12) == 0 ? 5 : 0;
+    made.lasting.returns_with_backlog = random.below(2) == 0;
 }
 
 inline void draw_mistakes(swarm& made) noexcept {

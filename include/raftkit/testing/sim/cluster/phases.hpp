@@ -54,6 +54,8 @@ inline void cluster::run_optional_phases() {
     const i64 usual = std::exchange(rest_between_, 16);  // These phases are long, and have probes.
     if (plan.lasting.at_least.ns != 0 && (plan.lasting.before_convergence || converge())) {
         if (runs()) run_with_lasting_faults();
+        if (runs()) return_with_backlog();
+        if (runs()) repeat_hang_of_leader();
         world_.late_transfers = 0;
     }
     if (plan.mistake.happens && !unrelated_ && converge() && come_to_rest(probe_interval * 4) &&

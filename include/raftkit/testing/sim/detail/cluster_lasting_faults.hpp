@@ -71,6 +71,58 @@ inline void cluster::run_with_lasting_faults() {
     if (runs()) end_faults();
 }
 
+inline void cluster::request_transfer(node_id to) {
+    sim_seat* const leader = reported_leader();
+    if (leader == nullptr || leader->id() == to) return;
+    ask<leadership_transfer>(&sim_node::transfer, *leader, [to](auto& made) { made.to = to; });
+    run_until(world_.time.now() + probe_interval);
+}
+
+// Leadership returns to the node whenever its disk works again, as it would with a high priority.
+inline void cluster::repeat_hang_of_leader() {
+    if (world_.plan.lasting.repeated_hangs == 0 || !converge()) return;
+    sim_seat* const preferred = reported_leader();
+    for (u32 hang = 0; hang < world_.plan.lasting.repeated_hangs; ++hang) {
+        if (preferred == nullptr || !come_to_rest(world_.plan.numbers.election_timeout_max)) return;
+        request_transfer(preferred->id());
+        if (!runs()) return;
+        const std::string fault = impair(*preferred, swarm::impairment::hung_disk);
+        if (fault.empty()) return;
+        if (hang != 0 && preferred->leads()) RAFTKIT_MARK(sim_leader_hangs_again);
+        check_writes_continue({}, fault + " again");
+        impaired_.clear();
+        if (runs()) end_faults();
+    }
+}
+
+// The follower stores the entries that it has missed at once, and `apply` never stands still for an
+// election timeout. Leadership then moves several times, and must avoid that follower. A member of
+// version 0.1 could not announce its backlog, and a witness could leave the leader no choice.
+inline void cluster::return_with_backlog() {
+    const swarm& plan = world_.plan;
+    if (!plan.lasting.returns_with_backlog || !plan.machine.apply_thread || plan.old_members ||
+        plan.machine.witness || !converge() || !come_to_rest(probe_interval))
+        return;
+    sim_seat& returning = seat(all_[plan.seed % all_.size()]);
+    impaired_ = {returning.id()};
+    if (!returning.up() || returning.leads() || !has_healthy_quorum()) return impaired_.clear();
+    const std::string name = "node " + words(returning.id());
+    const duration timeout = plan.numbers.election_timeout_min;
+    returning.kill(death::process, sim_seat::for_good);
+    check_writes_continue(timeout * 2, name + " is down");
+    if (runs()) returning.start();
+    if (returning.up()) returning.delay_apply(timeout * 3 / 4);
+    check_writes_continue(timeout * 3, name + " has a backlog");
+    RAFTKIT_MARK(sim_returned_with_backlog);
+    for (u32 round = 1; round < all_.size() && runs() && has_healthy_quorum(); ++round) {
+        request_transfer({});
+        if (returning.leads()) world_.fail(returning.id(), "I-22 took over with a backlog");
+        check_writes_continue({}, name + " has a backlog");
+    }
+    impaired_.clear();
+    if (runs()) end_faults();
+}
+
 // Sends a write to every node that claims to lead. Returns true if one of the writes is
 // acknowledged within `probe_interval`.
 inline bool cluster::probe() {

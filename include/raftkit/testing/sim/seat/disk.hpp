@@ -92,6 +92,7 @@ inline void sim_seat::slow_disk(duration by, duration how_long) {
 inline void sim_seat::work_fast() {
     workshop_->commit_max = microseconds(500);
     workshop_->job_max = workshop_->apply_max = microseconds(200);
+    delay_apply({});
     slow_disk({}, {});
 }
 
