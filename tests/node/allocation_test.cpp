@@ -21,6 +21,7 @@
 #include <raftkit/transport/inproc.hpp>
 
 #include <support/heap.hpp>
+#include <support/lone_core.hpp>
 
 // A sanitizer has an allocator of its own: there the path is run, and not counted.
 #if !RAFTKIT_TEST_SANITIZED
@@ -40,7 +41,9 @@ void free(void* gone) {
     heap::took(-static_cast<long>(malloc_usable_size(gone)));
     __libc_free(gone);
 }
-void* malloc(std::size_t bytes) { return counted(__libc_malloc(bytes)); }
+void* malloc(std::size_t bytes) {
+    return bytes >= heap::fails_from_bytes ? nullptr : counted(__libc_malloc(bytes));
+}
 void* calloc(std::size_t count, std::size_t bytes) { return counted(__libc_calloc(count, bytes)); }
 void* realloc(void* old, std::size_t bytes) {
     heap::took(-static_cast<long>(malloc_usable_size(old)));
@@ -206,4 +209,26 @@ TEST_CASE("a save to files allocates nothing a chunk") {
     }
     std::filesystem::remove_all(place);
     CHECK(after - before == 0);
+}
+
+TEST_CASE("a leader leaves a joint configuration after it has run out of memory" *
+          doctest::skip(!heap::counted)) {
+    lone_tests::lone leader(lone_tests::joined(2));
+    win_with_one_vote(leader);
+    leader.hear_stored(2, 1);
+    configuration next = leader.node.members();
+    next.members.push_back({{3}, member_role::learner, {}, 0, ""});
+    REQUIRE(leader.node.change_members(next));
+    // This command fills a block of its own, so that the next entry needs a new one.
+    REQUIRE(leader.node.propose(entry_kind::command, as_bytes(std::string(block_bytes, 'x'))));
+    leader.turn();
+    heap::fails_from_bytes = block_bytes;
+    leader.hear_stored(2, 3);
+    heap::fails_from_bytes = ~0UL;
+    REQUIRE(leader.node.members().joint);
+    for (int timer = 0; timer < 2; ++timer) {
+        leader.node.advance(leader.node.deadline());
+        leader.turn();
+    }
+    CHECK_FALSE(leader.node.members().joint);
 }

@@ -178,3 +178,17 @@ TEST_CASE("who asks for a reader gets one, also when its save fills a chain that
         CHECK(wanted.reader.has_value());
     }
 }
+
+TEST_CASE("the snapshot before a merged chain does not hold the log for ever") {
+    chain_trio<merging_shelf> c;
+    c.options.snapshot_chain_max = 3;
+    const u64 led = c.begin();
+    REQUIRE(c.saves(led, 4) == "W WW WWd WW ");
+    const index_t merged = c.status(led).snapshot;
+    for (int round = 0; round < 20; ++round) {
+        for (int count = 0; count < 5; ++count) REQUIRE_FALSE(c.set(1, 1, 30'000));
+        REQUIRE_FALSE(c.set(1, 1));
+        (void)c.saves(led, 1);
+    }
+    CHECK(c.status(led).first > merged);
+}

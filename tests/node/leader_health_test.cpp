@@ -158,3 +158,34 @@ TEST_CASE("a leader that cannot read its uncommitted entries stops, and the othe
     wait_for_other_leader(c, corrupt);
     CHECK(c.set(3, 3).code == errc::ok);
 }
+
+TEST_CASE("a follower whose disk was rolled back is reported once, and catches up") {
+    cluster c(3);
+    c.start_all();
+    const u64 leader = c.elect(), follower = c.follower();
+    c.run(milliseconds(300));
+    plain_disk& disk = c.at(follower).disk;
+    const hard_state earlier = disk.hard;
+    const u64 last = c.status(follower).last.value;
+    c.set_many(20);
+    c.run(milliseconds(300));
+    c.crash(follower);
+    disk.hard = earlier;
+    disk.entries.erase(disk.entries.upper_bound(last), disk.entries.end());
+    REQUIRE(c.start(follower));
+    CHECK(c.run_until([&] { return c.values(follower).size() == 20; }, seconds(1)));
+    const std::vector<error>& reports = c.at(leader).heard.rejections;
+    REQUIRE(reports.size() == 1);
+    CHECK(std::string_view(reports[0].where) == detail::node_errors.rolled_back.where);
+    CHECK(reports[0].detail == follower);
+}
+
+TEST_CASE("a delayed rejection does not count as a rollback") {
+    core::progress peer({2}, {10});
+    peer.accept({9});
+    CHECK_FALSE(peer.proves_rollback({10}, 7, 7));
+    for (int copy = 0; copy < 2; ++copy) CHECK_FALSE(peer.proves_rollback({5}, 7, 7));
+    peer.accept({20});
+    CHECK_FALSE(peer.proves_rollback({15}, 8, 8));
+    CHECK(peer.proves_rollback({20}, 9, 9));
+}

@@ -23,11 +23,13 @@ struct slow_machine : testing::register_map {
 // The default trigger, which sees each entry as a thousand, unless `explicit_count` is set.
 struct scaled_trigger : trigger::standard {
     trigger_verdict due(growth since, instant now) noexcept {
+        if (next_cause != nullptr) return {std::exchange(next_cause, nullptr)};
         if (explicit_count) return explicit_count->due(since, now);
         since.entries *= 1000;
         return standard::due(since, now);
     }
     std::optional<trigger::entries> explicit_count;
+    const char* next_cause = nullptr;  // If set, the trigger fires once with this cause.
 };
 struct scaled_policies : test_policies {
     scaled_trigger trigger{};
@@ -215,4 +217,33 @@ TEST_CASE("the captures of one event-loop iteration add up") {
     instant excused;
     pauses.for_each_recent(ended, options, [&](node_id, instant until) { excused = until; });
     CHECK(excused == ended);
+}
+
+TEST_CASE("a peer's consecutive captures share one limit") {
+    const core::options options;
+    for (const duration gap : {milliseconds(50), options.election_timeout_min}) {
+        detail::capture_pauses pauses;
+        instant now, excused;
+        for (u64 group = 1; group <= 4; ++group) {
+            now = now + gap;
+            pauses.begin({2}, group, now, options);
+            now = now + seconds(6);
+            pauses.end({2}, group, now);
+            pauses.for_each_recent(now, options, [&](node_id, instant until) { excused = until; });
+        }
+        CHECK(excused ==
+              (gap < options.election_timeout_min ? instant{} + gap + seconds(10) : now));
+    }
+}
+
+TEST_CASE("the text of a trigger's cause does not prevent the transfer before a slow capture") {
+    for (const char* cause : {"peer", "log full"}) {
+        pausing_cluster c(3);
+        c.write_and_save(c.first_leader);
+        c.node(c.first_leader).policies().trigger.next_cause = cause;
+        REQUIRE_FALSE(c.set(2, 2));
+        c.run(seconds(8));
+        CHECK(c.captures.size() == 2);
+        CHECK(c.elections() == 1);
+    }
 }

@@ -3,6 +3,7 @@
 #include <raftkit/remote/admin.hpp>
 
 #include <raftkit/remote/admin_client.hpp>
+#include <raftkit/replica_set.hpp>
 
 #include <groups/support/hosts.hpp>
 #include <support/table_files.hpp>
@@ -144,6 +145,51 @@ TEST_CASE("a host's admin server follows groups that open and close, and outlive
     CHECK(mentions(call("status"), "readiness=closed"));
     places.stop(1);
     CHECK(call("status").code == errc::stopped);
+}
+
+TEST_CASE("a host is not ready while a stored replica has failed to open") {
+    hosts places(1);
+    places.use_long_election_timeouts();
+    bool is_broken = false;
+    const auto opener = [&](group_host& host,
+                            const group_options& options) -> result<replicated<words>> {
+        if (is_broken) return error{errc::corrupt, 0, "database"};
+        return host.open<words>(options);
+    };
+    hosting::replica_set<words, decltype(opener)> replicas(opener);
+    must(replicas.start(places.options(1)));
+    const auto server = must(serve_admin(replicas.host()));
+    admin_client client(places.directory(1));
+    const auto shows = [&](const char* text) {
+        return mentions(client.call(request("status"), hang_timeout), text);
+    };
+    for (const u64 group : {1U, 2U}) {
+        must(replicas.open(group_options(group).members({1})));
+        must(replicas.find(group)->execute("first", hang_timeout));
+    }
+    replicas.find(2)->stop();
+    is_broken = true;
+    // A replica that the application has closed, or that is not stored, does not count.
+    CHECK_FALSE(replicas.open(group_options(3).members({1})));
+    CHECK_FALSE(replicas.host().open<words>(group_options(1)));
+    CHECK(shows("unready=0"));
+
+    SUBCASE("the opener fails") { CHECK_FALSE(replicas.open(group_options(2))); }
+    SUBCASE("the node fails") {
+        CHECK_FALSE(replicas.host().open<words>(group_options(2).join(5)));
+    }
+    CHECK(shows("unready=1"));
+    CHECK(shows("health=failed"));
+#if defined(RAFTKIT_RAFTCTL)
+    const std::string status =
+        RAFTKIT_RAFTCTL " status -e '" + places.directory(1) + "' >/dev/null";
+    const int exit_status = std::system(status.c_str());
+    CHECK(WEXITSTATUS(exit_status) == 1);
+#endif
+    is_broken = false;
+    must(replicas.open(group_options(2)));
+    must(replicas.find(2)->execute("second", hang_timeout));
+    CHECK(shows("unready=0"));
 }
 
 TEST_CASE("an operator's transfer succeeds only once its target leads") {

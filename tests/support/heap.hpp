@@ -11,8 +11,9 @@ namespace heap {
 inline constexpr bool counted = !RAFTKIT_TEST_SANITIZED;
 
 inline std::atomic<unsigned long> allocations{0};
-inline std::atomic<long> bytes{0};       // that are in use
-inline std::atomic<long> bytes_most{0};  // since begin()
+inline std::atomic<long> bytes{0};                         // that are in use
+inline std::atomic<long> bytes_most{0};                    // since begin()
+inline std::atomic<unsigned long> fails_from_bytes{~0UL};  // malloc() fails from this size on.
 
 inline void took(long more) noexcept {
     const long now = bytes.fetch_add(more, std::memory_order_relaxed) + more;

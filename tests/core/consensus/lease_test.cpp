@@ -52,6 +52,18 @@ TEST_CASE_FIXTURE(leasing_core, "a late reply does not revive a lease from befor
     CHECK(reads_from_lease());
 }
 
+TEST_CASE_FIXTURE(leasing_core,
+                  "the reply of a follower that runs without leases grants no lease") {
+    win_with_one_vote(*this);
+    core::peer_programs announced;
+    node.programs_are(announced);
+    for (const bool takes_no_lease : {true, false}) {
+        announced.heard({2}, {.speaks_max = 2, .takes_no_lease = takes_no_lease}, {}, nullptr);
+        confirm(begin_round());
+        CHECK(reads_from_lease() == !takes_no_lease);
+    }
+}
+
 TEST_CASE_FIXTURE(leasing_core, "the leader's exit ends a promise only if it uses no lease") {
     node.advance({});
     node.date(instant{} + seconds(5));

@@ -77,6 +77,35 @@ struct watched_cluster : gated_cluster {
         CHECK(std::string_view(at(first).heard.roles.front().why.where) == reason);
         CHECK(set(3, 3).code == errc::ok);
     }
+    // Writes for `time`, and returns the longest time without an acknowledgement.
+    duration longest_pause(duration time) {
+        duration longest;
+        for (instant served_at = now, end = now + time; now < end;) {
+            const std::size_t before = writes_.size();
+            write();
+            run(milliseconds(100));
+            if (writes_.size() > before && writes_.back().ok()) served_at = now;
+            longest = std::max(longest, now - served_at);
+        }
+        return longest;
+    }
+    void transfer_to(u64 id) {
+        asked<leadership_transfer> request;
+        request.to = {id};
+        node(elect()).transfer(request);
+        REQUIRE(run_until([&] { return request.done(); }));
+        REQUIRE(request.ok());
+        elect();
+    }
+    // Checks that a hang of the first leader's disk costs at most five election timeouts.
+    void survive_hang() {
+        REQUIRE(leader() == first);
+        at(first).disk.late = true;
+        CHECK(longest_pause(seconds(6)) <= at(first).options.election_timeout_min * 5);
+        at(first).disk.late = false;
+        node(first).storage().release();
+        run(milliseconds(300));
+    }
     void check_not_ready(u64 id, health why) {
         CHECK(status(id).health == why);
         CHECK(status(id).readiness == node_readiness::state::catching_up);
@@ -109,6 +138,11 @@ private:
     std::deque<set_command> writes_;
     std::deque<asked<snapshot_ticket>> snapshots_;
 };
+
+void prefer_node_1(node_options& each) {
+    each.priority = each.who.self.value == 1 ? 100 : 0;
+    each.apply_bytes_max = 1;  // Each step of the applier takes one entry.
+}
 
 instant& shown_time() {
     static instant time;
@@ -364,4 +398,78 @@ TEST_CASE("another thread sees that a node whose event loop is blocked is not re
     CHECK(c.status(c.first).ready());
     shown_time() = c.now + seconds(11);
     c.check_not_ready(c.first, health::blocked);
+}
+
+TEST_CASE("a preferred leader that keeps hanging leaves promptly, and returns later each time") {
+    watched_cluster c(prefer_node_1);
+    REQUIRE(c.first == 1);
+    c.checks_order = false;
+    for (const i64 absence : {1, 2, 4, 8}) {
+        const instant began = c.now;
+        c.survive_hang();
+        CHECK(c.status(1).leadership_obstacle != node_health::obstacle::none);
+        c.tick_length = milliseconds(200);
+        REQUIRE(c.run_until([&] { return c.at(1).heard.leads; }, minutes(absence + 1)));
+        c.tick_length = milliseconds(10);
+        CHECK(c.now - began > minutes(absence));
+        c.run(seconds(1));
+    }
+    c.survive_hang();
+}
+
+TEST_CASE("a leader that fails again at once is replaced promptly") {
+    for (const bool announces : {true, false}) {
+        watched_cluster c(prefer_node_1);
+        for (u64 id = 2; id <= 3 && !announces; ++id) c.hide_health(id);
+        for (int failure = 0; failure < 5; ++failure) {
+            if (announces) {
+                c.at(c.first).gate.closed = true;
+                c.check_replaced(detail::node_errors.slow_apply);
+                c.at(c.first).gate.open();
+                c.run(seconds(1));
+            } else {
+                c.survive_hang();
+            }
+            c.transfer_to(c.first);
+        }
+    }
+}
+
+TEST_CASE("a preferred member that returns with a backlog leads only after it has caught up") {
+    watched_cluster c(prefer_node_1);
+    c.transfer_to(2);
+    c.crash(1);
+    c.set_many(700);
+    REQUIRE(c.start(1));
+    c.slow_down_apply(1, milliseconds(10));
+    const duration timeout = c.at(1).options.election_timeout_min;
+    REQUIRE(c.longest_pause(seconds(2)) < timeout);
+    REQUIRE(c.status(1).stable >= c.status(2).commit);
+    CHECK(c.status(1).leadership_obstacle == node_health::obstacle::slow_apply);
+    SUBCASE("by its priority") {
+        CHECK(c.longest_pause(seconds(40)) < timeout);
+        CHECK(c.leader() == 1);
+    }
+    SUBCASE("a transfer to any voter avoids it") {
+        c.transfer_to(0);
+        CHECK(c.leader() == 3);
+    }
+    SUBCASE("a closing leader avoids it") {
+        c.node(2).close(c.now + seconds(1));
+        c.run(milliseconds(200));
+        CHECK(c.leader() == 3);
+        CHECK(c.at(2).heard.transfers.back().reason == core::transfer_reason::closing);
+    }
+    SUBCASE("it passes on leadership that an operator gives it") {
+        c.transfer_to(1);
+        c.check_replaced(detail::node_errors.apply_backlog);
+    }
+}
+
+TEST_CASE("members with equal backlogs keep their leader") {
+    watched_cluster c([](node_options& each) { each.apply_bytes_max = 1; });
+    for (u64 id = 1; id <= 3; ++id) c.slow_down_apply(id, milliseconds(id == c.first ? 400 : 300));
+    c.write_for(seconds(40));
+    CHECK(c.status(c.first).commit.value > c.status(c.first).applied.value + 50);
+    CHECK(c.elections() == 0);
 }

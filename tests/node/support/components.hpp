@@ -54,6 +54,7 @@ struct recorder {
     std::vector<core::note_envelope> notes;
     std::vector<std::pair<node_id, u64>> ended;  // Peer process exits to report in the next poll.
     std::vector<core::member_cared> autopilot_steps;
+    std::vector<core::transfer_begun> transfers;
     identity self;
     // Returns the recorder of the node at a peer's address, or null. If this function is set, a
     // connection fails when that node's incarnation (the id of its data directory) is not the
@@ -105,6 +106,7 @@ struct listener {
     void on(const divergence_found& what) noexcept { to->diverged.push_back(what); }
     void on(const core::level_changed& what) noexcept { to->levels.push_back(what); }
     void on(const core::member_cared& what) noexcept { to->autopilot_steps.push_back(what); }
+    void on(const core::transfer_begun& what) noexcept { to->transfers.push_back(what); }
     void on(const rejected& what) noexcept {
         if (what.peer) to->rejections.push_back(what.why);
     }

@@ -1,0 +1,123 @@
+// Tests that every full log has a way out, first for log_space alone and then for whole nodes.
+
+#include <raftkit/node/detail/space/log_space.hpp>
+
+#include <doctest/doctest.h>
+
+#include <node/support/cluster.hpp>
+#include <support/retrying.hpp>
+
+using namespace node_tests;
+
+namespace {
+
+// A log of 100 applied entries, each of which takes `entry_bytes` of a disk that is otherwise full.
+struct modelled_log {
+    static constexpr u64 entry_bytes = 1000;
+
+    auto fits() const {
+        return [this](u64 bytes) { return bytes <= (bounds.first.value - 1) * entry_bytes; };
+    }
+    detail::log_extent extent() const { return {bounds.first, bounds.applied, bounds.newest}; }
+    u64 growth() const { return (bounds.applied.value - bounds.newest.value) * entry_bytes; }
+    void compare_reserve() {
+        space.compare_reserve({.stored = 100, .growth = growth(), .may_shrink = true}, fits());
+        space.on_store_measured(0, fits());
+    }
+    // Does what log_space asks for, and lets half a minute pass. No entry arrives meanwhile.
+    void follow_decisions() {
+        if (space.must_save(extent(), growth(), now - instant{}, fits()))
+            bounds.newest = bounds.applied;
+        log_bounds relaxed = bounds;
+        if (space.must_compact(extent(), fits())) bounds.first = space.keep_from(relaxed, fits());
+        now = now + seconds(30);
+    }
+
+    node_options options;
+    instant now;
+    detail::log_space space{options, now};
+    log_bounds bounds;
+};
+
+}  // namespace
+
+TEST_CASE("every combination of shortages ends without a new entry, whatever holds the log") {
+    const struct {
+        u64 newest, oldest, shipped;
+    } table[] = {
+        {0, 0, 0},      // There is no snapshot.
+        {10, 10, 0},    // The snapshot is old.
+        {99, 99, 0},    // A new snapshot would cover only one more entry.
+        {100, 10, 0},   // An older snapshot needs the log.
+        {100, 100, 5},  // A transfer to a stuck peer needs the log.
+        {50, 10, 5},
+    };
+    constexpr u64 whole_log = 100 * modelled_log::entry_bytes;
+    for (const auto& row : table) {
+        for (u32 shortages = 1; shortages < 8; ++shortages) {
+            INFO("row ", &row - table, ", shortages ", shortages);
+            const bool rejects = (shortages & 1) != 0, reserves = (shortages & 2) != 0,
+                       is_over_budget = (shortages & 4) != 0;
+            modelled_log log;
+            log.bounds = {{1}, {100}, {100}, {row.newest}, {row.oldest}, {row.shipped}};
+            if (rejects) log.space.on_append_rejected(whole_log);
+            if (is_over_budget) REQUIRE(log.space.request_shrink(log.extent(), log.fits()));
+            for (int step = 0; step < 5; ++step) {
+                if (reserves) log.compare_reserve();
+                if (step == 0)
+                    REQUIRE(log.space.is_full(log.fits()) ==
+                            (rejects || (reserves && log.growth() != 0)));
+                log.follow_decisions();
+            }
+            CHECK_FALSE(log.space.is_full(log.fits()));
+            // A budget alone does not interrupt a snapshot transfer.
+            if (rejects || row.shipped == 0) CHECK_FALSE(log.space.is_shrinking(log.extent()));
+        }
+    }
+}
+
+TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {
+    modelled_log log;
+    u64 free = 0;
+    const auto fits = [&](u64 bytes) { return bytes <= free; };
+    log.space.on_proposal_rejected(10);
+    log.now = log.now + seconds(1);
+    REQUIRE(log.space.must_step_down(fits));
+    log.space.on_transfer();
+    log.space.on_role_change(true);
+    for (const bool has_space : {false, true}) {
+        free = has_space ? log.options.message_bytes_max : 0;
+        log.now = log.now + minutes(1);
+        CHECK(log.space.may_lead(fits) == has_space);
+        CHECK(log.space.may_risk_transfer() == has_space);
+    }
+}
+
+TEST_CASE("a cluster leaves every combination of full logs without an operator") {
+    enum class event : u8 { none, older_snapshot, leader_restarts, all_restart };
+    for (u32 full_nodes = 1; full_nodes < 8; ++full_nodes) {
+        for (const event what :
+             {event::none, event::older_snapshot, event::leader_restarts, event::all_restart}) {
+            INFO("nodes ", full_nodes, ", event ", static_cast<int>(what));
+            cluster c(3);
+            c.tick_length = milliseconds(10);
+            c.prepare = [](test_node& each) { each.policies().compaction = {}; };
+            c.start_all();
+            const u64 leader = c.elect();
+            c.run(milliseconds(200));
+            for (u64 id = 1; id <= 3 && what == event::older_snapshot; ++id) c.save(id);
+            c.set_many(30);
+            c.run(milliseconds(200));
+            for (u64 id = 1; id <= 3; ++id) {
+                if ((full_nodes >> (id - 1) & 1) != 0) c.at(id).disk.entries_max = 20;
+            }
+            if (what == event::leader_restarts) REQUIRE(c.start(leader));
+            if (what == event::all_restart) c.start_all();
+            REQUIRE(c.run_until([&] {
+                return c.leader() != 0 && testing_support::succeeded(c.set(99, 1), {errc::busy});
+            }));
+            for (u64 id = 1; id <= 3; ++id)
+                CHECK(c.run_until([&] { return c.values(id).contains(99); }));
+        }
+    }
+}
