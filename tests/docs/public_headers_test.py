@@ -65,6 +65,11 @@ def placement_problems(header: str, code: str) -> Iterator[str]:
         yield f"{header} declares only detail:: names; move it to a detail/ folder"
 
 
+def listing_problems(header: str, public_or_released: set[str]) -> Iterator[str]:
+    if not is_internal(header) and header not in public_or_released:
+        yield f"{header} is neither public nor internal; list it in headers.md or move it to a detail/ folder"
+
+
 def check_that_rules_can_fail() -> None:
     assert list(path_problems(["missing.hpp"], "list"))
     assert list(path_problems(["storage/wal/impl/wal.hpp"], "list"))
@@ -76,6 +81,9 @@ def check_that_rules_can_fail() -> None:
     assert list(placement_problems("node/a.hpp", internal))
     assert not list(placement_problems("node/detail/a.hpp", internal))
     assert not list(placement_problems("node/a.hpp", internal + "using b = testing::detail::a;"))
+    assert list(listing_problems("node/details.hpp", {"open.hpp"}))
+    for header in ("open.hpp", "node/detail/leader/a.hpp", "impl/a.hpp"):
+        assert not list(listing_problems(header, {"open.hpp"})), header
 
 
 def user_code() -> Iterator[tuple[str, str]]:
@@ -95,13 +103,16 @@ def problems() -> Iterator[str]:
     page = (MANUAL / "reference/headers.md").read_text(encoding="utf-8")
     public = set(re.findall(r"^\| `<raftkit/(\S+)>`", page, re.MULTILINE))
     yield from path_problems(public, "headers.md")
-    released = Path(__file__).with_name("released_headers.txt").read_text(encoding="utf-8").splitlines()
-    yield from path_problems((line for line in released if not line.startswith("#")), "released_headers.txt")
+    lines = Path(__file__).with_name("released_headers.txt").read_text(encoding="utf-8").splitlines()
+    released = {line for line in lines if not line.startswith("#")}
+    yield from path_problems(released, "released_headers.txt")
     for place, code in user_code():
         if place not in USES_INTERNALS:
             yield from usage_problems(place, code, public)
     for header in HEADERS.rglob("*.hpp"):
-        yield from placement_problems(header.relative_to(HEADERS).as_posix(), header.read_text(encoding="utf-8"))
+        name = header.relative_to(HEADERS).as_posix()
+        yield from listing_problems(name, public | released)
+        yield from placement_problems(name, header.read_text(encoding="utf-8"))
 
 
 if __name__ == "__main__":
