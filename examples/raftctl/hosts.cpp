@@ -110,6 +110,11 @@ exit_status report_placement(const arguments& args, const deployment& now, u64 h
     return left.empty() ? exit_status::done : exit_status::failed;
 }
 
+bool is_wildcard(const std::string& address) {
+    return address.empty() || address.starts_with(':') || address.ends_with(":0") ||
+           address.starts_with("0.0.0.0:") || address.starts_with("[::]:");
+}
+
 exit_status follow_plans(const arguments& args, u64 host, const auto& make_plan) {
     if (args.group != 0)
         throw failure{exit_status::usage, args.command + " covers all groups; omit --group"};
@@ -124,6 +129,8 @@ exit_status follow_plans(const arguments& args, u64 host, const auto& make_plan)
         for (const node_view& each : seen.nodes) {
             if (each.unreachable) std::erase(reachable.endpoints, each.endpoint);
             if (!each.unreachable) now.reached.insert(each.id);
+            if (!each.unreachable && !is_wildcard(each.address))
+                now.own_addresses[each.id] = each.address;
             now.stores_every_group |= each.stores_every_group;
         }
         placement_plan plan = make_plan(now, seen.nodes);
@@ -151,9 +158,7 @@ void check_new_host(const std::vector<node_view>& nodes, u64 id, const std::stri
                       "no endpoint is " + host + ". Start that host, and add its endpoint to -e"};
     }
     const std::string& own = found->address;
-    const bool is_unspecified = own.empty() || own.starts_with(':') || own.ends_with(":0") ||
-                                own.starts_with("0.0.0.0:") || own.starts_with("[::]:");
-    if (is_unspecified || own == address) return;
+    if (is_wildcard(own) || own == address) return;
     throw failure{exit_status::failed, host + " was started with the peer address " + own +
                                            ". Pass that address, or restart it with " + address};
 }

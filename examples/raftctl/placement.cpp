@@ -56,6 +56,12 @@ struct planner {
         return plan.obstacles.empty();
     }
 
+    // Returns whether add-host would give any replica to an empty host.
+    bool has_replicas_to_share() const {
+        return now.stores_every_group ||
+               std::ranges::any_of(replicas, [](const auto& each) { return each.second > 1; });
+    }
+
     // Returns half the change in the sum of the squares of the hosts' leader counts.
     i64 leader_cost(const replica_move& move) {
         const group_view& group = now.groups.at(move.group);
@@ -174,6 +180,12 @@ placement_plan plan_addition(const deployment& now, u64 host, const std::string&
 placement_plan plan_drain(const deployment& now, u64 host, bool may_shrink) {
     planner state(now);
     if (!state.sees_all_hosts()) return state.plan;
+    // An empty host may have just been drained, so it normally needs add-host to become a target.
+    const bool needs_add_host = state.has_replicas_to_share();
+    if (!needs_add_host && !may_shrink)
+        state.addresses.insert(now.own_addresses.begin(), now.own_addresses.end());
+    const std::string remedy =
+        needs_add_host ? "run add-host first" : "name a new host with raftctl --group N replace";
     for (const auto& [id, group] : now.groups) {
         // An uncommitted change can still be undone, and only a leader knows the current members.
         if (group.changing || !group.leads) {
@@ -187,10 +199,9 @@ placement_plan plan_drain(const deployment& now, u64 host, bool may_shrink) {
                 state.add(move);
                 continue;
             }
-            state.plan.obstacles[id] =
-                "no other running host can take the replica; run add-host first, or pass --shrink "
-                "to reduce the number of voters to " +
-                std::to_string(voters);
+            state.plan.obstacles[id] = "no other running host can take the replica; " + remedy +
+                                       ", or pass --shrink to reduce the number of voters to " +
+                                       std::to_string(voters);
         }
     }
     return state.finish();

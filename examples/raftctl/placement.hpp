@@ -19,6 +19,8 @@ struct deployment {
     std::map<u64, group_view> groups;  ///< The leader's view of each group, or else the newest.
     std::set<u64> reached;             ///< The hosts that answer at an endpoint.
     bool stores_every_group = false;   ///< Every host must be a member of every group.
+    /// The peer addresses that the reached hosts report, except for wildcard addresses.
+    std::map<u64, std::string> own_addresses{};
 };
 
 /// Replaces the member `from` of a group by the host `to`. A move without `from` only adds a voter,
@@ -37,7 +39,8 @@ struct placement_plan {
 /// Plans to take replicas from the fullest hosts until none has two more than `host`.
 placement_plan plan_addition(const deployment& now, u64 host, const std::string& address);
 /// Plans to move every replica of `host` to the emptiest other hosts. With `may_shrink`, a group
-/// that already has all of them loses a voter instead.
+/// that already has all of them loses a voter instead. A host without replicas is a target only
+/// without `may_shrink`, and only if plan_addition() would give it nothing.
 placement_plan plan_drain(const deployment& now, u64 host, bool may_shrink);
 
 struct move_step {

@@ -85,6 +85,7 @@ struct model : deployment {
     }
     void add(u64 host) {
         reached.insert(host);
+        own_addresses[host] = address_of(host);
         complete([&] { return plan_addition(*this, host, address_of(host)); });
     }
     void drain(u64 host, bool may_shrink = false) {
@@ -147,6 +148,39 @@ TEST_CASE("a dead host out of three is replaced by an addition and a drain") {
     hosts.add(4);
     hosts.drain(2);
     hosts.check_even(3);
+}
+
+TEST_CASE("an addition and a drain replace any host, even if there are few groups") {
+    for (u64 count = 1; count <= 3; ++count) {
+        for (u64 leaving = 1; leaving <= 3; ++leaving) {
+            for (const bool is_dead : {false, true}) {
+                model hosts(3, count);
+                if (is_dead) hosts.kill(leaving);
+                hosts.add(4);
+                hosts.drain(leaving);
+                CHECK(hosts.replicas_on(4) == count);
+            }
+        }
+    }
+}
+
+TEST_CASE("a drain skips an empty host if add-host could fill it, or if the group may shrink") {
+    for (const u64 count : {1U, 2U}) {
+        model hosts(3, count);
+        hosts.reached.insert(4);
+        hosts.own_addresses[4] = address_of(4);
+        CHECK(plan_drain(hosts, 1, false).moves.empty() == (count == 2));
+        hosts.drain(1, true);
+        CHECK(hosts.replicas_on(4) == 0);
+    }
+}
+
+TEST_CASE("a drain does not recommend an add-host that would move nothing") {
+    model hosts(3, 1);
+    hosts.reached.insert(4);  // This host reports a wildcard address.
+    const std::string advice = plan_drain(hosts, 1, false).obstacles.at(1);
+    CHECK(advice.find("add-host") == std::string::npos);
+    CHECK(advice.find("replace") != std::string::npos);
 }
 
 TEST_CASE("hosts that store every group join and leave every group, down to three voters") {
