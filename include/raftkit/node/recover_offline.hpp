@@ -27,7 +27,9 @@
 #include <raftkit/core/run.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/files.hpp>
-#include <raftkit/node/detail/startup/offline_snapshots.hpp>
+#include <raftkit/node/detail/recovery/offline_store.hpp>
+#include <raftkit/node/detail/recovery/plan.hpp>
+#include <raftkit/node/detail/recovery/write_steps.hpp>
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/snapshot/copy.hpp>
@@ -64,26 +66,6 @@ struct offline_findings {
 
 namespace detail {
 
-// Files and directories below `path`, and itself; nothing there is fine.
-template <files Files>
-result<void> remove_all(Files& files, std::string path) {
-    std::vector<std::string> open{std::move(path)};
-    while (!open.empty()) {
-        const std::string at = open.back();
-        const result<std::vector<std::string>> names = files.list(at);
-        const bool gone = !names && names.why().code == errc::not_found;
-        if (!names && !gone && names.why().os != ENOTDIR) return names.why();
-        if (names && !names->empty()) {
-            for (const std::string& each : *names) open.push_back(at + "/" + each);
-            continue;
-        }
-        if (result<void> removed = gone ? result<void>() : files.remove(at); !removed)
-            return removed;
-        open.pop_back();
-    }
-    return {};
-}
-
 template <files Files>
 class offline_salvage {
 public:
@@ -102,9 +84,7 @@ private:
 
     u64 entries() const noexcept { return found.last.index.value - base_.at.index.value; }
     error take_log();
-    error choose_state();
-    error begin_with(std::optional<snapshot_manifest> state);
-    error choose_members();
+    error plan_recovery();
     template <class GoesOn>
     error copy_state(const std::string& draft, GoesOn& goes_on);
     template <class GoesOn>
@@ -117,10 +97,9 @@ private:
     typename Files::handle lock_;
     recovered_log log_;
     wal_disk::catalog places_;
-    std::optional<offline_snapshots<Files>> snapshots_;
-    snapshot_chain links_;  // The snapshots to copy, oldest first.
-    log_base base_;         // of the new log
-    hard_state hard_;
+    std::optional<recovery::offline_store<Files>> snapshots_;
+    recovery::plan plan_;
+    log_base base_;  // of the new log
     ticket tickets_;
 };
 
@@ -156,8 +135,7 @@ error offline_salvage<Files>::look() {
     if (files_.list(asked_.into).why().code != errc::not_found)
         return about(invalid(node_errors.recover_target_exists), asked_.into);
     if (const error why = take_log()) return why;
-    if (const error why = choose_state()) return why;
-    return choose_members();
+    return plan_recovery();
 }
 
 // The lock stays until the end: nobody may write to what is being read.
@@ -190,104 +168,48 @@ error offline_salvage<Files>::take_log() {
     return {};
 }
 
-// The newest one from which the log goes on, and of which every byte can be read; else the log
-// alone.
 template <files Files>
-error offline_salvage<Files>::choose_state() {
-    const std::string shelf =
+error offline_salvage<Files>::plan_recovery() {
+    const std::string store =
         asked_.snapshots.empty() ? asked_.directory + "/snap" : asked_.snapshots;
-    for (snapshot_chain& links : snapshots_.emplace(files_, shelf).candidates()) {
-        if (begin_with(*links.back())) continue;
-        links_ = std::move(links);
-        found.snapshot = links_.back()->meta.id;
-        for (const snapshot_manifest* link : links_) found.snapshot_bytes += link->meta.bytes;
-        return {};
+    const recovery::snapshot_listing listing = snapshots_.emplace(files_, store).read_all();
+    const recovery::surviving_state state =
+        recovery::choose_state(log_, listing, asked_.state_in_machine);
+    if (!state.is_usable()) {
+        const auto lacks_base = [&](const snapshot_manifest& each) {
+            return chain_of(listing.intact, each.meta.id).empty();
+        };
+        const bool is_gap = state.start.row == 4;
+        if (is_gap && !listing.oldest_unusable && std::ranges::none_of(listing.intact, lacks_base))
+            return {errc::no_snapshot, 0, node_errors.recover_snapshot_gap, state.start.last.value};
+        return {errc::corrupt, 0, state.start.why, state.start.first.value};
     }
-    return begin_with(std::nullopt);
-}
+    result<recovery::plan> made =
+        recovery::make_plan(state, {found.was, os_random(), asked_.members});
+    if (!made) return made.why();
+    plan_ = std::move(*made);
+    const bool has_snapshot = !state.snapshots.empty();
+    base_ = has_snapshot ? log_base{state.snapshot.id.at, state.snapshot.members} : state.base;
 
-template <files Files>
-error offline_salvage<Files>::begin_with(std::optional<snapshot_manifest> state) {
-    std::vector<snapshot_manifest> listing;
-    if (state) listing.push_back(*state);
-    std::optional<log_id> machine(std::in_place);  // g++ 12 takes std::nullopt for uninitialised
-    machine.reset();
-    core::recovered seen = gather(log_, listing, machine);
-    seen.machine_has_base = asked_.state_in_machine && !state;
-    const core::start_plan plan = core::reconcile(seen);
-    if (plan.row == 4 && !snapshots_->has_unusable()) {
-        return {errc::no_snapshot, 0, node_errors.recover_snapshot_gap, plan.last.value};
-    }
-    if (seen.machine_has_base) found.only_in_machine = log_.base.at.index;
-    if (plan.action == core::start_action::damaged)
-        return {errc::corrupt, 0, plan.why, plan.first.value};
-    base_ = state ? log_base{state->meta.id.at, state->meta.members} : log_.base;
-    // An install that was not finished is ahead of its log.
-    found.last = plan.action == core::start_action::reset_to_snapshot ? base_.at : log_.last;
-    found.committed = std::min(std::max(log_.hard.commit_hint, base_.at.index), found.last.index);
-    return {};
-}
-
-template <files Files>
-error offline_salvage<Files>::choose_members() {
-    found.members_were = base_.members;
-    for (const configuration& each : log_.members) {
-        if (each.index > base_.at.index && each.index <= found.last.index)
-            found.members_were = each;
-    }
-    const node_id self = found.was.self;
-    configuration next = asked_.members;
-    if (next.members.empty()) {
-        const member* known = found.members_were.find(self);
-        next.members = {{self, member_role::voter, member_role::none, 0,
-                         known != nullptr ? known->address : std::string()}};
-    }
-    core::copy_level(found.members_were, next);  // the log keeps its entries
-    if (const error why = check_configuration(next)) return why;
-    for (const member& each : next.members) {
-        // Who has nothing can't vote for a log that it never saw: it learns first.
-        const bool votes = each.role == member_role::voter;
-        if (next.joint || votes != (each.id == self)) {
-            return {errc::invalid_option, 0, node_errors.recover_wrong_role, each.id.value};
-        }
-    }
-    if (next.find(self) == nullptr)
-        return {errc::invalid_option, 0, node_errors.recover_not_member, self.value};
-    for (member& each : next.members) {
-        // A directory that once replaced a wiped one is no founder, and votes only if it is named.
-        if (each.id == self && core::asks_to_return(found.was.incarnation))
-            each.incarnation = found.was.incarnation;
-    }
-    found.members_become = std::move(next);
-    found.members_become.index = found.last.index.next();
-    // As if it had led a term of its own. The upper half of a cluster's id is that of its name.
-    hard_ = {std::max(log_.hard.term, found.last.term).next(), self, found.committed};
-    // The incarnation stays: old configurations name it, and a node that replays them would refuse
-    // a leader with another one.
-    found.becomes = found.was;
-    constexpr u64 low_half = 0xffff'ffff;
-    const u64 step = 1 + os_random() % low_half;  // never 0: another id
-    found.becomes.cluster =
-        (found.was.cluster & ~low_half) | ((found.was.cluster + step) & low_half);
+    found.becomes = plan_.self;
+    found.members_were = state.members;
+    found.members_become = plan_.members;
+    found.snapshot = state.snapshot.id;
+    found.snapshot_bytes = state.snapshot_bytes;
+    found.last = state.last;
+    found.committed = state.committed;
+    if (!has_snapshot) found.only_in_machine = state.base.at.index;
     return {};
 }
 
 template <files Files>
 template <class GoesOn>
 error offline_salvage<Files>::build(GoesOn& goes_on) {
-    const std::string draft = asked_.into + ".unfinished";
-    const auto steps = [&]() -> error {
-        if (auto cleared = remove_all(files_, draft); !cleared) return cleared.why();
-        if (auto made = files_.make_directory(draft); !made) return made.why();
-        if (const error why = copy_state(draft, goes_on)) return why;
-        if (const error why = copy_log(draft, goes_on)) return why;
-        if (auto named = files_.rename(draft, asked_.into); !named) return named.why();
-        return files_.sync_directory(identity_store<Files>::parent_of(asked_.into)).why();
+    const auto fill = [&](const std::string& draft) {
+        const error why = copy_state(draft, goes_on);
+        return why ? why : copy_log(draft, goes_on);
     };
-    if (const error why = steps()) {
-        (void)remove_all(files_, draft);  // it takes space that may be short
-        return why;
-    }
+    if (const error why = recovery::create_atomically(files_, asked_.into, fill)) return why;
     found.done = true;
     return {};
 }
@@ -295,8 +217,7 @@ error offline_salvage<Files>::build(GoesOn& goes_on) {
 template <files Files>
 template <class GoesOn>
 error offline_salvage<Files>::copy_state(const std::string& draft, GoesOn& goes_on) {
-    if (links_.empty()) return {};
-    return snapshots_->copy(links_, draft + "/snap", found.becomes, [&](u64 bytes) {
+    return snapshots_->copy(plan_.state.snapshots, {draft, plan_.self}, [&](u64 bytes) {
         return goes_on(recovery_progress{bytes, found.snapshot_bytes, 0, entries()});
     });
 }
@@ -307,7 +228,7 @@ error offline_salvage<Files>::append(Log& log, std::span<const run_view> entries
                                      const log_base* reset) {
     persist_batch batch;
     batch.id = tickets_ = tickets_.next();
-    batch.hard = &hard_;
+    batch.hard = &plan_.hard;
     batch.append = entries;
     batch.reset = reset;
     const persisted done = log.persist(batch);
@@ -342,14 +263,9 @@ error offline_salvage<Files>::copy_log(const std::string& draft, GoesOn& goes_on
         for (const run_view& each : taken) so_far.entries += each.count;
         if (!goes_on(so_far)) return {errc::cancelled, 0, "recover_offline"};
     }
-    std::vector<std::byte> body;
-    encode(found.members_become, body);
-    block_pool blocks;
-    run_builder entry(blocks);
-    const run_view last =
-        entry.append({found.members_become.index, hard_.term}, entry_kind::membership, body, 0);
-    if (last.empty()) return {errc::busy, 0, "recover_offline: out of memory"};
-    return append(log, {&last, 1}, nullptr);
+    return recovery::write_membership_entry(plan_, [&](const run_view& entry) {
+        return append(log, {&entry, 1}, nullptr);
+    });
 }
 
 }  // namespace detail
