@@ -17,7 +17,7 @@ raftkit_test_patterns(optimized_tests
 
 # These tests and the optimized ones form the program raftkit_exhaustive_tests, which CI runs.
 raftkit_test_patterns(other_exhaustive_tests
-    "node/(durable_marks|recover_offline)"
+    "node/(durable_marks|recover_offline|detail/recovery/crash)"
     "snapshot/(archive_merge|store/.*crash)"
     "storage/shared/crash"
     "testing/simulation.*")

@@ -258,6 +258,10 @@ inline constexpr struct node_error_group : error_group {
         "recover_offline: this node must be the only voter, others may learn",
         "node # has the wrong role in the new configuration",
         "Make the recovered node the only voter, and list any other nodes as learners"};
+    message recover_disk_full{"recover_offline: the disk is full",
+        "the disk[ of @] is full", "Free some space, and repeat the command"};
+    message recover_backup_corrupt{"recover_offline: the backup is corrupt",
+        "the backup is corrupt, so the replica of group # is unchanged", "Use another backup"};
     cause recover_needs_directory{"recover_offline: which directory?",
         "recover_offline requires `directory`, the data directory to recover"};
     cause log_before_applied{
