@@ -42,6 +42,7 @@ struct surviving_state {
     std::vector<snapshot_id> snapshots;  ///< The snapshots to copy, oldest first.
     u64 snapshot_bytes = 0;              ///< The total size of `snapshots`.
     snapshot_meta snapshot;              ///< The snapshot to start from. Its index is 0 if none.
+    bool may_lack_base = false;          ///< `snapshot` may be a delta of a corrupt snapshot.
     log_base base;                       ///< The position before the first remaining entry.
     log_id last;
     index_t committed;      ///< Later entries may or may not have been committed.
@@ -102,31 +103,39 @@ inline surviving_state combine(const recovered_log& log, const snapshot_chain& c
 /// Returns the first usable state in the following order, and the newest snapshot within each step.
 ///
 /// 1. A full snapshot.
-/// 2. A delta with all its bases, or an encoded snapshot whose base may be corrupt.
-/// 3. The log alone. It must start at index 1, unless `state_in_machine` says that the state
-///    machine's own files hold the compacted entries.
+/// 2. A delta with all its bases.
+/// 3. The log alone, if it starts at index 1.
+/// 4. An encoded snapshot whose base may be corrupt.
+/// 5. The compacted log alone, if `state_in_machine` says that the state machine's own files hold
+///    the earlier entries. A witness has no such files.
 ///
 /// Only its codec can tell whether an encoded (compressed or encrypted) snapshot is a delta, so it
-/// is kept with all older snapshots. If no state is usable, the result says why step 3 failed.
+/// is kept with all older snapshots. If no state is usable, the result says why step 5 failed.
 inline surviving_state choose_state(const recovered_log& log, const snapshot_listing& listing,
                                     bool state_in_machine) {
-    std::optional<surviving_state> fallback;
+    std::optional<surviving_state> delta, doubtful;
     for (const snapshot_manifest& snapshot : listing.intact) {
         snapshot_chain chain = chain_of(listing.intact, snapshot.meta.id);
         if (chain.empty()) continue;
-        const bool may_be_delta = snapshot.codec != 0;
+        const snapshot_manifest& first = *chain.front();
+        const bool is_encoded = first.codec != 0;
         for (const snapshot_manifest& other : listing.intact) {
-            if (may_be_delta && older(other.meta.id, snapshot.meta.id))
+            if (is_encoded && older(other.meta.id, first.meta.id))
                 chain.insert(chain.begin(), &other);
         }
         surviving_state state = combine(log, chain, false);
         if (!state.is_usable()) continue;
-        const bool may_lack_base = may_be_delta && listing.oldest_unusable &&
-                                   older(*listing.oldest_unusable, snapshot.meta.id);
-        if (!is_delta(snapshot) && !may_lack_base) return state;
+        // A snapshot that the leader sent is always full.
+        state.may_lack_base = is_encoded && !first.meta.installing && listing.oldest_unusable &&
+                              older(*listing.oldest_unusable, first.meta.id);
+        if (!is_delta(snapshot) && !state.may_lack_base) return state;
+        std::optional<surviving_state>& fallback = state.may_lack_base ? doubtful : delta;
         if (!fallback) fallback = std::move(state);
     }
-    return fallback ? *fallback : combine(log, {}, state_in_machine);
+    if (delta) return *delta;
+    if (surviving_state alone = combine(log, {}, false); alone.is_usable()) return alone;
+    if (doubtful) return *doubtful;
+    return combine(log, {}, state_in_machine && !listing.is_witness);
 }
 
 /// Returns whether the usable state `one` is preferable to `other`, from another replica of its
@@ -134,8 +143,8 @@ inline surviving_state choose_state(const recovered_log& log, const snapshot_lis
 inline bool is_better(const surviving_state& one, const surviving_state& other) {
     const auto rank = [](const surviving_state& state) {
         RAFTKIT_ASSERT(state.is_usable());
-        return std::tuple(state.last.term, state.last.index, !state.snapshots.empty(),
-                          !state.members.members.empty());
+        return std::tuple(state.last.term, state.last.index, !state.may_lack_base,
+                          !state.snapshots.empty(), !state.members.members.empty());
     };
     return rank(one) > rank(other);
 }
