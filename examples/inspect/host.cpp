@@ -10,10 +10,7 @@
 
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/remote/text.hpp>
-#include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/identity.hpp>
-#include <raftkit/storage/wal/runner.hpp>
-#include <raftkit/storage/wal/wal.hpp>
 
 #include "host_log.hpp"
 #include "log_state.hpp"
@@ -43,66 +40,7 @@ void verify_group(posix_files& files, const recovered_log& log, const request& r
     for (const std::string& each : list_snapshots(files, store)) verify_snapshot(files, each);
 }
 
-// Writes `log` and its `entries` as the log of a single node.
-error write_node_log(const std::string& directory, const recovered_log& log,
-                     const std::vector<run>& entries) {
-    wal_options options;
-    options.directory = directory;
-    options.segment_bytes = 1U << 20;  // Most groups have far less than one default segment.
-    mailbox unread;
-    basic_wal<posix_files, inline_runner> node_log(options);
-    identity owner = log.self;
-    owner.group = identity{}.group;
-    if (const auto opened = node_log.open(owner, {&unread}); !opened) return opened.why();
-    std::vector<run_view> views;
-    views.reserve(entries.size());
-    for (const run& each : entries) views.push_back(each.view());
-    const fence_mark* const fence = log.fence ? &*log.fence : nullptr;
-    error why = node_log.persist({{1}, nullptr, nullptr, &log.peers, nullptr, {}}).status;
-    const persisted done = node_log.persist({{2}, &log.hard, fence, nullptr, &log.base, views});
-    if (!why) why = done.status;
-    if (!why && done.upto != ticket{2}) why = refuse(directory + ": the disk is full");
-    return why;
-}
-
-// Copies a directory durably. The store never modifies the files in a snapshot's subdirectory, so
-// they are linked where possible.
-error copy_directory(const std::string& from, const std::string& to, bool may_link) {
-    namespace fs = std::filesystem;
-    posix_files files;
-    const auto names = files.list(from);
-    if (!names) return names.why();
-    if (const error why = snapshot_disk::make_durable_directory(files, to).why()) return why;
-    for (const std::string& name : *names) {
-        const std::string source = from + "/" + name, target = to + "/" + name;
-        std::error_code failed;
-        if (fs::is_directory(source, failed)) {
-            if (const error why = copy_directory(source, target, true)) return why;
-        } else if (!may_link || !files.hard_link(source, target)) {
-            if (!fs::copy_file(source, target, failed))
-                return refuse("cannot copy " + source + " to " + to + ": " + failed.message());
-            auto copy = files.open(target, {});
-            if (const error why = copy ? files.sync_data(*copy).why() : copy.why()) return why;
-        }
-    }
-    return files.sync_directory(to).why();
-}
-
 }  // namespace
-
-error write_node_directory(host_log& host, const recovered_log& log, const path_list& snapshots,
-                           const std::string& directory) {
-    const result<std::vector<run>> entries = host.entries_of(log);
-    if (!entries) return entries.why();
-    if (const error why = write_node_log(directory, log, *entries)) return why;
-    posix_files files;
-    const std::string store = directory + "/snap";
-    error why = snapshot_disk::make_durable_directory(files, store).why();
-    for (const std::string& each : snapshots) {
-        if (!why) why = copy_directory(each, store + each.substr(each.rfind('/')), false);
-    }
-    return why;
-}
 
 directory_kind kind_of_directory(const std::string& path) {
     const std::optional<identity> owner = owner_of(path), of_log = owner_of(path + "/log");
@@ -204,17 +142,20 @@ error unpack_group(const request& req) {
     if (lock.why().code == errc::busy)
         return refuse(directory + " is in use: stop the host before you unpack a group");
 
-    const std::unique_ptr<host_log> host = read_host_log(directory);
-    if (!host) return {};
-    if (!host->log_of(group)) {
+    recovery::stopped_host<posix_files> host{files, directory, {}, read_host_log(directory)};
+    if (!host.log) return {};
+    if (!host.log->log_of(group)) {
         return refuse(directory + " does not store a group '" + printable(word) +
                       "': inspect list " + directory + " prints its groups");
     }
-    const std::optional<recovered_log> log = usable_log_of(*host, directory, group);
+    (void)report_lost_entries(*host.log->log_of(group));
+    const std::optional<recovered_log> log = host.usable_log_of(group);
     if (!log) return refuse("no usable part of the group's log remains");
     if (const auto made = files.make_directory(out); !made) return made.why();
     const path_list snapshots = list_snapshots(files, snapshots_of(directory, log->self));
-    if (const error why = write_node_directory(*host, *log, snapshots, out)) {
+    wal_options target;
+    target.directory = out;
+    if (const error why = recovery::unpack_replica(host, *log, target)) {
         std::filesystem::remove_all(out, ignored);
         return why;
     }

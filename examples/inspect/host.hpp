@@ -13,9 +13,6 @@ enum class directory_kind {
     log_of_host  ///< The subdirectory of a host that contains the segments of the shared log.
 };
 directory_kind kind_of_directory(const std::string& path);
-/// Durably writes one group's `log` and `snapshots` as the data directory of a single node.
-error write_node_directory(host_log& host, const recovered_log& log, const path_list& snapshots,
-                           const std::string& directory);
 
 // These functions require that the first argument of the request is a host's directory.
 error summarize_host(const request& req);

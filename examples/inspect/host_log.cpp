@@ -2,10 +2,6 @@
 
 #include <cstdio>
 
-#include <raftkit/snapshot/store/file.hpp>
-
-#include "log_state.hpp"
-
 namespace inspect {
 
 std::unique_ptr<host_log> read_host_log(const std::string& directory) {
@@ -34,10 +30,6 @@ std::unique_ptr<host_log> read_host_log(const std::string& directory) {
     }
 }
 
-std::string snapshots_of(const std::string& directory, const identity& replica) {
-    return directory + "/snap/" + hosting::snapshot_directory_name(replica);
-}
-
 bool report_lost_entries(const recovered_log& log) {
     if (!log.found) return false;
     const std::string lost =
@@ -45,19 +37,6 @@ bool report_lost_entries(const recovered_log& log) {
         std::to_string(log.found->first.value) + " to " + std::to_string(log.found->last.value);
     complain_in_words(log.found->file, lost);
     return true;
-}
-
-std::optional<recovered_log> usable_log_of(const host_log& host, const std::string& directory,
-                                           u64 group) {
-    std::optional<recovered_log> log = host.log_of(group);
-    if (!report_lost_entries(*log)) return log;
-    posix_files files;
-    const auto newest = find_newest_snapshot(files, snapshots_of(directory, log->self));
-    const log_base snapshot = newest ? log_base{newest->id.at, newest->members} : log_base{};
-    if (newest && !newest->installing) log = host.log_after(group, snapshot);
-    if (log->found) log = host.repaired_log_of(group, newest ? &snapshot : nullptr);
-    if (log->found) log.reset();
-    return log;
 }
 
 std::string member_ids(const configuration& members) {

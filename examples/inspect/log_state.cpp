@@ -3,7 +3,6 @@
 #include <cstdio>
 
 #include <raftkit/node/startup/recovered.hpp>
-#include <raftkit/snapshot/chain.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/recover.hpp>
 
@@ -24,18 +23,7 @@ path_list list_snapshots(posix_files& files, const std::string& path) {
 
 std::optional<snapshot_meta> find_newest_snapshot(posix_files& files,
                                                   const std::string& directory) {
-    std::vector<snapshot_manifest> stored;
-    for (const std::string& path : list_snapshots(files, directory)) {
-        if (const auto one = open_published(files, path)) stored.push_back(one->manifest());
-    }
-    const std::vector<snapshot_manifest> intact = resolve_all(stored);
-    return intact.empty() ? std::nullopt : std::optional(intact.front().meta);
-}
-
-configuration newest_configuration(const core::recovered& log) {
-    if (!log.members.empty()) return log.members.back();
-    return log.snapshot && log.snapshot->id.at.index >= log.base.at.index ? log.snapshot->members
-                                                                          : log.base.members;
+    return server_tools::recovery::offline_store<posix_files>(files, store_of(directory)).newest();
 }
 
 bool is_importing(const core::recovered& log) {
@@ -142,11 +130,15 @@ bool report_startup_problems(const log_state& state, const request& req) {
         complain_of_no_state(found.file, found.last);
         return false;
     }
+    report_unchecked_state(found.last);
+    return true;
+}
+
+void report_unchecked_state(index_t upto) {
     std::printf(
         "  not checked: the state machine's own files, which must contain the state up to index "
         "%llu\n",
-        n(found.last.value));
-    return true;
+        n(upto.value));
 }
 
 }  // namespace inspect

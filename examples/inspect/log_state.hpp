@@ -8,11 +8,14 @@
 
 #include <raftkit/core/recovered.hpp>
 #include <raftkit/port/damage.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/wal/segment.hpp>
 
 #include "commands.hpp"
 
 namespace inspect {
+
+using server_tools::recovery::newest_configuration;
 
 using path_list = std::vector<std::string>;
 
@@ -34,6 +37,8 @@ result<log_state> examine_log(posix_files& files, const std::string& directory,
 /// and no snapshot covers the compacted log, prints the log index that those files must have
 /// reached. Returns false if the node would fail to start.
 bool report_startup_problems(const log_state& state, const request& req);
+/// Prints that the state machine's own files must contain the state up to the index `upto`.
+void report_unchecked_state(index_t upto);
 /// Returns a segment's header, or nothing if it is invalid.
 std::optional<wal_disk::segment_header> read_segment_header(posix_files& files,
                                                             const std::string& segment);
@@ -41,9 +46,6 @@ std::optional<wal_disk::segment_header> read_segment_header(posix_files& files,
 path_list list_snapshots(posix_files& files, const std::string& path);
 /// Returns the snapshot from which the node would start. Like the node, it skips corrupt manifests.
 std::optional<snapshot_meta> find_newest_snapshot(posix_files& files, const std::string& directory);
-/// Returns the newest configuration in the log. If the log has none, returns the configuration of
-/// the snapshot or the one saved at the last compaction (the log's base), whichever is newer.
-configuration newest_configuration(const core::recovered& log);
 /// Returns whether the node was bootstrapping from an imported snapshot. It stores that snapshot
 /// before it writes its log, so an unused log is not corruption in that case.
 bool is_importing(const core::recovered& log);

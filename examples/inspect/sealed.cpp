@@ -86,4 +86,9 @@ result<snapshot_reader_t> decompress(result<snapshot_reader_t> stored) {
     return decode(std::move(*stored), std::move(plain));
 }
 
+result<snapshot_manifest> decompress_manifest(const snapshot_manifest& stored) {
+    if (stored.codec == 0 || key_id_of(stored)) return stored;
+    return decode_manifest_of(stored);
+}
+
 }  // namespace inspect

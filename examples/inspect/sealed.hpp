@@ -27,5 +27,8 @@ result<snapshot_reader_t> decrypt(result<snapshot_reader_t> stored);
 /// Decodes a snapshot that is only compressed. Returns the snapshot unchanged if it is encrypted or
 /// incomplete, or if this program lacks its codec.
 result<snapshot_reader_t> decompress(result<snapshot_reader_t> stored);
+/// Decodes the manifest of a snapshot that is only compressed, and returns that of an encrypted one
+/// unchanged. Fails with `incompatible` if this program lacks the codec.
+result<snapshot_manifest> decompress_manifest(const snapshot_manifest& stored);
 
 }  // namespace inspect

@@ -9,8 +9,7 @@
 #include <filesystem>
 #include <set>
 
-#include <inspect/replace_replica.hpp>
-#include <raftkit/io/clock.hpp>
+#include <inspect/survivor.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/startup/recovered.hpp>
@@ -25,6 +24,7 @@ namespace {
 
 using raftkit::configuration;
 using raftkit::member;
+using group_writer = raftkit::server_tools::recovery::group_writer<raftkit::posix_files>;
 
 template <class T>
 T value_or_failure(raftkit::result<T> outcome) {
@@ -83,10 +83,9 @@ struct stopped_replica {
     }
     void require_lost_quorum(const configuration& last_known) const;
     std::set<u64> probe_other_hosts(std::vector<configuration> known) const;
-    raftkit::identity successor() const;
     exit_status finish(u64 cluster, const std::string& text,
                        const std::string* kept = nullptr) const;
-    exit_status replace(inspect::replacement next, const std::string& plan);
+    exit_status replace(const std::string& plan, const std::string& next_steps, const auto& write);
 
     const arguments& args;
     inspect::survivor host;
@@ -111,7 +110,7 @@ stopped_replica::stopped_replica(const arguments& given) : args(given) {
     inspect::request options;
     options.durable_machine = args.durable_machine;
     if (log) data = inspect::examine_group(host, args.group, options);
-    if (data && !data->last().index) data.reset();
+    if (data && !data->state.last.index) data.reset();
     try {
         if (args.endpoints.empty()) return;
         for (const node_view& node : cluster(args).survey()) {
@@ -178,14 +177,6 @@ void stopped_replica::require_lost_quorum(const configuration& last_known) const
                ". Add them to --endpoints, or run raftctl status on each and then add --unchecked");
 }
 
-// The upper half of a cluster id comes from the deployment's name.
-raftkit::identity stopped_replica::successor() const {
-    const u64 cluster = log ? log->self.cluster : host.log->host().cluster;
-    return {cluster ^ (1 + raftkit::os_random() % 0xffff'ffff), args.group, self,
-            raftkit::server_tools::recovered_incarnation(log ? log->self.incarnation
-                                                             : raftkit::os_random())};
-}
-
 exit_status stopped_replica::finish(u64 cluster, const std::string& text,
                                     const std::string* kept) const {
     report(args,
@@ -199,20 +190,21 @@ exit_status stopped_replica::finish(u64 cluster, const std::string& text,
     return exit_status::done;
 }
 
-exit_status stopped_replica::replace(inspect::replacement next, const std::string& plan) {
+exit_status stopped_replica::replace(const std::string& plan, const std::string& next_steps,
+                                     const auto& write) {
     if (!args.yes) throw failure{exit_status::failed, plan + ". Nothing was done: add --yes"};
     warn(plan);
-    const std::string kept = [&] {
-        const findings_to_stderr redirect;
-        return value_or_failure(inspect::replace_replica(host, next));
-    }();
-    std::string text = kept.empty() ? "" : "The old replica is kept in " + kept + ". ";
-    if (!next.data || next.backup)
-        text += "If the group's state machine has its own files, move them aside. ";
-    text += next.data ? "Start the host, and run rejoin-group on every host that has an old replica"
-                      : "Start the host, and add it to the group";
-    return finish(next.self.cluster, text, &kept);
+    group_writer writer(host, args.group, inspect::wal_options_of(host));
+    const raftkit::identity next = value_or_failure(write(writer));
+    const std::string kept = writer.kept_in();
+    const std::string text = kept.empty() ? "" : "The old replica is kept in " + kept + ". ";
+    return finish(next.cluster, text + next_steps, &kept);
 }
+
+const std::string move_files_advice =
+    "If the group's state machine has its own files, move them aside. ";
+const std::string rejoin_advice =
+    "Start the host, and run rejoin-group on every host that has an old replica";
 
 std::string position_of(raftkit::log_id at) {
     return "term " + std::to_string(at.term.value) + ", index " + std::to_string(at.index.value);
@@ -226,22 +218,24 @@ exit_status run_recover_group(const arguments& args) {
         replica.refuse("has no usable state in " + args.words[0] +
                        ". Recover it on another host, or use restore-group");
     const inspect::group_data& data = *replica.data;
-    replica.require_lost_quorum(data.members);
-    if (is_quorum(data.members, {replica.self.value}) && !data.log.fence)
+    replica.require_lost_quorum(data.state.members);
+    if (is_quorum(data.state.members, {replica.self.value}) && !data.log.fence)
         return replica.finish(data.log.self.cluster, "That host is already its only voter");
     for (const auto& [id, view] : replica.others) {
         // A status lacks the term of the last entry, which is at most the current term.
         if (view.cluster == data.log.self.cluster &&
             std::pair(view.term, view.last) >
-                std::pair(data.last().term.value, data.last().index.value))
+                std::pair(data.state.last.term.value, data.state.last.index.value))
             replica.refuse("may have newer entries on host " + std::to_string(id) +
                            ". Stop that host too, and compare the plans that recover-group prints "
                            "without --yes");
     }
-    return replica.replace({replica.successor(), data},
-                           "the recovered group keeps this log, which ends at " +
-                               position_of(data.last()) +
-                               ". Entries that only other hosts stored are lost");
+    const std::string plan = "the recovered group keeps this log, which ends at " +
+                             position_of(data.state.last) +
+                             ". Entries that only other hosts stored are lost";
+    return replica.replace(plan, rejoin_advice, [&](group_writer& writer) {
+        return writer.recover(data.state, inspect::progress("copying"));
+    });
 }
 
 exit_status run_restore_group(const arguments& args) {
@@ -250,22 +244,20 @@ exit_status run_restore_group(const arguments& args) {
     const std::string of_group = args.words[1] + "/" + std::to_string(args.group);
     std::error_code ignored;
     const std::string path = std::filesystem::exists(of_group, ignored) ? of_group : args.words[1];
-    inspect::replacement next{replica.successor(), inspect::group_data{},
-                              value_or_failure(inspect::open_snapshot(path))};
-    const raftkit::snapshot_manifest& backup = next.backup->manifest();
+    inspect::snapshot_reader_t reader = value_or_failure(inspect::open_snapshot(path));
+    const raftkit::snapshot_manifest& backup = reader.manifest();
     if (backup.codec != 0)
         replica.refuse("needs a plain backup. Convert " + path +
                        " with inspect export --key-file and inspect import");
-    next.data->snapshot_info = backup.meta;
-    next.data->members = backup.meta.members;
-    next.data->replaces_log = true;
 
     const bool knows_members = replica.log && replica.log->last.index;
     replica.require_lost_quorum(knows_members ? members_of(*replica.log) : backup.meta.members);
     const std::string plan = "the group returns to the backup of " +
                              inspect::time_of(backup.created_at_unix_ms) + ", at " +
                              position_of(backup.meta.id.at) + ". Later writes are lost";
-    return replica.replace(std::move(next), plan);
+    return replica.replace(plan, move_files_advice + rejoin_advice, [&](group_writer& writer) {
+        return writer.restore(reader, inspect::progress("copying"));
+    });
 }
 
 exit_status run_rejoin_group(const arguments& args) {
@@ -280,7 +272,8 @@ exit_status run_rejoin_group(const arguments& args) {
         replica.refuse("is not stored in " + args.words[0] +
                        ". Start the host, and add it to the group");
     if (replica.log->self.cluster == id) return replica.finish(id, "It has already rejoined");
-    if (!args.unchecked && replica.data && is_quorum(replica.data->members, {replica.self.value}))
+    if (!args.unchecked && replica.data &&
+        is_quorum(replica.data->state.members, {replica.self.value}))
         replica.refuse("has this host as its only voter. To abandon its history, add --unchecked");
     const auto has_id = [id](const auto& each) { return each.second.cluster == id; };
     if (!raftkit::same_cluster_name(id, replica.log->self.cluster) ||
@@ -289,8 +282,9 @@ exit_status run_rejoin_group(const arguments& args) {
                        " on no endpoint. Check --group and the id. Add the recovered host to "
                        "--endpoints, or else add --unchecked");
     return replica.replace(
-        {{id, args.group, replica.self, raftkit::incarnation_from(raftkit::os_random())}},
-        "an empty replica replaces this one, whose log ends at " + position_of(replica.log->last));
+        "an empty replica replaces this one, whose log ends at " + position_of(replica.log->last),
+        move_files_advice + "Start the host, and add it to the group",
+        [id](group_writer& writer) { return writer.rejoin(id); });
 }
 
 }  // namespace raftctl

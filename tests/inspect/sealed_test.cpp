@@ -8,10 +8,12 @@
 #include <raftkit/policy/codec/chain.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
 #include <raftkit/snapshot/store/coded.hpp>
+#include <raftkit/snapshot/store/deduplicating.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/storage/shared/log.hpp>
 #include <raftkit/storage/wal/runner.hpp>
 #include <raftkit/testing/conform/snapshot_store.hpp>
+#include <raftkit/testing/conform/storage/user.hpp>
 
 #include <backup/shell.hpp>
 
@@ -48,7 +50,7 @@ void save(shell& here, u64 index, u64 key, bool forged) {
     REQUIRE(conform::save(store, conform::captured_manifest(index, 1, index, 64), all, 64));
 }
 
-// Creates the directory `host` with one group, whose log begins after `index`. Returns the group.
+// Creates the directory `host` with one group and its 9 entries after `index`. Returns the group.
 identity create_host(shell& here, u64 index) {
     wal_options options;
     options.directory = here.place / "host";
@@ -62,7 +64,8 @@ identity create_host(shell& here, u64 index) {
     const hard_state hard{{1}, {}, {}};
     const snapshot_meta saved = conform::captured_manifest(index, 1, index, 64).meta;
     const log_base base{saved.id.at, saved.members};
-    REQUIRE(!group.persist({{1}, &hard, nullptr, nullptr, &base, {}}).status);
+    const run entries = conform::storage_run(index + 1, 1, 9, 1, 24);
+    REQUIRE(!group.persist({{1}, &hard, nullptr, nullptr, &base, {&entries.view(), 1}}).status);
     (void)log.advance(monotonic_now());
     REQUIRE(log.is_durable(1));
     return self;
@@ -81,6 +84,57 @@ TEST_CASE("recovering a host keeps the snapshots on which an encrypted one may b
     REQUIRE_MESSAGE(here.status == 0, output);
     CHECK(here.run("inspect list new/snap/*/ | awk '{ print $1, $(NF - 1) }'") ==
           "index key\n6 42\n3 41\n");
+}
+
+TEST_CASE("recovering a host avoids an encrypted snapshot whose base may be corrupt") {
+    shell here;
+    const identity group = create_host(here, 3);
+    (void)here.run("mkdir -p host/snap/" + hosting::snapshot_directory_name(group));
+    for (const u64 index : {3U, 6U, 9U}) save(here, index, 40 + index, false);
+    (void)here.run("rm store/snap-*6/section-000.snap && mv store/snap-* host/snap/*/");
+    CHECK(has(here.run("inspect recover host new --yes"), "DAMAGED"));
+    CHECK(here.run("inspect list new/snap/*/ | awk '{ print $1 }'") == "index\n3\n");
+}
+
+TEST_CASE("recovering a host needs the base of a compressed delta, and copies both") {
+    shell here;
+    const std::string name = hosting::snapshot_directory_name(create_host(here, 6));
+    (void)here.run("mkdir host/snap");
+    coded<file_snapshots, codec::zero_runs> store(file_snapshots(here.place / "host/snap" / name));
+    REQUIRE(store.recover({}));
+    const snapshot_manifest full = conform::captured_manifest(3, 1, 3, 64);
+    REQUIRE(conform::save(store, full, {std::vector<std::byte>(100)}, 64));
+    snapshot_manifest delta = conform::captured_manifest(6, 1, 6, 64);
+    delta.made_from = full.meta.id;
+    auto writer = store.create(delta).value();
+    section_meta changes = conform::section_named(0);
+    changes.origin = section_origin::delta;
+    REQUIRE(writer.begin_section(changes));
+    REQUIRE(writer.write({0, 0, buffer::copy_of(as_bytes("delta")), true, true}));
+    REQUIRE(writer.publish());
+
+    const std::string output = here.run(
+        "inspect recover host new --yes && inspect verify new && "
+        "inspect diff host/snap/*/ new/snap/*/");
+    CHECK_MESSAGE(here.status == 0, output);
+    CHECK(has(here.run("rm -r host/snap/*/snap-*3 && inspect recover host other"),
+              "no usable state"));
+}
+
+TEST_CASE("recover and unpack keep the deduplicating store of a group") {
+    shell here;
+    const std::string name = hosting::snapshot_directory_name(create_host(here, 3));
+    (void)here.run("mkdir host/snap");
+    deduplicating_snapshots store(here.place / "host/snap" / name);
+    REQUIRE(store.recover({}));
+    REQUIRE(conform::save(store, conform::captured_manifest(3, 1, 3, 64),
+                          {std::vector<std::byte>(100)}, 64));
+    for (const char* command :
+         {"inspect recover host new --yes && ls new/snap/*/pool && inspect verify new",
+          "inspect unpack host 1 alone && inspect verify alone"}) {
+        const std::string output = here.run(command);
+        CHECK_MESSAGE(here.status == 0, output);
+    }
 }
 
 TEST_CASE("an export for feature level 1 rejects the deltas of a typed state") {
