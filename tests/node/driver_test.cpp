@@ -343,6 +343,7 @@ TEST_CASE(
     lost.next = voters({1, 2, 3});
     std::erase_if(lost.next.members,
                   [&](const member& each) { return each.id.value == old_leader; });
+    lost.force = true;  // The quorum check would keep the change out of the log.
     c.node(old_leader).change_members(lost);
     REQUIRE(c.run_until([&] { return c.leader() != 0 && c.leader() != old_leader; }));
     CHECK_FALSE(lost.done());

@@ -150,12 +150,13 @@ TEST_CASE("a leader that closes is not handed the lead again by the witness") {
     const u64 old = c.leader(), next = 3 - old;
     c.cut_off(next);
     c.write(8, 12);
-    c.cut_off(next, false);
-    c.work.closed = true;  // it has to wait for a save
+    c.run(c.at(old).options.election_timeout_min);  // Only the witness responds now.
+    c.work.closed = true;                           // it has to wait for a save
     asked<snapshot_ticket> ticket;
     c.node(old).snapshot_now(ticket);
     c.run(milliseconds(3));
     c.node(old).close(c.now + seconds(3));
+    c.cut_off(next, false);
     c.led = false;
     REQUIRE(c.run_until([&] { return c.status(next).serving_reads; }, milliseconds(500)));
     CHECK(c.led);
