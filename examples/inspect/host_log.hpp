@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include <raftkit/server_tools.hpp>
+#include <raftkit/node/recover_host.hpp>
 #include <raftkit/storage/shared/offline.hpp>
 
 #include "words.hpp"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include <raftkit/core/recovered.hpp>
+#include <raftkit/node/recover_host.hpp>
 #include <raftkit/port/damage.hpp>
-#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/wal/segment.hpp>
 
 #include "commands.hpp"

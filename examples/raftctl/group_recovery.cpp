@@ -12,6 +12,7 @@
 #include <inspect/survivor.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/node/options.hpp>
+#include <raftkit/node/recover_host.hpp>
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/server_tools.hpp>
 

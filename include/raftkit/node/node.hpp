@@ -162,7 +162,7 @@ public:
     ///
     /// Thread-safe. Fails with `not_leader` on a follower.
     void raise_level(operation& request) noexcept { submit(request, operation::kind::raise_level); }
-    /// Transfers leadership to `request.to`, or to the most up-to-date voter if that is 0.
+    /// Transfers leadership to `request.to`, or to the fittest voter if that is 0.
     ///
     /// Thread-safe. Fails as replicated::transfer() does.
     void transfer(leadership_transfer& request) noexcept {

@@ -108,7 +108,7 @@ public:
     /// `invalid_change` if a member runs an older version. See docs/operations/upgrading.md.
     result<void> raise_level(any_duration timeout);
     /// Transfers leadership to the voter `to`, and waits until this node has stepped down. If `to`
-    /// is `{}`, the leader chooses the reachable voter with the most up-to-date log.
+    /// is `{}`, the leader chooses the fittest voter that is up to date.
     ///
     /// Thread-safe. The call blocks, so it fails with `invalid_option` on the event loop. Fails
     /// with `not_leader` on a follower, with `not_member` if there is no such voter, and with
