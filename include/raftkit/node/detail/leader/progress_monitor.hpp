@@ -72,10 +72,10 @@ public:
 
     /// Returns true if committed entries take more than half a timeout to be applied. As a leader,
     /// this node would delay every write for that long.
-    bool has_backlog() const noexcept { return unapplied_.is_late; }
+    bool has_backlog() const noexcept { return unapplied_.is_late && apply_.pending; }
     /// Returns true if one committed entry has waited so long that a fit voter should take over.
     bool has_long_backlog() const noexcept {
-        return unapplied_.waited >= std::max(timeout(), seconds(1)) * 3;
+        return apply_.pending && unapplied_.waited >= std::max(timeout(), seconds(1)) * 3;
     }
 
     /// Returns true if this leader should write an entry only to time its disk. Followers may be
@@ -115,7 +115,7 @@ private:
             pending = reached < goal;
         }
     };
-    // One entry that is committed and durable, and waits for the state machine.
+    // One entry that is known to be committed, and has not been applied.
     struct timed_entry {
         index_t index;
         duration waited;
@@ -160,8 +160,10 @@ private:
         return replies_are_late_ || backlog_.waited >= timeout();
     }
 
+    // The wait for the leader's entries or snapshot counts too. A member that is catching up thus
+    // reports its backlog as soon as it has stored that backlog.
     void time_unapplied_entries(const core::status& now, duration elapsed) noexcept {
-        const index_t newest = std::min(now.commit, now.stable);
+        const index_t newest = std::max(now.commit, state_.core->leaders_commit());
         if (now.applied >= newest) {
             unapplied_ = {};
         } else if (now.applied >= unapplied_.index) {
