@@ -74,6 +74,7 @@ inline void cluster::run_with_lasting_faults() {
 inline void cluster::request_transfer(node_id to) {
     sim_seat* const leader = reported_leader();
     if (leader == nullptr || leader->id() == to) return;
+    world_.late_transfers = 0;  // I-11 limits the transfers that follow each intervention.
     ask<leadership_transfer>(&sim_node::transfer, *leader, [to](auto& made) { made.to = to; });
     run_until(world_.time.now() + probe_interval);
 }
