@@ -164,6 +164,7 @@ else()
     endif()
     # Nodes with test components and the library serving_beast need header-only mode.
     set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_calls_test.cpp"
+        "${CMAKE_CURRENT_SOURCE_DIR}/remote/managed_node_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/http_test.cpp")
     list(REMOVE_ITEM files ${header_only})
     raftkit_test_program(remote_header_only remote ${header_only})

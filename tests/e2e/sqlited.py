@@ -990,6 +990,10 @@ def test_refused_changes_of_members():
             assert leader.http("POST", path, "id=%d" % alive.id, headers={"Origin": "http://other.example"})[0] == 403
             assert leader.http("GET", path + "?id=%d" % alive.id)[0] == 405
         assert members() == before
+        for port, wanted in ((dead.client, 200), (dead.client, 409), (alive.client, 200)):  # repeated, then corrected
+            assert leader.order("/nodes/add", "id=4&address=127.0.0.1:%d" % port)[0] == wanted
+        assert members() == before + [(4, "127.0.0.1:%d" % alive.client)]
+        assert leader.order("/nodes/remove", "id=4")[0] == 200
         assert alive.order("/nodes/client-peers", "list=%d=localhost:%d" % (leader.id, leader.client))[0] == 200
         status, headers, _ = alive.http("POST", "/nodes/remove?id=1")
         assert (status, headers["Location"]) == (307, "http://localhost:%d/nodes/remove?id=1" % leader.client)

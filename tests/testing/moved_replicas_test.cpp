@@ -88,7 +88,7 @@ TEST_CASE("the leader's last messages to a removed replica do not make its group
     hosts.move_from(1);
     former.lose();
     former.renew(false, start_rule::all);
-    hosts.run_for(seconds(10));
+    hosts.run_for(seconds(9));  // After ten seconds, leadership moves to a higher priority.
     CHECK_FALSE(former.up());
 
     hosts.move_from(4);
