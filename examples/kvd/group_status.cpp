@@ -27,7 +27,7 @@ void describe_groups(server& host, const serving::channel& asks, monitoring::ove
         row.slot_range = each->slots.text();
         row.keys = each->data().values().size();
         for (const auto& [id, role] : each->members())
-            (role == "voter" ? row.voters : row.learners).push_back(id);
+            (each->membership()->votes(id) ? row.voters : row.learners).push_back(id);
     }
     for (const raftkit::node_id id : host.node_ids()) {
         monitoring::overview::member& node = page.members.emplace_back();

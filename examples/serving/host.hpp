@@ -248,7 +248,7 @@ monitoring::overview host<Node, Server, Session>::overview_for(const channel& as
         who.id = each.id;
         who.address = peer_address(each.id);
         who.client_address = client_address(each.id, asks);
-        who.voter = each.role == raftkit::member_role::voter;
+        who.voter = members->votes(each.id);
         who.unresponsive = view.is_unresponsive(each.id, made.status);
     }
     made.add_progress(sends);
