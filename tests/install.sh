@@ -7,6 +7,7 @@ build_packages=("${basic_packages[@]}" libcurl4-openssl-dev libsqlite3-dev nlohm
 test_packages=("${build_packages[@]}" redis-tools openssl sqlite3 curl)
 extended_packages=("${test_packages[@]}" g++ git pkgconf redis-server python3-redis prometheus
                    nodejs npm flake8 mypy librocksdb-dev python3-yaml)
+lint_packages=(git clang-format-16 clang-tidy-16 libclang-16-dev llvm-16-dev flake8 mypy librocksdb-dev)
 bench_packages=(libbenchmark-dev libraft-dev libuv1-dev golang-go golang-github-hashicorp-raft-dev
                 golang-github-hashicorp-raft-boltdb-dev iproute2)
 
@@ -18,7 +19,7 @@ packages_of() { # step
         extended) say "${extended_packages[@]}" ;;
         sources) say "${build_packages[@]}" ;;
         gcc) say "${build_packages[@]}" g++ ;;
-        lint) say "${build_packages[@]}" git clang-format-16 clang-tidy-16 flake8 mypy librocksdb-dev ;;
+        lint) say "${build_packages[@]}" "${lint_packages[@]}" ;;
         headers) say clang-16 python3 libssl-dev libcurl4-openssl-dev ;;
         fuzz | asan | tsan) say "${build_packages[@]}" libclang-rt-16-dev ;;
         asan_all) say "${extended_packages[@]}" libclang-rt-16-dev ;;

@@ -8,6 +8,7 @@ because the static analyzer and some other checks examine only the main file. Lo
 are mapped back to the original files. The analyzer reaches a function in a header only through a call
 from one of the source files; the other checks examine headers directly."""
 
+import json
 import os
 import re
 import subprocess
@@ -16,12 +17,16 @@ from dataclasses import dataclass
 from pathlib import Path
 
 PROGRAM = "clang-tidy-16"
+PLUGIN_SOURCE = "tests/lint/skip_unreported.cpp"
+PLUGIN = Path("build/lint/skip_unreported.so")
+PLUGIN_FLAGS = ("-std=c++17", "-DNDEBUG", "-isystem", "/usr/lib/llvm-16/include")
 
 # These macros enable the optional code, and FIXED selects the valid variant of a compile_fail case.
 FLAGS = ["-std=c++20", "-w", "-I.", "-Iinclude", "-Itests", "-Iexamples",
          "-DFIXED", "-DSERVING_TLS", "-DRAFTKIT_FUZZ_OPENSSL", "-DRAFTKIT_FUZZ_SQLITE",
          "-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS",
-         '-DRAFTKIT_SOURCE_DIRECTORY="."', '-DRAFTKIT_BINARY_DIRECTORY="."', '-DRAFTKIT_CMAKE_VERSION="0.0.0"']
+         '-DRAFTKIT_SOURCE_DIRECTORY="."', '-DRAFTKIT_BINARY_DIRECTORY="."', '-DRAFTKIT_CMAKE_VERSION="0.0.0"',
+         "-Xclang", "-fno-cxx-modules"]  # With modules, clang-tidy preprocesses everything twice.
 
 # This file is a frame for code samples that tests/examples/check.py extracts from the documentation.
 # It does not compile without them, and the samples are fragments that leave their variables unused.
@@ -66,6 +71,7 @@ GROUPS = [
           PRECOMPILED),
     Group("tests of the node", r"tests/(node|remote)/", ("-DRAFTKIT_TESTS_SHARE_NODE",)),
     Group("tests of the examples", r"tests/(backup|fuzz|inspect|kvd|serving|sqlited)/"),
+    Group("plugin", PLUGIN_SOURCE, PLUGIN_FLAGS),
     Group("other tests", r"tests/"),
 ]
 
@@ -146,14 +152,27 @@ def generate(unit: Unit) -> list[Line]:
     return includes + headers + bodies
 
 
+def build_plugin() -> str:
+    """Builds the plugin unless it is up to date, and returns the errors, or an empty string if there are none."""
+    if PLUGIN.exists() and PLUGIN.stat().st_mtime > os.path.getmtime(PLUGIN_SOURCE):
+        return ""
+    PLUGIN.parent.mkdir(parents=True, exist_ok=True)
+    done = subprocess.run(["clang++-16", *PLUGIN_FLAGS, "-shared", "-fPIC", PLUGIN_SOURCE, "-o", PLUGIN],
+                          capture_output=True, text=True)
+    return f"{done.stderr}The plugin needs libclang-16-dev and llvm-16-dev." if done.returncode else ""
+
+
 def run(unit: Unit, reported_headers: list[str], thorough: bool) -> str:
     """Runs clang-tidy once, and returns its findings, or an empty string if there are none."""
     lines = generate(unit)
-    header_filter = "(^|/)(" + "|".join(map(re.escape, reported_headers)) + ")$"
-    options = ["--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*", "--header-filter=" + header_filter]
+    # The line filter selects the files, because a header filter with so many alternatives is very slow.
+    line_filter = json.dumps([{"name": name} for name in ["/unit.cpp", *reported_headers]], separators=(",", ":"))
+    checks = ["raftkit-skip-unreported"]
     if unit.group.holds_tests():
         disabled = ["performance-*"] if thorough else ["performance-*", *SLOW_CHECKS]
-        options.append("--checks=" + ",".join("-" + check for check in disabled))
+        checks += ["-" + check for check in disabled]
+    options = ["--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*", "--header-filter=.*",
+               f"--line-filter={line_filter}", f"--load={PLUGIN}", "--checks=" + ",".join(checks)]
     flags = [*FLAGS, *unit.group.flags]
     if not thorough:
         budget = TEST_ANALYZER_BUDGET if unit.group.holds_tests() else ANALYZER_BUDGET

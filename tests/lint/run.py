@@ -54,10 +54,14 @@ def check_format(paths: list[str]) -> str:
 
 
 def check_with_clang_tidy(paths: list[str], thorough: bool) -> Iterator[Result]:
-    """Yields one result for each translation unit."""
+    """Yields one result for the plugin, and one for each translation unit."""
     if shutil.which(clang_tidy.PROGRAM) is None:
         yield clang_tidy.PROGRAM, f"{clang_tidy.PROGRAM} was not found (apt install {clang_tidy.PROGRAM})"
         return
+    if errors := clang_tidy.build_plugin():
+        yield clang_tidy.PLUGIN_SOURCE, errors
+        return
+    yield clang_tidy.PLUGIN_SOURCE, python_files.run_tool(sys.executable, "-B", "tests/lint/clang_tidy_test.py")
     # Every unit reports findings in all of these headers, because some appear only in a template's instantiation.
     headers = [path for path in paths if path.endswith(".hpp")]
     units = clang_tidy.make_units(paths)
