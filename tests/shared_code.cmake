@@ -27,6 +27,25 @@ if(RAFTKIT_TESTS_SHARE_CODE)
     raftkit_shared_library(shared_precompiled_code raftkit::compiled_groups)
 endif()
 
+if(RAFTKIT_TESTS_SHARE_CODE AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    raftkit_shared_library(hot_code raftkit::raftkit)
+    target_compile_options(raftkit_hot_code PRIVATE -O1 -fno-optimize-sibling-calls)
+    target_link_libraries(raftkit_shared_code INTERFACE raftkit_hot_code)
+    # The linker keeps the first copy of an inline function, and options precede the object files.
+    target_link_options(raftkit_hot_code INTERFACE
+        "LINKER:--whole-archive,$<TARGET_FILE:raftkit_hot_code>,--no-whole-archive")
+endif()
+
+# The two source files of precompiled mode instantiate much of the same code, so the sanitizer builds
+# compile them as one translation unit. The other builds keep them apart, as applications do.
+if(RAFTKIT_TESTS_SHARE_CODE AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    get_target_property(groups_source raftkit_compiled_groups SOURCES)
+    target_sources(raftkit_compiled PRIVATE "${groups_source}")
+    set_target_properties(raftkit_compiled PROPERTIES UNITY_BUILD ON)
+    file(CONFIGURE OUTPUT empty.cpp CONTENT "")
+    set_target_properties(raftkit_compiled_groups PROPERTIES SOURCES "${CMAKE_CURRENT_BINARY_DIR}/empty.cpp")
+endif()
+
 # Makes those of the targets that exist use `library`, which must have the same compilation mode.
 function(raftkit_share_code library) # targets...
     foreach(target IN LISTS ARGN)
