@@ -53,8 +53,23 @@ if(NOT sentences)
     refuse("it expects no sentence: begin it with '// expect: ...'.")
 endif()
 
-execute_process(COMMAND ${compile} "${SOURCE}"
-    RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
+# A few expected lines usually belong to the first error, and stopping there saves most of the time.
+# If a line is then missing, the compiler runs to the end.
+set(output "")
+list(LENGTH sentences count)
+if(count LESS_EQUAL 3)
+    execute_process(COMMAND ${compile} -Wfatal-errors "${SOURCE}"
+        RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
+endif()
+foreach(sentence IN LISTS sentences)
+    string(REGEX REPLACE "^// expect: " "" sentence "${sentence}")
+    string(FIND "${output}" "${sentence}" place)
+    if(place EQUAL -1)
+        execute_process(COMMAND ${compile} "${SOURCE}"
+            RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
+        break()
+    endif()
+endforeach()
 if(status EQUAL 0)
     refuse("it compiles, but must not.")
 endif()
