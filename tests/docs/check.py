@@ -5,10 +5,12 @@
 
 Without a PAGE, all pages of the repository are checked."""
 
+import functools
 import os
 import re
 import subprocess
 import sys
+import tempfile
 import textwrap
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,6 +25,11 @@ OPTIONAL_LIBRARIES = (("tls_", "openssl/core.h", "libssl-dev"), ("asio", "asio/v
                       ("s3_", "curl/curl.h", "libcurl4-openssl-dev"),
                       ("rocksdb", "rocksdb/version.h", "librocksdb-dev"),
                       ("protobuf", "google/protobuf/message.h", "libprotobuf-dev"))
+
+COMPILER = [os.environ.get("CXX", "clang++-16"), "-std=c++20", "-Wall", "-Wextra", "-Werror", "-DRAFTKIT_COMPILED",
+            f"-I{ROOT}/include"]
+# Most examples include open.hpp before any code of their own, so clang precompiles that header for them.
+STARTS_WITH_OPEN = re.compile(r"(((#line|#include|//).*)?\n)*#include <raftkit/open\.hpp>")
 
 
 def anchors_of(page: Path) -> set[str]:
@@ -116,9 +123,20 @@ def translation_units(page: Path) -> list[str]:
     return ["".join(f'#line {block.line} "{page}"\n{textwrap.dedent(block.code)}' for block in unit) for unit in units]
 
 
+@functools.cache
+def precompile_open() -> tempfile.TemporaryDirectory[str]:
+    """Returns a directory that contains open.pch until the script exits."""
+    directory = tempfile.TemporaryDirectory()
+    Path(directory.name, "open.hpp").write_text("#include <raftkit/open.hpp>\n")
+    subprocess.run([*COMPILER, "-fpch-instantiate-templates", "-xc++-header", f"{directory.name}/open.hpp",
+                    "-o", f"{directory.name}/open.pch"], check=True)
+    return directory
+
+
 def compile_unit(code: str) -> subprocess.CompletedProcess[str]:
-    command = [os.environ.get("CXX", "clang++-16"), "-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Werror",
-               "-DRAFTKIT_COMPILED", f"-I{ROOT}/include", "-xc++", "-"]
+    command = [*COMPILER, "-fsyntax-only", "-xc++", "-"]
+    if "clang" in COMPILER[0] and STARTS_WITH_OPEN.match(code):
+        command += ["-include-pch", f"{precompile_open().name}/open.pch"]
     return subprocess.run(command, input=code, capture_output=True, text=True, check=False)
 
 
