@@ -27,5 +27,6 @@ if [[ $commit == c5f929ca ]]; then
     sed -i '/^using .*::trimmed;/d; s/\btrimmed(/raftkit::detail::&/g' examples/serving/users.cpp
 fi
 printf '#include "%s"\n' examples/kvd/*.cpp examples/serving/**/*.cpp >kvd.cpp
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1  # Huge pages save the compiler page faults.
 "$@" -std=c++20 -O0 -w -DNDEBUG -Iinclude -Iexamples -c kvd.cpp -o kvd.o
 "${@: -1}" kvd.o -pthread -lcrypt -o kvd

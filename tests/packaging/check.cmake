@@ -4,6 +4,7 @@
 cmake_minimum_required(VERSION 3.25)
 file(REMOVE_RECURSE "${WORK}")
 file(MAKE_DIRECTORY "${WORK}")
+set(ENV{GLIBC_TUNABLES} glibc.malloc.hugetlb=1)  # Huge pages save the compiler page faults.
 
 set(consumer "${CMAKE_CURRENT_LIST_DIR}/consumer")
 set(warnings -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)

@@ -25,6 +25,7 @@ foreach(name IN ITEMS cluster cores)
     endif()
 endforeach()
 
+set(ENV{GLIBC_TUNABLES} glibc.malloc.hugetlb=1)  # Huge pages save the compiler page faults.
 set(objects "")
 foreach(file IN ITEMS main testing/same_runs_test)
     cmake_path(GET file FILENAME name)
