@@ -43,8 +43,10 @@ struct about {
     bool accepts_large_notes = false;
     /// The capture of a snapshot is blocking the node's event loop.
     bool capturing = false;
-    /// The node is fit to lead, and announces priority 0 only because its options say so.
-    bool fit_without_priority = false;
+    /// The node announces priority 0 only because of its options or a backlog.
+    bool dependable = false;
+    /// Committed entries wait long for the node's state machine.
+    bool has_backlog = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -138,7 +140,7 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.wants_vote, as_record{2}}, encoded{m.takes_no_lease, as_record{4}},
              encoded{m.wants_traits, as_record{5}}, encoded{m.stalled, as_record{7}},
              encoded{m.accepts_large_notes, as_record{8}}, encoded{m.capturing, as_record{9}},
-             encoded{m.fit_without_priority, as_record{10}});
+             encoded{m.dependable, as_record{10}}, encoded{m.has_backlog, as_record{11}});
     }
 };
 

@@ -47,6 +47,8 @@ struct peer_status {  // only a leader has them
     /// True if the node that last answered at the peer's address was rejected because it has a
     /// different data directory, for example after a disk wipe. The node fills in this field.
     bool directory_changed = false;
+    /// True if the peer has announced an obstacle to leading. The node fills in this field.
+    bool unfit_to_lead = false;
 };
 
 struct status {

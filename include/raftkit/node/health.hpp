@@ -43,16 +43,18 @@ enum class obstacle : u8 {
     blocked,          ///< The node's event loop does not run.
     corrupt_state,    ///< A file of the state machine is corrupt.
     slow_log,         ///< Writes to the log are stuck, or keep blocking the event loop.
-    slow_apply,       ///< The state machine is stuck, or has a backlog of committed entries.
+    slow_apply,       ///< The state machine is stuck.
+    backlog,          ///< Committed entries wait long for the state machine.
     no_space,         ///< The log lacks space.
     recently_failed,  ///< The node has recently given up leadership because it was unhealthy.
 };
 
 /// Returns the name of the enumerator, for machine-readable output.
 constexpr const char* name_of(obstacle what) noexcept {
-    constexpr const char* names[] = {"none",     "stopped",    "witness",  "starting",
-                                     "no_state", "no_store",   "blocked",  "corrupt_state",
-                                     "slow_log", "slow_apply", "no_space", "recently_failed"};
+    constexpr const char* names[] = {"none",           "stopped",    "witness", "starting",
+                                     "no_state",       "no_store",   "blocked", "corrupt_state",
+                                     "slow_log",       "slow_apply", "backlog", "no_space",
+                                     "recently_failed"};
     return names[static_cast<u8>(what)];
 }
 

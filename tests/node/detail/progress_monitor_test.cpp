@@ -445,7 +445,9 @@ TEST_CASE("a preferred member that returns with a backlog leads only after it ha
     const duration timeout = c.at(1).options.election_timeout_min;
     REQUIRE(c.longest_pause(seconds(2)) < timeout);
     REQUIRE(c.status(1).stable >= c.status(2).commit);
-    CHECK(c.status(1).leadership_obstacle == node_health::obstacle::slow_apply);
+    CHECK(c.status(1).leadership_obstacle == node_health::obstacle::backlog);
+    CHECK(c.status(2).peers[0].unfit_to_lead);
+    CHECK_FALSE(c.status(2).peers[1].unfit_to_lead);
     SUBCASE("by its priority") {
         CHECK(c.longest_pause(seconds(40)) < timeout);
         CHECK(c.leader() == 1);
@@ -472,4 +474,23 @@ TEST_CASE("members with equal backlogs keep their leader") {
     c.write_for(seconds(40));
     CHECK(c.status(c.first).commit.value > c.status(c.first).applied.value + 50);
     CHECK(c.elections() == 0);
+}
+
+TEST_CASE("a failing leader is replaced promptly although its followers have a backlog") {
+    for (const bool disk_hangs : {true, false}) {
+        watched_cluster c;
+        for (const u64 id : {c.second, c.third}) c.slow_down_apply(id, milliseconds(600));
+        for (int failure = 0; failure < 4; ++failure) {
+            c.write_for(seconds(2));
+            REQUIRE(c.status(c.second).leadership_obstacle == node_health::obstacle::backlog);
+            (disk_hangs ? c.at(c.first).disk.late : c.at(c.first).gate.closed) = true;
+            c.check_replaced(disk_hangs ? detail::node_errors.slow_log
+                                        : detail::node_errors.slow_apply);
+            c.at(c.first).disk.late = false;
+            c.node(c.first).storage().release();
+            c.at(c.first).gate.open();
+            c.run(seconds(2));
+            c.transfer_to(c.first);
+        }
+    }
 }

@@ -15,9 +15,10 @@ namespace {
 using reason = core::transfer_reason;
 
 constexpr core::about fit_voter{.speaks_max = 2}, version_0_1{};
-constexpr core::about without_priority{
-    .speaks_max = 2, .priority = 0, .fit_without_priority = true};
+constexpr core::about without_priority{.speaks_max = 2, .priority = 0, .dependable = true};
 constexpr core::about reluctant_voter{.speaks_max = 2, .priority = 0};
+constexpr core::about busy_voter{
+    .speaks_max = 2, .priority = 0, .dependable = true, .has_backlog = true};
 constexpr core::about stalled_voter{.speaks_max = 2, .priority = 0, .stalled = true};
 constexpr core::about witness_voter{
     .speaks_max = 2, .traits = detail::witness_traits, .priority = 0};
@@ -36,21 +37,21 @@ struct choosing_leader : lone_node {
 
 TEST_CASE("each reason chooses the fittest voter, and accepts only voters that would help") {
     // The voters are ordered from the best to the worst. A reason accepts the first few of them.
-    const core::about kinds[] = {fit_voter,       without_priority, version_0_1,
-                                 reluctant_voter, stalled_voter,    witness_voter};
+    const core::about kinds[] = {fit_voter,  without_priority, version_0_1,  reluctant_voter,
+                                 busy_voter, stalled_voter,    witness_voter};
     const struct {
         reason why;
         u32 accepted;
     } table[] = {
-        {reason::requested, 6},
-        {reason::closing, 6},
-        {reason::witness, 6},
-        {reason::corrupt_state, 6},
-        {reason::rejected_by_member, 6},
-        {reason::slow_log, 4},
-        {reason::slow_apply, 4},
-        {reason::slow_network, 4},
-        {reason::no_space, 4},
+        {reason::requested, 7},
+        {reason::closing, 7},
+        {reason::witness, 7},
+        {reason::corrupt_state, 7},
+        {reason::rejected_by_member, 7},
+        {reason::slow_log, 5},
+        {reason::slow_apply, 5},
+        {reason::slow_network, 5},
+        {reason::no_space, 5},
         {reason::priority, 3},
         {reason::slow_capture, 3},
     };

@@ -31,6 +31,9 @@ TEST_CASE(
         {{.troubles = {.awaits_space = true}}, {serve::ready, no_space, none, false}},
         {{.troubles = {.recently_failed = true}}, {serve::ready, recently_failed, none, false}},
         {{.troubles = {.has_corrupt_state = true}}, {serve::ready, corrupt_state, none, false}},
+        {{.troubles = {.has_backlog = true}}, {serve::ready, backlog, none, false}},
+        {{.troubles = {.recently_failed = true, .has_backlog = true}},
+         {serve::ready, recently_failed, none, false}},
         {{.progress = serve::no_leader}, {serve::no_leader, none, none, false}},
         {{.progress = serve::catching_up}, {serve::catching_up, none, none, false}},
         {{.is_blocked = true}, {serve::catching_up, blocked, blocked, false}},
@@ -42,5 +45,6 @@ TEST_CASE(
         CHECK(verdict.to_lead == row.expected.to_lead);
         CHECK(verdict.to_supply == row.expected.to_supply);
         CHECK(verdict.is_stalled == row.expected.is_stalled);
+        CHECK(verdict.is_dependable == (verdict.to_lead == none || verdict.to_lead == backlog));
     }
 }

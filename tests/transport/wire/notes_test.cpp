@@ -69,7 +69,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .stalled = true,
                                             .accepts_large_notes = true,
                                             .capturing = true,
-                                            .fit_without_priority = true}};
+                                            .dependable = true,
+                                            .has_backlog = true}};
 
 }  // namespace
 
@@ -108,7 +109,7 @@ TEST_CASE("the encoding of extension messages is stable, and version 1 rejects t
           "0900000000000000 0800000000000000 0000000000000000 0000000000000000 6f6b");
     CHECK(hex(frame_of(all_kinds[6]), 40) ==
           "0100010000000000 0200010001000000 0400010001000000 0500010001000000 0700010001000000 "
-          "0800010001000000 0900010001000000");
+          "0800010001000000 0900010001000000 0a00010001000000 0b00010001000000");
     for (const core::note& each : all_kinds) {
         CHECK(*decode_note_frame(frame_of(each)) == each);
         CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);

@@ -69,7 +69,7 @@ struct note_writer : frame_writer {
         records.put_u32(value);  // The value and its padding.
     }
 
-    std::array<std::byte, 64> record_space{};  // Each record of core::about takes 8 bytes.
+    std::array<std::byte, 72> record_space{};  // Each record of core::about takes 8 bytes.
     byte_writer records{record_space};
     bool has_records = false;
 };

@@ -3,8 +3,10 @@
 // announcement to peers derive from this verdict. /readyz, raftctl, the status page, the metrics
 // and the alerts only present that status.
 //
-// The three answers are separate. A slow replica stops being a good leader within an election
-// timeout, but stays ready for ten seconds, and its snapshots remain useful.
+//   Question             The answer is no if the replica has stopped or has no state, or if it
+//   Can it serve?        is starting, has no leader, or has lagged or been stuck for ten seconds.
+//   Should it lead?      is starting, is a witness, or has any of the replica_troubles.
+//   Can it supply?       keeps no snapshots.
 //
 // Invariant: a stopped replica gets three negative answers, and a stalled one should not lead. A
 // host is only as ready as its least ready replica, including those that have failed.
@@ -16,15 +18,17 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// The troubles of a running replica. leader_health measures all but the last.
+/// The troubles of a running replica. A timeout is the shortest election timeout. `stall` and
+/// `has_backlog` outlast their causes by two timeouts.
 struct replica_troubles {
-    /// What has kept the replica from storing or applying entries in the last two timeouts.
+    /// The log or the state machine has stood still for a timeout, or the log drops entries.
     node_health::obstacle stall = node_health::obstacle::none;
-    bool stays_unhealthy = false;  ///< node_status::health has not been `ok` for ten seconds.
-    bool blocks_on_disk = false;
-    bool awaits_space = false;  ///< log_space::may_lead() is false.
-    bool recently_failed = false;
+    bool stays_unhealthy = false;  ///< A problem in node_status::health has lasted ten seconds.
+    bool blocks_on_disk = false;   ///< Slow writes keep blocking the event loop.
+    bool awaits_space = false;     ///< log_space::may_lead() is false.
+    bool recently_failed = false;  ///< leader_health has moved leadership away from the replica.
     bool has_corrupt_state = false;
+    bool has_backlog = false;  ///< A committed entry has waited half a timeout to be applied.
 };
 
 struct replica_facts {
@@ -40,9 +44,10 @@ struct replica_facts {
 struct health_verdict {
     node_readiness::state to_serve;
     node_health::obstacle to_lead, to_supply;
-    /// The replica would be no better than a failing leader. After any other obstacle to leading,
-    /// the replica remains a successor of last resort.
-    bool is_stalled;
+    bool is_stalled;  ///< The replica would be no better than a failing leader.
+    /// The replica has no obstacle to leading, except perhaps a backlog. Slow commands give every
+    /// follower a backlog, which must not keep a failing leader from being replaced.
+    bool is_dependable = false;
 
     void describe(node_status& into) const noexcept {
         into.readiness = to_serve;
@@ -83,6 +88,9 @@ inline health_verdict assess_replica(const replica_facts& facts) noexcept {
     if (common == obstacle::stopped) verdict.to_serve = state::stopped;
     if (common == obstacle::none) {
         verdict.to_lead = obstacle_to_leading(facts);
+        verdict.is_dependable = verdict.to_lead == obstacle::none;
+        if (verdict.is_dependable && facts.troubles.has_backlog)
+            verdict.to_lead = obstacle::backlog;
         if (!facts.keeps_snapshots)
             verdict.to_supply = facts.is_witness ? obstacle::witness : obstacle::no_store;
     }

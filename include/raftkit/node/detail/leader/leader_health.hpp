@@ -33,6 +33,8 @@ public:
             state_.troubles.stall = stall;
             stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
         }
+        if (monitor_.has_backlog())
+            backlog_until_ = state_.now + state_.options.election_timeout_min * 2;
         unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
         // A closing leader is watched too, because a stuck apply or disk also holds up its close.
         if (state_.leads()) watch_leader();
@@ -62,6 +64,7 @@ public:
         replica_troubles& troubles = state_.troubles;
         if (state_.now >= stalled_until_) troubles.stall = obstacle::none;
         troubles.stays_unhealthy = unhealthy_since_ < state_.now - node_readiness::lag_max;
+        troubles.has_backlog = state_.now < backlog_until_;
         troubles.blocks_on_disk = monitor_.blocks_on_disk();
         troubles.awaits_space = state_.storage_open && !state_.space.may_lead(fits);
         troubles.recently_failed = state_.now < unfit_until_;
@@ -141,9 +144,9 @@ private:
         // A successor that announces nothing may be equally slow. The back-off covers that case.
         const successor next = choose_successor(suspected);
         if (!next.id) return problem::ok;
-        if (next.health != fitness::reluctant) return suspected;
+        if (next.health > fitness::reluctant) return suspected;
         // A fit voter may lag only because it waits for this disk. Another leader lets it catch up.
-        const auto is_fit = [](const successor& voter) { return voter.health == fitness::fit; };
+        const auto is_fit = [](const successor& voter) { return voter.is_dependable; };
         return blocks && state_.succession.choose(reason::slow_log, is_fit).id ? suspected
                                                                                : problem::ok;
     }
@@ -190,7 +193,7 @@ private:
     // It does not apply to the first transfer to a voter that is known to do better.
     bool backoff_allows(problem found, const successor& next) const noexcept {
         if (may_be_full_too(found, next) && !state_.space.may_risk_transfer()) return false;
-        if (!has_attempted_ && (next.health == fitness::fit || monitor_.log_hangs())) return true;
+        if (!has_attempted_ && (next.is_dependable || monitor_.log_hangs())) return true;
         const bool is_repeated = (handled_ & bit_of(found)) != 0;
         return !is_repeated || state_.now >= problem_since_ + delay_;
     }
@@ -208,7 +211,7 @@ private:
     // rejected command would fit, but that says nothing about a larger replace_state().
     bool may_be_full_too(problem found, const successor& next) const noexcept {
         return found == problem::no_space &&
-               (next.health != fitness::fit ||
+               (!next.is_dependable ||
                 state_.space.missing_bytes() > state_.options.command_bytes_max);
     }
 
@@ -241,7 +244,7 @@ private:
     progress_monitor monitor_;
     instant unhealthy_since_ = never, stalled_until_ = core::long_ago, unfit_until_;
     duration probation_;
-    instant probed_at_ = core::long_ago;
+    instant backlog_until_ = core::long_ago, probed_at_ = core::long_ago;
 
     error reason_;                // The reason for the current or last leadership transfer.
     bool has_attempted_ = false;  // A transfer has begun for the current problem.

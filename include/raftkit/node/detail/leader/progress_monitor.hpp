@@ -46,12 +46,12 @@ public:
         replies_are_late_ = false;
     }
 
-    /// Returns whether the log is stuck, or `apply` is late. A leader waits longer before it acts,
+    /// Returns whether the log or the state machine is stuck. A leader waits longer before it acts,
     /// so followers that are stuck on the same command have announced it by then.
     node_health::obstacle stall() const noexcept {
         using enum node_health::obstacle;
         if (log_.waited >= timeout()) return slow_log;
-        return has_backlog() ? slow_apply : none;
+        return apply_.waited >= timeout() ? slow_apply : none;
     }
 
     /// Returns true if this leader's disk has long failed to store an entry that its followers have

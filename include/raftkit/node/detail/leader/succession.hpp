@@ -5,9 +5,11 @@
 // The candidates are the voters that respond. Their fitness comes from their announcements, which
 // derive from health/verdict.hpp and include the backlog of `apply`. Fitness never affects a vote.
 //
-// Invariant: choose() returns a witness or a stalled voter only if the reason leaves no choice,
-// and no other acceptable voter receives the leader's entries. Event loop only.
+// Invariant: choose() never returns a voter below the fitness_min() of its reason. Among the voters
+// that receive the leader's entries, it prefers every other one to a voter with a backlog, a
+// stalled voter or a witness. Event loop only.
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -21,9 +23,10 @@ namespace detail {
 
 enum class fitness : u8 {
     witness,
-    stalled,    ///< The voter is closing, or cannot store or apply entries in time.
-    reluctant,  ///< The voter works, but has another obstacle to leading.
-    unknown,    ///< The voter's software or transport announces no health.
+    stalled,     ///< The voter is closing, or its log or its state machine is stuck.
+    backlogged,  ///< The voter applies entries, but is behind.
+    reluctant,   ///< The voter keeps up, but is starting or has failed recently, for example.
+    unknown,     ///< The voter's software or transport announces no health.
     fit
 };
 
@@ -33,7 +36,8 @@ struct successor {
     fitness health = fitness::unknown;
     u32 priority = 0;
     index_t stored;
-    bool led_last = false;  ///< The voter was the previous leader.
+    bool led_last = false;       ///< The voter was the previous leader.
+    bool is_dependable = false;  ///< The voter is fit, or a backlog is its only obstacle.
 };
 
 class succession {
@@ -45,7 +49,19 @@ public:
     /// Returns the lowest fitness that is acceptable for a transfer with this reason.
     static constexpr fitness fitness_min(reason why) noexcept {
         if (why == reason::priority || why == reason::slow_capture) return fitness::unknown;
-        return is_failure(why) ? fitness::reluctant : fitness::witness;
+        return is_failure(why) ? fitness::backlogged : fitness::witness;
+    }
+
+    /// Returns the fitness that a peer has announced.
+    fitness fitness_of(node_id peer) const noexcept {
+        const core::about* announced = core_->announcement_of(peer);
+        if (announced == nullptr) return fitness::unknown;
+        if (announced->traits == witness_traits) return fitness::witness;
+        if (is_stalled(peer)) return fitness::stalled;
+        if (announced->has_backlog) return fitness::backlogged;
+        if (announced->speaks_max < 2) return fitness::unknown;
+        return announced->priority != 0 || announced->dependable ? fitness::fit
+                                                                 : fitness::reluctant;
     }
 
     /// Returns the best successor. `score(successor)` returns 0 to exclude a voter, and otherwise
@@ -60,17 +76,18 @@ public:
             if (!voter.id || voter.health < fitness_min(why) || !score(voter)) continue;
             const bool has_committed = voter.stored >= now.commit;
             const bool receives = peer.mode == core::peer_mode::replicating;
+            const bool was_sent_committed = receives && peer.next > now.commit;
             const std::array<u64, 10> rank{
                 has_committed || receives,  // Any other transfer would probably time out.
-                voter.health > fitness::stalled,
+                static_cast<u64>(std::min(voter.health, fitness::reluctant)),  // It can serve now.
                 static_cast<u64>(score(voter)),
-                has_committed || (receives && peer.next > now.commit),
-                tried_.age_of(peer.id),
+                has_committed || was_sent_committed,  // The transfer will be quick.
+                tried_.age_of(peer.id),  // The voters take turns after failed transfers.
                 static_cast<u64>(voter.health),
-                voter.priority,
+                voter.priority,  // This saves a second transfer.
                 voter.stored.value,
                 peer.active,
-                leaders_.age_of(peer.id)};
+                leaders_.age_of(peer.id)};  // An earlier leader may have left for a reason.
             if (rank <= best_rank) continue;
             best = voter;
             best_rank = rank;
@@ -152,21 +169,14 @@ private:
         return announced != nullptr &&
                (announced->stalled || !core::can_follow(*announced, core_->members()));
     }
-    fitness fitness_of(node_id id, const core::about& announced) const noexcept {
-        if (announced.traits == witness_traits) return fitness::witness;
-        if (is_stalled(id)) return fitness::stalled;
-        if (announced.speaks_max < 2) return fitness::unknown;
-        return announced.priority != 0 || announced.fit_without_priority ? fitness::fit
-                                                                         : fitness::reluctant;
-    }
     successor describe(const core::peer_status& peer, reason why) const noexcept {
         if (peer.role != member_role::voter || !seems_alive(peer, why)) return {};
-        successor voter{peer.id, fitness::unknown, 0, peer.match, leaders_.age_of(peer.id) == 1};
+        successor voter{peer.id, fitness_of(peer.id), 0, peer.match, leaders_.age_of(peer.id) == 1};
         // If replies are late, a follower has probably stored all that it was sent.
         if (why == reason::slow_network && peer.mode == core::peer_mode::replicating)
             voter.stored = peer.next.previous();
         if (const core::about* announced = core_->announcement_of(peer.id)) {
-            voter.health = fitness_of(peer.id, *announced);
+            voter.is_dependable = voter.health == fitness::fit || announced->dependable;
             voter.priority = announced->priority;
         }
         return voter;

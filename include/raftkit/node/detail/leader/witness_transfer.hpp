@@ -26,8 +26,8 @@ public:
         if (!due || now.transfer_target) return;
         RAFTKIT_ASSERT(state_.leads());
         const auto is_acceptable = [&](const successor& voter) {
-            return state_.now >= any_voter_at_ ||
-                   (voter.health > fitness::stalled && voter.stored == now.last && !voter.led_last);
+            return state_.now >= any_voter_at_ || (voter.health > fitness::backlogged &&
+                                                   voter.stored == now.last && !voter.led_last);
         };
         constexpr auto reason = core::transfer_reason::witness;
         if (const node_id target = state_.succession.choose(reason, is_acceptable).id)

@@ -54,7 +54,8 @@ public:
         const bool is_fit = verdict.to_lead == node_health::obstacle::none;
         core::about next = own_;
         next.priority = static_cast<u8>(is_fit ? state_.options.priority : 0);
-        next.fit_without_priority = is_fit && next.priority == 0;
+        next.dependable = verdict.is_dependable && next.priority == 0;
+        next.has_backlog = state_.troubles.has_backlog;
         next.level_min = static_cast<u16>(agreed.level);
         next.commands_min = agreed.commands;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
@@ -131,8 +132,11 @@ public:
     void describe(node_status& into) const noexcept {
         into.speaks = own_.speaks_max;
         if (into.leader) into.leader_speaks = protocol_version(into.leader);
-        for (u32 i = 0; i < into.peer_count; ++i)
-            into.peers[i].speaks = protocol_version(into.peers[i].id);
+        for (u32 i = 0; i < into.peer_count; ++i) {
+            core::peer_status& peer = into.peers[i];
+            peer.speaks = protocol_version(peer.id);
+            peer.unfit_to_lead = state_.succession.fitness_of(peer.id) < fitness::unknown;
+        }
     }
 
 private:
