@@ -22,11 +22,9 @@ void transfer_before_removal(selection& selected, u64 leaving) {
         ++voters;
         if (!each.responsive) continue;
         ++responsive;
-        const auto node = std::ranges::find(selected.nodes, each.id, &node_view::id);
-        if (node == selected.nodes.end() || !node->groups.contains(view.group)) continue;
+        if (std::ranges::count(selected.nodes, each.id, &node_view::id) == 0) continue;
         ++endpoints;
-        const std::string& obstacle = node->groups.at(view.group).leadership_obstacle;
-        if (obstacle == "none" || obstacle == "unknown") fit_endpoint = each.id;
+        if (!each.unfit) fit_endpoint = each.id;
     }
     const bool reaches_all = endpoints == responsive;
     if (responsive <= voters / 2 || (!reaches_all && fit_endpoint == 0)) return;

@@ -68,7 +68,7 @@ void read_status(connection& server, u64 group, node_view& node) try {
             current->members.push_back({id, line.text("address"), line.number("voter") != 0,
                                         line.number("match"), line.number("lag"),
                                         line.number("responsive") != 0, line.number("wiped") != 0,
-                                        line.text("mode")});
+                                        line.text("mode"), line.number("unfit") != 0});
         }
     }
 } catch (const failure& why) {

@@ -18,7 +18,8 @@ struct member_view {
     // Only a leader reports the remaining fields.
     u64 match = 0, lag = 0;
     bool responsive = false, wiped = false;
-    std::string mode;  ///< "probing", "replicating" or "snapshotting".
+    std::string mode;    ///< "probing", "replicating" or "snapshotting".
+    bool unfit = false;  ///< The member should not lead.
 };
 
 /// One replica's view of its group. A single node has one group.

@@ -230,7 +230,8 @@ move_step next_step(const replica_move& move, const group_view& group, bool may_
     }
     if (may_transfer && group.leader == move.from) {
         for (const u64 id : voters_after(move, group)) {
-            if (id != move.to && group.find(id)->responsive) return {transfer, id};
+            const member_view* voter = group.find(id);
+            if (id != move.to && voter->responsive && !voter->unfit) return {transfer, id};
         }
     }
     return {move.to != 0 ? replace : remove, move.from};

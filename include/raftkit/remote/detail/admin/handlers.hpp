@@ -40,6 +40,7 @@ inline void describe_replica(const node_status& now, const configuration* member
         for (const core::peer_status& peer : std::span(now.peers, now.peer_count)) {
             if (peer.id != each.id) continue;
             line.set("match", peer.match.value).set("lag", peer.lag);
+            line.set("unfit", u64{peer.unfit_to_lead});
             line.set("responsive", u64{peer.reachable && peer.active});
             line.set("wiped", u64{peer.directory_changed})
                 .set("mode", modes[static_cast<u8>(peer.mode)]);
