@@ -134,6 +134,12 @@ exit_status follow_plans(const arguments& args, u64 host, const auto& make_plan)
             now.stores_every_group |= each.stores_every_group;
         }
         placement_plan plan = make_plan(now, seen.nodes);
+        for (const node_view& each : seen.nodes) {
+            if (each.id != host && each.id != 0 && each.groups.empty() &&
+                std::ranges::count(plan.moves, each.id, &replica_move::to) != 0)
+                warn("the empty host " + std::to_string(each.id) +
+                     " takes a replica, so keep it running");
+        }
         const std::size_t obstacles = plan.obstacles.size();
         changed += perform_moves(reachable, plan);
         if (!plan.moves.empty()) give_up_at = raftkit::monotonic_now() + grace;

@@ -182,7 +182,8 @@ placement_plan plan_drain(const deployment& now, u64 host, bool may_shrink) {
     if (!state.sees_all_hosts()) return state.plan;
     // An empty host may have just been drained, so it normally needs add-host to become a target.
     const bool needs_add_host = state.has_replicas_to_share();
-    if (!needs_add_host && !may_shrink)
+    const auto is_empty = [&](const auto& each) { return !state.addresses.contains(each.first); };
+    if (!needs_add_host && !may_shrink && std::ranges::count_if(now.own_addresses, is_empty) == 1)
         state.addresses.insert(now.own_addresses.begin(), now.own_addresses.end());
     const std::string remedy =
         needs_add_host ? "run add-host first" : "name a new host with raftctl --group N replace";

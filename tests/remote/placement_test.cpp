@@ -175,6 +175,13 @@ TEST_CASE("a drain skips an empty host if add-host could fill it, or if the grou
     }
 }
 
+TEST_CASE("a drain does not guess which of two empty hosts is the new one") {
+    model hosts(3, 1);
+    hosts.add(4);
+    hosts.add(5);
+    CHECK(plan_drain(hosts, 1, false).obstacles.contains(1));
+}
+
 TEST_CASE("a drain does not recommend an add-host that would move nothing") {
     model hosts(3, 1);
     hosts.reached.insert(4);  // This host reports a wildcard address.
