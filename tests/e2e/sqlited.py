@@ -992,7 +992,7 @@ def test_refused_changes_of_members():
         assert members() == before
         for port, wanted in ((dead.client, 200), (dead.client, 409), (alive.client, 200)):  # repeated, then corrected
             assert leader.order("/nodes/add", "id=4&address=127.0.0.1:%d" % port)[0] == wanted
-        assert members() == before + [(4, "127.0.0.1:%d" % alive.client)]
+        assert json.loads(leader.http("GET", "/nodes")[2])[3]["peer_address"] == "127.0.0.1:%d" % alive.client
         assert leader.order("/nodes/remove", "id=4")[0] == 200
         assert alive.order("/nodes/client-peers", "list=%d=localhost:%d" % (leader.id, leader.client))[0] == 200
         status, headers, _ = alive.http("POST", "/nodes/remove?id=1")

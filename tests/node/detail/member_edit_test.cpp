@@ -73,3 +73,10 @@ TEST_CASE("an edit changes the configuration, leaves it unchanged, or fails with
         CHECK((after != before) == (changed && *changed));
     }
 }
+
+TEST_CASE("a request that corrects an address can also make the learner a pending voter") {
+    configuration members;
+    REQUIRE(detail::edit_members(members, {detail::member_edit::add, {4}, "a:1"}));
+    REQUIRE(detail::edit_members(members, {detail::member_edit::add_voter, {4}, "b:1"}));
+    CHECK(summary_of(members) == "4Lb 4Pb");
+}

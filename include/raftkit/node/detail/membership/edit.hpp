@@ -1,7 +1,8 @@
 #pragma once
 // Turns a request about one member into the next configuration. The handle, the admin server, the
-// example servers and a running replacement all call edit_members(). The leader then appends the
-// result once quorum_check.hpp has heard from the new voters.
+// example servers and a running replacement all call edit_members(). The leader appends the result
+// once a majority of the new voters has answered a fresh heartbeat (quorum_check.hpp). A later
+// request can cancel or correct a replacement that still waits (leader/member_replacement.hpp).
 //
 // Invariants: adding, promoting and removing are idempotent. An edit that fails changes nothing. An
 // address changes only for a learner that has never responded, so a mistyped address can be
@@ -35,17 +36,17 @@ inline result<bool> add_or_correct_learner(configuration& members, const member_
         return why;
     const member* const known = members.find(request.id);
     if (known == nullptr) {
-        if (request.edit == member_edit::add_voter && !is_listed(members, request.id))
-            members.away.push_back({request.id, member_role::voter, {}, 0, request.address});
         members.members.push_back({request.id, member_role::learner, {}, 0, request.address});
-        return true;
+    } else if (known->address == request.address) {
+        return false;
+    } else if (known->role != member_role::learner || known->incarnation != 0) {
+        if (request.edit == member_edit::replace)
+            return about({errc::invalid_change, 0, membership_errors.other_address},
+                         known->address);
+        return about({errc::invalid_change, 0, membership_errors.id_in_use}, known->address);
     }
-    if (known->address == request.address) return false;
-    if (known->role != member_role::learner || known->incarnation != 0) {
-        const auto& text = request.edit == member_edit::replace ? membership_errors.other_address
-                                                                : membership_errors.id_in_use;
-        return about({errc::invalid_change, 0, text}, known->address);
-    }
+    if (request.edit == member_edit::add_voter && core::find_away(members, request.id) == nullptr)
+        members.away.push_back({request.id, member_role::voter, {}, 0, request.address});
     for (auto* list : {&members.members, &members.away}) {
         for (member& each : *list) {
             if (each.id == request.id) each.address = request.address;
