@@ -16,6 +16,7 @@
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
+#include <raftkit/node/detail/membership/quorum_check.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -79,6 +80,7 @@ private:
     [[gnu::cold]] void check_members() noexcept {
         next_check_ = state_.now + state_.options.heartbeat_interval;
         waiting_ = {};
+        if (!std::exchange(awaits_round_, false)) quorum_ = {};
         const configuration& now = state_.core->members();
         // Followers also reserve this memory, so that they need not allocate when they become
         // leader.
@@ -259,7 +261,12 @@ private:
     bool change(configuration next, core::member_cared event) noexcept {
         RAFTKIT_ASSERT(state_.leads());
         if (!has_lasted(changed_at_, state_.options.care.steady)) return true;
-        if (!state_.core->change_members(std::move(next))) return false;
+        // Removing a silent voter cannot cost the quorum, so that change needs no fresh round.
+        const result<log_id> at = event.step == core::care_step::removed
+                                      ? state_.core->change_members(std::move(next))
+                                      : quorum_.propose(*state_.core, next);
+        awaits_round_ = !at && quorum_.is_pending();
+        if (!at) return awaits_round_;
         changed_at_ = state_.now;
         notify_(event);
         return true;
@@ -272,6 +279,8 @@ private:
     index_t previous_commit_;
     lean_vector<tracked_peer> tracked_;
     node_id rejected_by_;
+    quorum_check quorum_;
+    bool awaits_round_ = false;  // The last check of the members left `quorum_` pending.
     member_care::status waiting_;
 };
 

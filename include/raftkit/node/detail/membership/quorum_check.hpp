@@ -1,5 +1,5 @@
 #pragma once
-// Delays a requested change of the voters until a majority of the new voters has answered a fresh
+// Delays a change of the voters until a majority of the new voters has answered a fresh
 // heartbeat round. Earlier replies do not show that a voter has just frozen. If that voter stays
 // silent for an election timeout, the core rejects the change.
 //
