@@ -22,6 +22,13 @@ json describe_replica(const group_view& view) {
     return object.set("snapshot_obstacle", view.snapshot_obstacle);
 }
 
+std::string replica_state(const group_view& view) {
+    if (view.health != "ok") return view.readiness + ", " + view.health;
+    const std::string& obstacle = view.leadership_obstacle;
+    const bool is_usual = obstacle == "none" || obstacle == "unknown" || obstacle == "witness";
+    return view.readiness + (!view.ready || is_usual ? "" : ", should not lead: " + obstacle);
+}
+
 std::string member_state(const group_view& view, const member_view& member) {
     if (member.id == view.leader) return "leader";
     if (!view.leads) return "unknown";
@@ -82,12 +89,11 @@ exit_status run_status(const arguments& args) {
             leading += u64{view.leads};
             ready += u64{view.ready};
             healthy &= view.ready || (summarize && !view.is_open());
-            if (summarize && view.ready && view.health == "ok") continue;
+            if (summarize && replica_state(view) == "ready") continue;
             replicas.push_back({node.endpoint, to_string(node.id), to_string(id),
                                 hexadecimal(view.cluster), view.role, to_string(view.term),
                                 view.leader != 0 ? to_string(view.leader) : "none",
-                                to_string(view.applied),
-                                view.readiness + (view.health == "ok" ? "" : ", " + view.health)});
+                                to_string(view.applied), replica_state(view)});
         }
         object.set("id", node.id).set("groups", groups);
         if (summarize)

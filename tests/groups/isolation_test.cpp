@@ -126,6 +126,7 @@ TEST_CASE("a group that cannot compact rejects commands alone, and does not blam
     check_error(why, errc::busy, "its share of the host's log");
     replicated<gated>& healthy = all.create(2, false);
     CHECK(eventually([&] { return all.site.metric(1, "host_unhealthy_groups") == 1; }));
+    CHECK(all.site.metric(1, "host_unfit_groups") >= 1);
     must(healthy.execute(large, hang_timeout));
 
     all.blocker.open();

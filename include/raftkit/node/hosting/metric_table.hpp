@@ -54,6 +54,8 @@ inline constexpr host_metric host_metrics[] = {
     {"host_unhealthy_groups", exposition::gauge,
      "Open groups whose pending work makes no progress on this host.",
      RAFTKIT_VALUE(totals.unhealthy)},
+    {"host_unfit_groups", exposition::gauge, "Open groups that this host should not lead.",
+     RAFTKIT_VALUE(totals.unfit_to_lead)},
     {"host_unstable_groups", exposition::gauge,
      "Open groups that recently had more than 10 new terms within 10 minutes.",
      RAFTKIT_VALUE(totals.unstable)},

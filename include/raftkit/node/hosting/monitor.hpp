@@ -68,6 +68,16 @@ public:
         feed_.publish(detail::host_warning{text}, group);
         end_group_lines();
     }
+    /// Logs a transfer of leadership at the level `all`. Half of the lines remain for problems.
+    void log_transfer(u64 group, const core::transfer_begun& event) noexcept {
+        const std::lock_guard hold(mutex_);
+        if (lines_.shows != presets::log_lines::level::all || lines_allowed_ <= burst_lines / 2)
+            return;
+        --lines_allowed_;
+        lines_.group = group;
+        lines_.on(event);
+        lines_.group = 0;
+    }
     /// Logs a problem of the host.
     void log(const std::string& text) noexcept {
         const std::lock_guard hold(mutex_);

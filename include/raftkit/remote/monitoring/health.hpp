@@ -145,6 +145,23 @@ inline std::string old_version_text(const node_status& now) {
                           : ", so the feature level stays at 1 until all members are upgraded. ");
 }
 
+// Returns "" unless the obstacle is a trouble of a running replica.
+inline std::string unfit_text(node_health::obstacle what, const std::string& of_group) {
+    using enum node_health::obstacle;
+    const std::string start = "Other voters are preferred as the leader" + of_group + ", because ";
+    switch (what) {
+        case corrupt_state: return start + "this node's state has a corrupt file. ";
+        case slow_log: return start + "this node's disk is slow. ";
+        case slow_apply:
+        case backlog: return start + "this node applies commands late. ";
+        case no_space: return start + "this node's log was full. ";
+        case recently_failed:
+            return start +
+                   "this node has had to step down. That ends by itself within about an hour. ";
+        default: return {};
+    }
+}
+
 inline void add_host_warnings(const overview& view, health_report& report) {
     if (view.members.empty() && view.status.ready())
         report.add(health::warning, "The event loop has not reported the members yet. ");
@@ -209,6 +226,12 @@ inline health_report assess_groups(const overview& view) {
         report.text += "Every group has a leader, and this node leads " +
                        std::to_string(view.groups_led_by(now.self)) + " of " +
                        std::to_string(view.groups.size()) + ". ";
+    }
+    for (const overview::group& each : view.groups) {
+        const std::string unfit =
+            unfit_text(each.leadership_obstacle, " of " + groups({each.number}));
+        report.text += unfit;
+        if (!unfit.empty()) break;
     }
     report.text += view.advice;
     report.text.pop_back();
@@ -342,10 +365,7 @@ inline health_report assess_health(const overview& view) {
             report.text += "The cluster can tolerate " + std::to_string(now.spare_voters) +
                            (now.spare_voters == 1 ? " voter failure. " : " voter failures. ");
     }
-    if (now.ready() && now.leadership_obstacle > node_health::obstacle::blocked) {
-        report.text += "Other voters are preferred as the leader, because this node reports " +
-                       std::string(name_of(now.leadership_obstacle)) + ". ";
-    }
+    if (now.ready()) report.text += detail::unfit_text(now.leadership_obstacle, "");
     if (now.level == 1) report.text += old_versions;
     if (now.holds_overwritten_raise) {
         report.text +=

@@ -49,6 +49,7 @@ struct overview {
         u64 term = 0, commit = 0, applied = 0, keys = 0;
         node_readiness::state readiness = node_readiness::state::ready;
         bool diverged = false;  ///< Whether this replica's state differs from the leader's.
+        node_health::obstacle leadership_obstacle = node_health::obstacle::none;
     };
 
     std::string program, cluster_name, directory;
@@ -162,6 +163,7 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     row.commit = now.commit.value;
     row.applied = now.applied.value;
     row.readiness = now.readiness;
+    row.leadership_obstacle = now.leadership_obstacle;
     row.diverged = now.divergences != 0;
     return row;
 }

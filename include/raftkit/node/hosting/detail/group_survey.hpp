@@ -17,6 +17,7 @@ struct group_totals {
     u64 failed = 0, unready = 0, unhealthy = 0, unstable = 0;
     u64 needing_operator = 0, with_pending_voters = 0, with_foreign_peer = 0;
     u64 snapshot_bytes = 0, snapshot_age_seconds = 0;
+    u64 unfit_to_lead = 0;
 };
 
 // Keeps the facts about each group that its status lacks. Not thread-safe.
@@ -67,6 +68,7 @@ public:
         if (status.phase == node_phase::failed) ++totals.failed;
         if (!status.ready()) ++totals.unready;
         if (status.health != node_health::state::ok) ++totals.unhealthy;
+        if (status.leadership_obstacle != node_health::obstacle::none) ++totals.unfit_to_lead;
         if (status.voters_away != 0) ++totals.with_pending_voters;
         if (status.foreign_peer) ++totals.with_foreign_peer;
         totals.snapshot_bytes += status.snapshot_bytes;

@@ -179,6 +179,9 @@ RAFTKIT_INLINE void group_observer::on(const divergence_found& event) noexcept {
 RAFTKIT_INLINE void group_observer::on(const core::member_cared& event) noexcept {
     host_->on_group_event(group_, event);
 }
+RAFTKIT_INLINE void group_observer::on(const core::transfer_begun& event) noexcept {
+    host_->log_transfer(group_, event);
+}
 RAFTKIT_INLINE void group_observer::on(const stopped& event) noexcept {
     host_->on_group_event(group_, event);
 }
