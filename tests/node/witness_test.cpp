@@ -150,8 +150,8 @@ TEST_CASE("a leader that closes is not handed the lead again by the witness") {
     const u64 old = c.leader(), next = 3 - old;
     c.cut_off(next);
     c.write(8, 12);
-    c.run(c.at(old).options.election_timeout_min);  // Only the witness responds now.
-    c.work.closed = true;                           // it has to wait for a save
+    c.run(c.at(old).options.election_timeout_min * 3 / 2);  // Only the witness responds now.
+    c.work.closed = true;                                   // it has to wait for a save
     asked<snapshot_ticket> ticket;
     c.node(old).snapshot_now(ticket);
     c.run(milliseconds(3));

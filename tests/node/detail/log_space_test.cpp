@@ -29,7 +29,8 @@ struct modelled_log {
         if (space.must_save(extent(), growth(), now - instant{}, fits()))
             bounds.newest = bounds.applied;
         log_bounds relaxed = bounds;
-        if (space.must_compact(extent(), fits())) bounds.first = space.keep_from(relaxed, fits());
+        if (space.must_compact(extent(), fits()))
+            bounds.first = space.first_to_keep(relaxed, fits());
         now = now + seconds(30);
     }
 

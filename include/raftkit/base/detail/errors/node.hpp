@@ -160,8 +160,8 @@ inline constexpr struct membership_error_group : error_group {
         "Give the new member a different id. To keep the id, remove the member, add it again and "
         "promote it"};
     message superseded{"replace_member: superseded",
-        "a later request has removed node # or corrected its replacement, so this request has "
-        "replaced no member", "List the members, and remove any learner that is no longer needed"};
+        "node # has replaced no member, because a later request has cancelled or corrected this "
+        "one", "List the members, and remove any learner that is no longer needed"};
     message replacement_timed_out{"replace_member: too late",
         "node # did not catch up before the timeout, so no member was replaced",
         "Check that the node is running and was started to join this cluster, then try again"};

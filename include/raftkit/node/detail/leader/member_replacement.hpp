@@ -4,8 +4,9 @@
 //   add the new member as a learner ─▶ it catches up ─▶ swap both in one change ─▶ applied
 //
 // Invariants: at most one replacement runs at a time. The next step follows from the configuration
-// alone, so a repeated request continues an interrupted one under any leader. A replacement never
-// undoes a later request: it adds its learner only once, and yields to a corrected replacement.
+// alone, so a repeated request continues one that has failed, under any leader.
+// A replacement never undoes a later request: it adds its learner only once, and yields to a
+// corrected replacement.
 
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/detail/membership/edit.hpp>

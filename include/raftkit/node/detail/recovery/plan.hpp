@@ -149,7 +149,7 @@ inline bool is_better(const surviving_state& one, const surviving_state& other) 
     return rank(one) > rank(other);
 }
 
-struct plan_options {
+struct plan_request {
     identity survivor;  ///< The old identity of the replica that becomes the only voter.
     u64 random = 0;     ///< Equal values turn equal cluster ids into equal new ones.
     /// The new members. If there are none, the survivor is alone and keeps its address.
@@ -189,7 +189,7 @@ constexpr u64 new_cluster_id(u64 old, u64 random) noexcept {
 
 /// Plans a new cluster with the usable `state`. Fails if `options.members` is invalid, or if the
 /// survivor is not its only voter.
-inline result<plan> make_plan(surviving_state state, const plan_options& options) {
+inline result<plan> make_plan(surviving_state state, const plan_request& options) {
     RAFTKIT_ASSERT(state.is_usable());
     RAFTKIT_ASSERT(state.snapshots.empty() || state.base.at.index <= state.snapshot.id.at.index);
     RAFTKIT_ASSERT(state.snapshot.id.at.index <= state.committed);

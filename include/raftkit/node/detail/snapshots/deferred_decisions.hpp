@@ -1,7 +1,8 @@
 #pragma once
 // The record of the decisions that snapshot_scheduler still has to make: compacting the log,
 // removing old snapshots and consulting the trigger. An event only requests a decision, because the
-// coordinator, the sender or the receiver may be in the middle of a state change.
+// coordinator, the sender or the receiver may be in the middle of a state change. A round is one
+// call of snapshot_manager::advance(), of which each poll() makes one or more.
 //
 // Invariants: repeated requests for a decision are merged. Compaction precedes retention, so that
 // the log still reaches back to a snapshot whose removal fails. A decision that is deferred to the
@@ -24,7 +25,7 @@ public:
         snapshot_actions::compaction request{};
     };
 
-    /// Adds the decisions that the controllers have requested to this round.
+    /// Adds the decisions of snapshot_actions::next to this round.
     void add(const snapshot_actions::calls& requested) noexcept {
         merge(requested.compact, compact_);
         merge(requested.compact_again, compact_again_);

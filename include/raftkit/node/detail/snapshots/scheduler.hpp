@@ -199,7 +199,7 @@ private:
             if (now.first > corrupt_upto_) corrupt_upto_ = {};
         }
         index_t keep = clamp_keep_from(wanted, bounds);
-        if (must_free_space()) keep = parts_.space.keep_from(bounds, shared_.fits());
+        if (must_free_space()) keep = parts_.space.first_to_keep(bounds, shared_.fits());
         if (parts_.archived && !corrupt_upto_)
             keep = keep_for_archive(keep, *parts_.archived, bounds);
         RAFTKIT_ASSERT(keep <= std::max(bounds.first, bounds.newest.next()));

@@ -206,7 +206,7 @@ public:
     /// entries for lagging peers are discarded first, and then those that an older snapshot needs.
     /// If the log is still full, a snapshot transfer must not hold it either, because the receiver
     /// may be stuck.
-    index_t keep_from(log_bounds& bounds, auto fits) noexcept {
+    index_t first_to_keep(log_bounds& bounds, auto fits) noexcept {
         const auto highest = [&] { return clamp_keep_from(bounds.newest.next(), bounds); };
         bounds.fallback &= highest() > bounds.first;
         if (highest() == bounds.first && is_full(fits)) bounds.shipped = {};
