@@ -159,9 +159,10 @@ struct overloads_for {
     static void call(T);
     static void call(probe_list);
 };
-template <class T, std::size_t... Index>
+// `Probe` is a parameter because a fixed type makes clang-tidy take quadratic time.
+template <class T, class Probe = silent_probe, std::size_t... Index>
 auto call_with_probes(std::index_sequence<Index...>)
-    -> decltype(overloads_for<T>::call({silent_probe{Index}...}));
+    -> decltype(overloads_for<T>::call({Probe{Index}...}));
 template <class T, class Probe, std::size_t... Index>
 auto never_throws(std::index_sequence<Index...>)
     -> std::bool_constant<noexcept(T{Probe{Index}...})>;
