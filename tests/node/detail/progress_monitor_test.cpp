@@ -466,6 +466,15 @@ TEST_CASE("a preferred member that returns with a backlog leads only after it ha
         c.transfer_to(1);
         c.check_replaced(detail::node_errors.apply_backlog);
     }
+    SUBCASE("as the last resort, it leads only until the failed leader has recovered") {
+        c.at(2).gate.closed = c.at(3).gate.closed = true;
+        c.write_for(timeout * 4);
+        REQUIRE(c.leader() == 1);
+        c.at(2).gate.open();
+        c.write_for(timeout * 4);
+        CHECK(c.status(1).leadership_obstacle == node_health::obstacle::recently_failed);
+        CHECK(c.leader() == 2);
+    }
 }
 
 TEST_CASE("members with equal backlogs keep their leader") {

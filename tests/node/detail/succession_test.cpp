@@ -70,6 +70,11 @@ TEST_CASE("each reason chooses the fittest voter, and accepts only voters that w
     }
 }
 
+TEST_CASE("of two voters with a backlog, the one without another obstacle is chosen") {
+    const choosing_leader leader({.speaks_max = 2, .priority = 0, .has_backlog = true}, busy_voter);
+    CHECK(leader.succession.choose(reason::slow_apply).id.value == 3);
+}
+
 TEST_CASE("a fit voter with a shorter log is preferred to a witness, and the reason is reported") {
     choosing_leader leader(witness_voter, fit_voter);
     REQUIRE(leader.core->propose(entry_kind::command, as_bytes("command")));

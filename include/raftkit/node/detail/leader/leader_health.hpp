@@ -144,7 +144,8 @@ private:
         // A successor that announces nothing may be equally slow. The back-off covers that case.
         const successor next = choose_successor(suspected);
         if (!next.id) return problem::ok;
-        if (next.health > fitness::reluctant) return suspected;
+        // Any voter that keeps up is better than a leader with a backlog, even during probation.
+        if (next.health > (blocks ? fitness::reluctant : fitness::backlogged)) return suspected;
         // A fit voter may lag only because it waits for this disk. Another leader lets it catch up.
         const auto is_fit = [](const successor& voter) { return voter.is_dependable; };
         return blocks && state_.succession.choose(reason::slow_log, is_fit).id ? suspected

@@ -1,6 +1,7 @@
 #pragma once
 // Chooses a leader's successor, and starts every transfer of leadership. A caller decides when to
 // transfer, and supplies its reason and optionally a score. The driver reports each transfer.
+// leader_health.hpp decides when a failing leader transfers, and how long its probation lasts.
 //
 // The candidates are the voters that respond. Their fitness comes from their announcements, which
 // derive from health/verdict.hpp and include the backlog of `apply`. Fitness never affects a vote.
@@ -69,7 +70,7 @@ public:
     successor choose(reason why, auto score) const noexcept {
         const core::status& now = core_->status();
         successor best;
-        std::array<u64, 10> best_rank{};
+        std::array<u64, 11> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
             const core::peer_status& peer = now.peers[i];
             const successor voter = describe(peer, why);
@@ -77,13 +78,14 @@ public:
             const bool has_committed = voter.stored >= now.commit;
             const bool receives = peer.mode == core::peer_mode::replicating;
             const bool was_sent_committed = receives && peer.next > now.commit;
-            const std::array<u64, 10> rank{
+            const std::array<u64, 11> rank{
                 has_committed || receives,  // Any other transfer would probably time out.
                 static_cast<u64>(std::min(voter.health, fitness::reluctant)),  // It can serve now.
                 static_cast<u64>(score(voter)),
                 has_committed || was_sent_committed,  // The transfer will be quick.
                 tried_.age_of(peer.id),  // The voters take turns after failed transfers.
                 static_cast<u64>(voter.health),
+                voter.is_dependable,
                 voter.priority,  // This saves a second transfer.
                 voter.stored.value,
                 peer.active,
