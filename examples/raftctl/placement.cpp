@@ -182,8 +182,8 @@ placement_plan plan_drain(const deployment& now, u64 host, bool may_shrink) {
     if (!state.sees_all_hosts()) return state.plan;
     // An empty host may have just been drained, so it normally needs add-host to become a target.
     const bool needs_add_host = state.has_replicas_to_share();
-    const auto is_empty = [&](const auto& each) { return !state.addresses.contains(each.first); };
-    if (!needs_add_host && !may_shrink && std::ranges::count_if(now.own_addresses, is_empty) == 1)
+    const auto is_empty = [&](u64 id) { return !state.addresses.contains(id); };
+    if (!needs_add_host && !may_shrink && std::ranges::count_if(now.reached, is_empty) == 1)
         state.addresses.insert(now.own_addresses.begin(), now.own_addresses.end());
     const std::string remedy =
         needs_add_host ? "run add-host first" : "name a new host with raftctl --group N replace";
@@ -230,10 +230,14 @@ move_step next_step(const replica_move& move, const group_view& group, bool may_
         if (move.from == 0) return {promote, move.to};
     }
     if (may_transfer && group.leader == move.from) {
+        bool has_successor = false;
         for (const u64 id : voters_after(move, group)) {
             const member_view* voter = group.find(id);
-            if (id != move.to && voter->responsive && !voter->unfit) return {transfer, id};
+            if (id == move.to || !voter->responsive) continue;
+            if (!voter->unfit) return {transfer, id};
+            has_successor = true;
         }
+        if (has_successor) return {transfer, 0};  // The leader chooses the least unfit voter.
     }
     return {move.to != 0 ? replace : remove, move.from};
 }

@@ -242,4 +242,14 @@ TEST_CASE("a learner replaces a voter only if it is current and has no place of 
     CHECK(plan_drain(hosts, 1, false).moves.empty());
 }
 
+TEST_CASE("a drained leader transfers to a fit voter, or else chooses its own successor") {
+    model hosts(3, 1);
+    group_view& group = hosts.groups[1];
+    const auto step = [&] { return next_step({1, group.leader}, group, true); };
+    group.members[0].unfit = true;
+    CHECK((step().what == kind::transfer && step().id == 3));
+    group.members[2].unfit = true;
+    CHECK((step().what == kind::transfer && step().id == 0));
+}
+
 }  // namespace placement_tests
