@@ -3,9 +3,11 @@
 // announcement to peers derive from this verdict. /readyz, raftctl, the status page, the metrics
 // and the alerts only present that status.
 //
-//   Question             The answer is no if the replica has stopped or has no state, or if it
+//   Question             The answer is no if the replica has stopped, has no state, has a blocked
+//                        event loop, or
 //   Can it serve?        is starting, has no leader, or has lagged or been stuck for ten seconds.
-//   Should it lead?      is starting, is a witness, or has any of the replica_troubles.
+//   Should it lead?      is starting, is a witness, or has a trouble in obstacle_to_leading()
+//                        or a backlog.
 //   Can it supply?       keeps no snapshots.
 //
 // Invariant: a stopped replica gets three negative answers, and a stalled one should not lead. A

@@ -55,6 +55,8 @@ inline result<bool> add_or_correct_learner(configuration& members, const member_
     return true;
 }
 
+// The first call adds the new member as a learner. The second gives it the old member's role, and
+// removes the old member.
 inline result<bool> advance_replacement(configuration& members, const member_request& request) {
     const member* const known = members.find(request.id);
     if (!is_listed(members, request.old_id))

@@ -35,7 +35,12 @@ enum class entry_class : u8 {
     essential           ///< A leader's first entry, or the small one that ends a replace_state().
 };
 /// The space that ordinary entries leave free.
-enum class log_reserve : u8 { none, next_snapshot, beyond_budget, votes };
+enum class log_reserve : u8 {
+    none,
+    next_snapshot,  ///< The space that is kept for the next snapshot.
+    beyond_budget,  ///< Any space on the disk, even beyond the budget of a host's log.
+    votes           ///< Also the space that the log keeps for terms and votes.
+};
 
 /// The first index of the log, the applied index and the index of the newest snapshot.
 struct log_extent {
