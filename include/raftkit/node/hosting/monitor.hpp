@@ -71,8 +71,11 @@ public:
     /// Logs a transfer of leadership at the level `all`. Half of the lines remain for problems.
     void log_transfer(u64 group, const core::transfer_begun& event) noexcept {
         const std::lock_guard hold(mutex_);
-        if (lines_.shows != presets::log_lines::level::all || lines_allowed_ <= burst_lines / 2)
+        if (lines_.shows != presets::log_lines::level::all) return;
+        if (lines_allowed_ <= burst_lines / 2) {
+            ++lines_omitted_;
             return;
+        }
         --lines_allowed_;
         lines_.group = group;
         lines_.on(event);
