@@ -490,7 +490,7 @@ TEST_CASE("a failing leader is replaced promptly although its followers have a b
         watched_cluster c;
         for (const u64 id : {c.second, c.third}) c.slow_down_apply(id, milliseconds(600));
         for (int failure = 0; failure < 4; ++failure) {
-            c.write_for(seconds(2));
+            c.write_for(seconds(5));  // The stalls of the previous round expire.
             REQUIRE(c.status(c.second).leadership_obstacle == node_health::obstacle::backlog);
             (disk_hangs ? c.at(c.first).disk.late : c.at(c.first).gate.closed) = true;
             c.check_replaced(disk_hangs ? detail::node_errors.slow_log
