@@ -126,12 +126,22 @@ TEST_CASE("a group that cannot compact rejects commands alone, and does not blam
     check_error(why, errc::busy, "its share of the host's log");
     replicated<gated>& healthy = all.create(2, false);
     CHECK(eventually([&] { return all.site.metric(1, "host_unhealthy_groups") == 1; }));
-    CHECK(all.site.metric(1, "host_unfit_groups") >= 1);
     must(healthy.execute(large, hang_timeout));
 
     all.blocker.open();
     must(retry_on({errc::busy}, [&] { return stalled.execute(large, hang_timeout); }));
     CHECK(eventually([&] { return all.site.metric(1, "host_unhealthy_groups") == 0; }));
+}
+
+TEST_CASE("a host counts a group as unfit to lead until it has loaded its snapshot") {
+    gated_hosts all(1);
+    all.site.start(1);
+    must(all.create(1, false).snapshot(hang_timeout));
+    all.groups.clear();
+    all.open(1, group_options(1), true);
+    CHECK(eventually([&] { return all.site.metric(1, "host_unfit_groups") == 1; }));
+    all.blocker.open();
+    CHECK(eventually([&] { return all.site.metric(1, "host_unfit_groups") == 0; }));
 }
 
 TEST_CASE("a host counts a failed group until it is reopened or removed, and unready groups") {
