@@ -19,7 +19,7 @@ public:
     instant deadline() const noexcept {
         return deadline_ == never || leaderless_ != 0 ? deadline_ : deadline_ + first_delay_;
     }
-    /// Extends the first timeout after a leader was heard, even if that timeout is running.
+    /// Extends the first timeout after a leader's message, even if that timeout is running.
     void delay_first_timeout(duration by) noexcept { first_delay_ = by; }
     void restart(instant now, const options& numbers, prng& random) noexcept {
         const u64 low = static_cast<u64>(numbers.election_timeout_min.ns);

@@ -33,7 +33,7 @@ RAFTKIT_NAMESPACE_BEGIN
 enum class save_phase : u8 { idle, capturing, saving, publishing };
 
 namespace detail {
-/// What a save is for. Decisions use this instead of the cause, whose text a trigger can choose.
+/// A save's purpose. Decisions use this instead of the cause, whose text a trigger can choose.
 enum class save_purpose : u8 { routine, lagging_peer, log_space };
 }  // namespace detail
 

@@ -93,7 +93,7 @@ public:
         if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(manifest);
         return 0;
     }
-    /// Returns a function that tells whether the log has free space for a number of bytes.
+    /// Returns a function that checks whether the log has free space for a number of bytes.
     auto fits() const noexcept {
         return [&]([[maybe_unused]] u64 bytes) {
             if constexpr (need::storage_ready_for<typename Parts::storage_type>)
