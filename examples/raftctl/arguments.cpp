@@ -1,6 +1,7 @@
 #include "arguments.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdlib>
 #include <sstream>
 
@@ -82,6 +83,14 @@ void parse_arguments(const std::vector<std::string>& words, arguments& parsed) {
         }
     }
     if (parsed.endpoints.empty()) add_endpoints(environment("RAFTCTL_ENDPOINTS"), parsed.endpoints);
+}
+
+u64 parse_hexadecimal(const std::string& word, const std::string& what) {
+    u64 id = 0;
+    const char* const end = word.data() + word.size();
+    if (std::from_chars(word.data(), end, id, 16).ptr != end || id == 0)
+        throw failure{exit_status::usage, "'" + word + "' is not a hexadecimal " + what};
+    return id;
 }
 
 }  // namespace raftctl

@@ -37,4 +37,7 @@ void parse_arguments(const std::vector<std::string>& words, arguments& parsed);
 /// Returns the positive integer in `text`. Throws a usage failure that calls the number `what`.
 u64 parse_id(const std::string& text, const std::string& what = "a node id");
 
+/// Returns the positive number in `word`. Throws a `failure` that calls it `what` otherwise.
+u64 parse_hexadecimal(const std::string& word, const std::string& what);
+
 }  // namespace raftctl

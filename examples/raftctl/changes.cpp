@@ -84,6 +84,35 @@ exit_status run_replace(const arguments& args) {
         args, id, {record("replace").set("old", old).set("id", id).set("address", args.words[2])});
 }
 
+exit_status run_set_address(const arguments& args) {
+    const u64 id = parse_id(args.words[0]);
+    const std::string& address = args.words[1];
+    selection selected(args);
+    u64 groups = 0;
+    for (const auto& [group, view] : selected.groups) {
+        const bool is_listed =
+            view.find(id) != nullptr || std::ranges::count(view.pending_voters, id) != 0;
+        if (selected.covers_hosts && !is_listed) continue;
+        try {
+            selected.servers.call_leader(group,
+                                         record("address").set("id", id).set("address", address));
+        } catch (failure& why) {
+            if (selected.covers_hosts)
+                why.text = "group " + std::to_string(group) + ": " + why.text;
+            throw;
+        }
+        ++groups;
+    }
+    const std::string node = "node " + std::to_string(id);
+    if (groups == 0)
+        throw failure{exit_status::failed, node + " is a member of no group. See raftctl members"};
+    report(args,
+           node + " has the address " + address +
+               ". A node whose options list another address for it keeps dialling that one",
+           json().set("id", id).set("address", address).set("groups", groups));
+    return exit_status::done;
+}
+
 exit_status run_transfer(const arguments& args) {
     const u64 target = args.words.empty() ? 0 : parse_id(args.words[0]);
     selection selected(args);

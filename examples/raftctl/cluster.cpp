@@ -44,7 +44,9 @@ group_view parse_group(const record& line) {
             .members = {},
             .pending_voters = {},
             .leadership_obstacle = line.text("leadership_obstacle", "unknown"),
-            .snapshot_obstacle = line.text("snapshot_obstacle", "unknown")};
+            .snapshot_obstacle = line.text("snapshot_obstacle", "unknown"),
+            .rival = line.number("rival"),
+            .rival_cluster = line.number("rival_cluster")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {
@@ -59,6 +61,7 @@ void read_status(connection& server, u64 group, node_view& node) try {
             node.is_host = line.name == "host";
             node.stores_every_group = line.number("every_group") != 0;
             node.unready = line.number("unready") != 0;
+            node.deployment = line.number("deployment");
             node.address = line.text("address");
         } else if (line.name == "group") {
             current = &(node.groups[id] = parse_group(line));
@@ -107,20 +110,29 @@ std::map<u64, group_view> best_views(const std::vector<node_view>& nodes) {
     return best;
 }
 
-void require_one_cluster(const std::vector<node_view>& nodes) {
+std::string find_mixed_clusters(const std::vector<node_view>& nodes, bool serving_only) {
     std::map<u64, const node_view*> first;
     for (const node_view& node : nodes) {
         for (const auto& [id, view] : node.groups) {
-            if (!view.ready && !view.leads) continue;
+            if (!view.ready && !view.leads && (serving_only || view.commit == 0)) continue;
             const node_view& other = *first.emplace(id, &node).first->second;
             const group_view& known = other.groups.at(id);
-            const bool same_history = known.history == view.history || !known.ready || !view.ready;
-            if (known.cluster == view.cluster && same_history) continue;
-            throw failure{exit_status::failed, other.endpoint + " and " + node.endpoint +
-                                                   " belong to different clusters. Name the "
-                                                   "endpoints of only one cluster"};
+            const bool may_differ = serving_only && (!known.ready || !view.ready);
+            if (known.cluster == view.cluster && (known.history == view.history || may_differ))
+                continue;
+            return other.endpoint + " and " + node.endpoint + " belong to different clusters" +
+                   (node.is_host ? " in group " + std::to_string(id) : "") +
+                   ", with the histories " + identity_text(known.history) + " and " +
+                   identity_text(view.history) +
+                   ". Name the endpoints of only one cluster, and check their volumes";
         }
     }
+    return {};
+}
+
+void require_one_cluster(const std::vector<node_view>& nodes) {
+    if (const std::string why = find_mixed_clusters(nodes, true); !why.empty())
+        throw failure{exit_status::failed, why};
 }
 
 cluster::cluster(const arguments& args) : args_(&args) {

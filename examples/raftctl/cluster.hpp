@@ -37,6 +37,7 @@ struct group_view {
     std::vector<u64> pending_voters;  ///< The ids in configuration::away.
     /// Both are "unknown" for a closed replica, and for a server of version 0.4.
     std::string leadership_obstacle{}, snapshot_obstacle{};
+    u64 rival = 0, rival_cluster = 0;  ///< As in node_status.
 
     const member_view* find(u64 id) const {
         const auto found = std::ranges::find(members, id, &member_view::id);
@@ -54,10 +55,14 @@ struct node_view {
     std::string address;              ///< The peer address in a host's own options, if any.
     std::map<u64, group_view> groups;
     bool unready = false;  ///< The host stores replicas, and its /readyz would fail.
+    u64 deployment = 0;
 };
 
 /// Returns the leader's view of each group, or else the view with the newest term and commit index.
 std::map<u64, group_view> best_views(const std::vector<node_view>& nodes);
+/// Describes two endpoints whose replicas of a group have different histories, or returns "". With
+/// `serving_only`, it compares only replicas that are ready or lead.
+std::string find_mixed_clusters(const std::vector<node_view>& nodes, bool serving_only);
 /// Throws if the ready replicas of a group belong to different clusters.
 void require_one_cluster(const std::vector<node_view>& nodes);
 

@@ -36,11 +36,13 @@ exit_status run_add(const arguments& args);
 exit_status run_promote(const arguments& args);
 exit_status run_remove(const arguments& args);
 exit_status run_replace(const arguments& args);
+exit_status run_set_address(const arguments& args);
 exit_status run_transfer(const arguments& args);
 exit_status run_level(const arguments& args);
 // hosts.cpp
 exit_status run_add_host(const arguments& args);
 exit_status run_drain(const arguments& args);
+exit_status run_allow_deployment(const arguments& args);
 // snapshots.cpp
 exit_status run_snapshot(const arguments& args);
 exit_status run_backup(const arguments& args);

@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <sys/stat.h>
 
-#include <charconv>
 #include <cstdio>
 #include <filesystem>
 #include <set>
@@ -82,6 +81,7 @@ struct stopped_replica {
         throw failure{exit_status::failed,
                       "nothing was done, because group " + std::to_string(args.group) + " " + why};
     }
+    bool is_outdated() const { return log && log->peers.find(self) != 0; }
     void require_lost_quorum(const configuration& last_known) const;
     std::set<u64> probe_other_hosts(std::vector<configuration> known) const;
     exit_status finish(u64 cluster, const std::string& text,
@@ -118,7 +118,7 @@ stopped_replica::stopped_replica(const arguments& given) : args(given) {
             if (node.unreachable || !node.is_host) continue;
             surveyed.insert(node.id);
             const auto found = node.groups.find(args.group);
-            if (found == node.groups.end()) continue;
+            if (found == node.groups.end() || found->second.rival_cluster != 0) continue;
             // A closed replica may be about to open, or may be unable to.
             const bool is_opening =
                 !found->second.is_open() || found->second.readiness == "starting";
@@ -205,7 +205,8 @@ exit_status stopped_replica::replace(const std::string& plan, const std::string&
 const std::string move_files_advice =
     "If the group's state machine has its own files, move them aside. ";
 const std::string rejoin_advice =
-    "Start the host, and run rejoin-group on every host that has an old replica";
+    "Start the host, and run rejoin-group on every host that has an old replica. Do not repeat "
+    "this command on another host, because only the last recovery of a group counts";
 
 std::string position_of(raftkit::log_id at) {
     return "term " + std::to_string(at.term.value) + ", index " + std::to_string(at.index.value);
@@ -220,7 +221,8 @@ exit_status run_recover_group(const arguments& args) {
                        ". Recover it on another host, or use restore-group");
     const inspect::group_data& data = *replica.data;
     replica.require_lost_quorum(data.state.members);
-    if (is_quorum(data.state.members, {replica.self.value}) && !data.log.fence)
+    if (is_quorum(data.state.members, {replica.self.value}) && !data.log.fence &&
+        !replica.is_outdated())
         return replica.finish(data.log.self.cluster, "That host is already its only voter");
     for (const auto& [id, view] : replica.others) {
         // A status lacks the term of the last entry, which is at most the current term.
@@ -263,17 +265,13 @@ exit_status run_restore_group(const arguments& args) {
 
 exit_status run_rejoin_group(const arguments& args) {
     const std::string& word = args.words[1];
-    u64 id = 0;
-    if (std::from_chars(word.data(), word.data() + word.size(), id, 16).ptr !=
-            word.data() + word.size() ||
-        id == 0)
-        throw failure{exit_status::usage, "'" + word + "' is not a hexadecimal cluster id"};
+    const u64 id = parse_hexadecimal(word, "cluster id");
     stopped_replica replica(args);
     if (!replica.log)
         replica.refuse("is not stored in " + args.words[0] +
                        ". Start the host, and add it to the group");
     if (replica.log->self.cluster == id) return replica.finish(id, "It has already rejoined");
-    if (!args.unchecked && replica.data &&
+    if (!args.unchecked && replica.data && !replica.is_outdated() &&
         is_quorum(replica.data->state.members, {replica.self.value}))
         replica.refuse("has this host as its only voter. To abandon its history, add --unchecked");
     const auto has_id = [id](const auto& each) { return each.second.cluster == id; };

@@ -188,4 +188,16 @@ exit_status run_drain(const arguments& args) {
     });
 }
 
+exit_status run_allow_deployment(const arguments& args) {
+    const u64 id = parse_hexadecimal(args.words[0], "deployment id");
+    cluster servers(args);
+    for (const std::string& each : args.endpoints)
+        servers.at(each).call(record("allow").set("id", id), args.timeout);
+    report(args,
+           "until they restart, the endpoints accept replicas from the deployment " +
+               identity_text(id),
+           json().set("deployment", identity_text(id)));
+    return exit_status::done;
+}
+
 }  // namespace raftctl

@@ -39,4 +39,7 @@ void progress(const std::string& line);
 /// Prints `line` to standard error. Thread-safe.
 void warn(const std::string& line);
 
+/// Formats the id of a history or a deployment as the log does.
+std::string identity_text(u64 id);
+
 }  // namespace raftctl

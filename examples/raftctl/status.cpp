@@ -19,14 +19,42 @@ json describe_replica(const group_view& view) {
     object.set("commit", view.commit).set("applied", view.applied).set("snapshot", view.snapshot);
     object.set("readiness", view.readiness).set("health", view.health);
     object.set("leadership_obstacle", view.leadership_obstacle);
+    object.set("history", identity_text(view.history));
+    if (view.rival != 0) object.set("rival", view.rival);
+    if (view.rival_cluster != 0) object.set("rival_cluster", hexadecimal(view.rival_cluster));
     return object.set("snapshot_obstacle", view.snapshot_obstacle);
 }
 
 std::string replica_state(const group_view& view) {
+    if (view.rival != 0) return view.rival_cluster != 0 ? "outdated" : "disputed";
     if (view.health != "ok") return view.readiness + ", " + view.health;
     const std::string& obstacle = view.leadership_obstacle;
     const bool is_usual = obstacle == "none" || obstacle == "unknown" || obstacle == "witness";
     return view.readiness + (!view.ready || is_usual ? "" : ", should not lead: " + obstacle);
+}
+
+std::string advice_about_rival(const node_view& node, const group_view& view) {
+    const std::string rival = to_string(view.rival), group = to_string(view.group);
+    if (view.rival_cluster == 0) {
+        return node.endpoint + ": node " + rival +
+               " of another cluster expects a different data directory here. Correct that "
+               "cluster's address for this node, or see this node's log if it has lost its data";
+    }
+    return node.endpoint + ": group " + group + " was last recovered or restored on host " + rival +
+           ". Stop host " + to_string(node.id) + ", and run raftctl --group " + group +
+           " rejoin-group DIR " + hexadecimal(view.rival_cluster) + ", which keeps the old data";
+}
+
+// Returns one line, with a leading newline, for each conflict between the identities of `nodes`.
+std::string identity_conflicts(const std::vector<node_view>& nodes) {
+    std::string text;
+    for (const node_view& node : nodes) {
+        for (const auto& [id, view] : node.groups) {
+            if (view.rival != 0) text.append("\n").append(advice_about_rival(node, view));
+        }
+    }
+    const std::string mixed = find_mixed_clusters(nodes, !text.empty());
+    return mixed.empty() ? text : text + "\n" + mixed;
 }
 
 std::string member_state(const group_view& view, const member_view& member) {
@@ -66,12 +94,13 @@ const group_view& selection::only_group() const {
 exit_status run_status(const arguments& args) {
     const std::vector<node_view> nodes = cluster(args).survey(args.group);
     if (args.group != 0 && best_views(nodes).empty()) throw no_such_group(args);
-    table hosts{{"ENDPOINT", "HOST", "GROUPS", "LEADING", "READY"}};
-    table replicas{
-        {"ENDPOINT", "NODE", "GROUP", "CLUSTER", "ROLE", "TERM", "LEADER", "APPLIED", "STATE"}};
-    std::string errors;
+    table hosts{{"ENDPOINT", "HOST", "GROUPS", "LEADING", "READY", "DEPLOYMENT"}};
+    table replicas{{"ENDPOINT", "NODE", "GROUP", "CLUSTER", "ROLE", "TERM", "LEADER", "APPLIED",
+                    "HISTORY", "STATE"}};
+    const std::string conflicts = identity_conflicts(nodes);
+    std::string errors = conflicts;
     std::vector<json> objects;
-    bool healthy = true;
+    bool healthy = conflicts.empty();
     for (const node_view& node : nodes) {
         json& object = objects.emplace_back().set("endpoint", node.endpoint);
         if (node.unreachable) {
@@ -93,16 +122,22 @@ exit_status run_status(const arguments& args) {
             replicas.push_back({node.endpoint, to_string(node.id), to_string(id),
                                 hexadecimal(view.cluster), view.role, to_string(view.term),
                                 view.leader != 0 ? to_string(view.leader) : "none",
-                                to_string(view.applied), replica_state(view)});
+                                to_string(view.applied), identity_text(view.history),
+                                replica_state(view)});
         }
-        object.set("id", node.id).set("groups", groups);
+        object.set("id", node.id)
+            .set("groups", groups)
+            .set("deployment", identity_text(node.deployment));
         if (summarize)
             hosts.push_back({node.endpoint, to_string(node.id), to_string(groups.size()),
-                             to_string(leading), to_string(ready)});
+                             to_string(leading), to_string(ready), identity_text(node.deployment)});
     }
     std::string text = hosts.size() > 1 ? format_table(hosts) : "";
     if (replicas.size() > 1) text.append(text.empty() ? "" : "\n\n").append(format_table(replicas));
-    report(args, text + errors, json().set("healthy", healthy).set("nodes", objects));
+    json summary;
+    summary.set("healthy", healthy).set("nodes", objects);
+    if (!conflicts.empty()) summary.set("error", conflicts.substr(1));
+    report(args, text + errors, summary);
     return healthy ? exit_status::done : exit_status::failed;
 }
 

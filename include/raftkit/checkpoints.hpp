@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <raftkit/concepts/detail/diagnose/ignored_members.hpp>
+#include <raftkit/node/detail/machines/state_files.hpp>
 #include <raftkit/node/detail/machines/wrapper.hpp>
 #include <raftkit/snapshot/detail/directory/builder.hpp>
 #include <raftkit/snapshot/detail/directory/image.hpp>
@@ -14,18 +15,6 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
-
-// A state machine on a simulated disk returns that disk's `Files` from state_files().
-template <class Machine>
-auto state_files_of([[maybe_unused]] Machine& machine) {
-    if constexpr (requires { machine.state_files(); }) {
-        return machine.state_files();
-    } else {
-        return posix_files{};
-    }
-}
-template <class Machine>
-using state_files = decltype(detail::state_files_of(std::declval<Machine&>()));
 
 template <class Machine>
 auto make_work_directory(Machine& machine) {

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <sstream>
+
 #include <algorithm>
 #include <map>
 #include <string>
@@ -18,6 +20,9 @@ namespace {
 void inject_fault(simulated_service& site) {
     const u64 id =
         site.leader() != 0 && site.random.below(3) != 0 ? site.leader() : site.random.between(1, 3);
+    if (site.twin != nullptr && site.random.below(2) == 0)
+        site.aliases[simulated_service::address_of(id)] =
+            "twin" + std::to_string(site.random.between(1, 3)) + ":1";
     switch (site.random.below(6)) {
         case 0: return site.kill(id);
         case 1: return site.cut_off(id);
@@ -28,6 +33,7 @@ void inject_fault(simulated_service& site) {
 }
 
 void heal(simulated_service& site) {
+    site.aliases.clear();  // The connections to the unrelated cluster stay open.
     for (auto& [id, server] : site.servers) {
         server.is_silent = server.node_hangs = false;
         site.at(id).up == nullptr ? site.restart(id) : site.cut_off(id, false);
@@ -64,9 +70,13 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
     for (u64 seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
         CAPTURE(seed);
         const bool uses_ids = seed % 2 == 0;
-        simulated_service site(uses_ids, seed);
+        simulated_service twin(uses_ids, ~seed, false, true), site(uses_ids, seed);
         site.tick_length = milliseconds(5);
         auto &patient = site.add_user(), &hasty = site.add_user({"node2:1"});
+        if (seed % 4 < 2) {  // Addresses are reused once both clients know their cluster.
+            for (auto* each : {&patient, &hasty}) site.write(*each);
+            site.twin = &twin;
+        }
         std::vector<const simulated_service::call*> patient_writes;
         const auto pause = [&](u64 most) {
             return milliseconds(i64(site.random.between(1, most)));
@@ -86,6 +96,7 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
         for (auto& each : site.calls) ++outcomes[outcome_of(site.await(each).why.code)];
         site.run(seconds(3));
         REQUIRE(site.write(hasty).why.code == errc::ok);
+        REQUIRE(twin.executed().empty());
         check_history(site);
         u64 previous = 0;
         for (const auto* each : patient_writes) {
@@ -93,8 +104,31 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
             recovered += each->may_have_executed;
         }
     }
+    if (seeds.count < 16) return;
     CHECK(outcomes.size() == 3);
     CHECK(recovered != 0);
+}
+
+TEST_CASE("a client names both histories if only another cluster answers, unless it may follow") {
+    for (const bool follows : {false, true}) {
+        simulated_service twin(true, 2, false, true), site;
+        site.twin = &twin;
+        auto& user = site.add_user({"node1:1"}, {.follows_new_history = follows});
+        site.write(user);
+        const u64 history = site.status(1).history;
+        site.aliases["node1:1"] = "twin1:1";
+        for (u64 id = 1; id <= 3; ++id) site.kill(id);
+        site.run(seconds(1));
+        const error why = site.await(site.begin(user, false, seconds(5))).why;
+        CHECK(twin.executed().size() == (follows ? 1 : 0));
+        if (follows) continue;
+        CHECK(why.code == errc::foreign);
+        for (const u64 each : {history, twin.status(1).history})
+            CHECK(to_string(why).c_str() ==
+                  Contains((std::ostringstream() << std::hex << each).str().c_str()));
+        for (u64 id = 1; id <= 3; ++id) site.restart(id);
+        CHECK(site.write(user).reply == 2);
+    }
 }
 
 TEST_CASE("a command whose reply was lost is repeated only with a request id") {

@@ -14,5 +14,6 @@ function(raftkit_sweep_program simulator) # test files...
 endfunction()
 
 raftkit_sweep_program(nodes ../testing/cluster_test.cpp ../testing/wiped_members_test.cpp)
-raftkit_sweep_program(hosts ../testing/hosts_test.cpp)
+raftkit_sweep_program(hosts ../testing/hosts_test.cpp ../testing/recovered_groups_test.cpp)
+raftkit_sweep_program(clients ../remote/simulated_calls_test.cpp)
 raftkit_sweep_program(cores ../core/sim_test.cpp)

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The long run of the simulator: many seeds of whole clusters, on all cores, with progress. Each of
-# its cases (cluster_test.cpp, wiped_members_test.cpp and hosts_test.cpp) runs as many, from N on.
+# its cases (of nodes, hosts, recovered groups and remote clients) runs as many, from N on.
 #
-#   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR]
+#   tests/sim/run.sh [--first N] [--seeds N] [--jobs N] [--block N] [--state DIR] [--limit N]
 #                    [--cores | --hosts | --nodes] [PROGRAM]
 #
 # --hosts runs only the simulation of hosts with many groups, and --nodes only the main case of
@@ -10,7 +10,8 @@
 # --cores runs the simulation of bare consensus cores instead.
 # Without PROGRAM, the script first builds only the simulators that it needs, with the preset `sweep`.
 # That build needs clang-16, lld-16 and doctest-dev, which tests/run.sh installs.
-# PROGRAM is an existing build of raftkit_exhaustive_tests.
+# PROGRAM is an existing build of raftkit_exhaustive_tests, which lacks the case of remote clients.
+# A seed that runs for more than --limit seconds (default: 120) counts as a failure.
 # Seeds are run in blocks; the blocks that are done are remembered in
 # DIR (default: build/sim), so that a run that was stopped goes on where it was: give it the same
 # numbers again. Failing seeds are listed in DIR/failures with what they violated; the run goes on.
@@ -19,19 +20,20 @@
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 2
 
-first=1 seeds=100000 jobs=$(nproc) block=250 state=build/sim program=
+first=1 seeds=100000 jobs=$(nproc) block=250 limit=120 state=build/sim program=
 hosts_case='hosts keep every group*'
 nodes_case='*real nodes*every seed*'
 declare -A cases=([nodes]=$nodes_case [chains]='*whose snapshots are chains*'
     [rot]='*whose disks rot*' [replaced]='*whose state is replaced*' [keys]='*whose clients ask again*'
     [heals]='*whose disks are emptied*' [wipes]='*whose members are wiped in turn*'
-    [hosts]=$hosts_case)
+    [hosts]=$hosts_case [recovered]='*recovered on several hosts*' [clients]='remote calls are linearizable*')
 while (($#)); do
     case $1 in
         --first) first=$2; shift ;;
         --seeds) seeds=$2; shift ;;
         --jobs) jobs=$2; shift ;;
         --block) block=$2; shift ;;
+        --limit) limit=$2; shift ;;
         --state) state=$2; shift ;;
         --cores) cases=([cores]='*bare cores*every seed*') ;;
         --nodes) cases=([nodes]=$nodes_case) ;;
@@ -42,10 +44,12 @@ while (($#)); do
     shift
 done
 
+[[ -z $program ]] || unset 'cases[clients]'
 declare -A programs targets
 for case in "${!cases[@]}"; do
     target=raftkit_sweep_nodes
-    [[ $case == hosts || $case == cores ]] && target=raftkit_sweep_$case
+    [[ $case == hosts || $case == cores || $case == clients ]] && target=raftkit_sweep_$case
+    [[ $case == recovered ]] && target=raftkit_sweep_hosts
     targets[$target]=yes
     programs[$case]=${program:-build/sweep/bin/$target}
 done
@@ -60,22 +64,35 @@ mkdir -p "$state" || exit 2
 touch "$state/done" "$state/failures"
 
 # A seed whose assertion fails takes the process with it: it is noted, and the block goes on behind
-# it. A process that ended otherwise (somebody killed it) leaves the block undone.
+# it. A process that ended otherwise (somebody killed it) leaves the block undone. A block that
+# does not end is repeated seed by seed, which names the seed that hangs.
 run_block() {
-    local case=$1 from=$2 next=$2 end=$(($2 + $3)) log=$state/$1-$2.log status seed keep=no
+    local case=$1 from=$2 next=$2 end=$(($2 + $3)) log=$state/$1-$2.log status seed keep=no count step=$3
     while ((next < end)); do
         status=0
-        RAFTKIT_FIRST_SEED=$next RAFTKIT_SEEDS=$((end - next)) "${programs[$case]}" --test-case="${cases[$case]}" \
-            >"$log.part" 2>&1 || status=$?
+        count=$((end - next < step ? end - next : step))
+        RAFTKIT_FIRST_SEED=$next RAFTKIT_SEEDS=$count timeout --foreground $((limit + count - 1)) \
+            "${programs[$case]}" --test-case="${cases[$case]}" >"$log.part" 2>&1 || status=$?
+        if ((status == 124)); then
+            if ((count == 1)); then
+                echo "$case: seed $next: has not ended after $limit seconds" >>"$state/failures"
+                next=$((next + 1))
+            fi
+            step=1
+            continue
+        fi
         cat "$log.part" >>"$log"
         if grep -q 'ERROR: seed [0-9]*:' "$log.part"; then
             grep -oE 'ERROR: seed [0-9]+: .*' "$log.part" | sed "s/^ERROR:/$case:/" >>"$state/failures"
             keep=yes
         elif ((status != 0 && status < 128)); then
-            echo "$case: seeds $next..$((end - 1)): $(grep -m 1 ERROR "$log.part")" >>"$state/failures"
+            echo "$case: seeds $next..$((next + count - 1)): $(grep -m 1 ERROR "$log.part")" >>"$state/failures"
             keep=yes
         fi
-        ((status < 128)) && break
+        if ((status < 128)); then
+            next=$((next + count))
+            continue
+        fi
         grep -q 'raftkit: assertion failed' "$log.part" || return 1
         seed=$(grep -oE 'replay: RAFTKIT_SEED=[0-9]+' "$log.part" | tail -n 1 | grep -oE '[0-9]+$')
         echo "$case: seed $seed: $(grep 'raftkit: assertion failed' "$log.part")" >>"$state/failures"

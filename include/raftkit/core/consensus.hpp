@@ -162,12 +162,16 @@ public:
     /// Gives up founding a cluster; from now on the node waits to be added. Returns false, and does
     /// nothing, if the node may vote or is being repaired.
     bool forget_first_list() noexcept;
-    /// Records durably that `reported_by` belongs to an older cluster with the same id, in which
-    /// this node's id has another directory. The node steps down and ignores all messages.
+    /// Records durably that the cluster of `reported_by` has taken the place of this node's cluster.
+    /// The node steps down and ignores all messages.
     void mark_superseded(node_id reported_by) noexcept;
-    /// Stores the upper 48 bits of `value` in the peer book (detail/history.hpp). The history id is
-    /// kept for good. Any other value is a directory, which is kept under one key while it is a
-    /// member.
+    /// Makes the node step down, ignore all messages and start no election, or ends that state.
+    /// Unlike mark_superseded(), this stores nothing.
+    void set_suspended(bool suspended) noexcept;
+    /// Returns how long this leader has not heard from the member `id`, or 0 if it does not lead.
+    duration silence_of(node_id id) const noexcept;
+    /// Stores the upper 48 bits of `value` in the peer book (detail/annotations.hpp). Unless `key`
+    /// is permanent, the value is a directory, which is kept under one key while it is a member.
     void annotate(node_id key, u64 value) noexcept;
     /// Requires that `stored` is durable and belongs to the same data directory.
     void set_incarnation(u64 stored) noexcept { who_.incarnation = stored; }
@@ -274,6 +278,7 @@ public:
     bool has_entries() const noexcept;
     bool peer_book_is_durable() const noexcept { return gate_.book_is_durable(); }
     bool is_superseded() const noexcept { return directories_.is_superseded(); }
+    bool ignores_peers() const noexcept { return !running() || suspended_ || is_superseded(); }
 
 private:
     friend struct invariants;
@@ -529,6 +534,7 @@ private:
     election_timer timer_;
     u64 rounds_ = 0;  // Numbers the campaigns, so that a late vote is not counted.
     u64 uncommitted_bytes_ = 0;
+    bool suspended_ = false;
     bool started_ = false;           // advance() has been called.
     bool awaits_log_ = false;        // No write has completed since step_aside().
     bool unnamed_learners_ = false;  // The configuration lacks the incarnation of some learner.

@@ -25,6 +25,7 @@
 #include <raftkit/node/detail/requests/request_router.hpp>
 #include <raftkit/node/detail/snapshots.hpp>
 #include <raftkit/node/detail/startup/bootstrap.hpp>
+#include <raftkit/node/detail/startup/state_owner.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -77,6 +78,7 @@ public:
         if (log_.tick()) flush_disk();
         if (parts_.closing) advance_close();
         if (stopped()) parts_.listeners.report_stop(parts_.failure);
+        owner_record_.follow(messages_.histories.own().evidence.history);
         duties_.update_troubles();
         if constexpr (types::peers::has_extensions) {
             if (parts_.transport_open) peers_.announce(duties_.agreed(), duties_.wants_traits());
@@ -96,7 +98,8 @@ public:
         if (parts_.core && parts_.core->has_effects()) return parts_.now;
         const instant next =
             std::min({requests_.deadline(), duties_.deadline(), apply_.next_read_timeout(),
-                      background_.deadline(), log_.deadline(), shutdown_.deadline()});
+                      background_.deadline(), log_.deadline(), shutdown_.deadline(),
+                      messages_.rivals.deadline()});
         return parts_.core ? std::min({next, parts_.core->deadline(), snapshots_->deadline()})
                            : next;
     }
@@ -222,7 +225,7 @@ private:
     // ---- one round ----
 
     void run_round(bool first) noexcept {
-        if (const error* why = messages_.histories.replaced()) fail(*why);
+        if (const error why = messages_.rivals.stop_cause()) fail(why);
         if (parts_.core) messages_.advance();
         requests_.resume_change();
         if (parts_.core) requests_.reads.flush(first);
@@ -446,8 +449,8 @@ private:
             if (snapshots_->installer.watches_stable())
                 snapshots_->installer.stable_reached(parts_.core->status().stable);
         }
-        const error superseded = messages_.conflicts.on_durable(done->upto);
-        if (done->status || superseded) fail(done->status ? done->status : superseded);
+        messages_.conflicts.on_durable(done->upto);
+        if (done->status) fail(done->status);
     }
 
     void on_loaded(loaded& read) noexcept {
@@ -537,6 +540,7 @@ private:
         parts_,     parts_.transport, options_.initial(), peers_, status_, snapshots_,
         admission_, duties_,          requests_,          notify_};
 
+    detail::state_owner_record owner_record_;
     detail::lean_vector<event> events_;
     std::size_t next_event_ = 0;
     u32 event_budget_ = 0;

@@ -1,6 +1,7 @@
 #pragma once
 // The objects that the nodes of one host use in common, other than their components and policies.
 
+#include <raftkit/core/detail/rivals.hpp>
 #include <raftkit/core/shared_blocks.hpp>
 #include <raftkit/io/detail/apply_steps.hpp>
 #include <raftkit/node/detail/peers/capture_pauses.hpp>
@@ -25,6 +26,7 @@ struct group_resources {
     raftkit::detail::work_pool* apply_pool = nullptr;
     raftkit::detail::apply_steps steps;
     raftkit::detail::capture_pauses pauses;
+    raftkit::detail::deployment deployment;
 };
 
 }  // namespace hosting

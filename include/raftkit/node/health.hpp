@@ -47,14 +47,15 @@ enum class obstacle : u8 {
     backlog,          ///< Committed entries wait long for the state machine.
     no_space,         ///< The log lacks space.
     recently_failed,  ///< The node has recently given up leadership because it was unhealthy.
+    rival,            ///< The node serves nothing, because of node_status::rival.
 };
 
 /// Returns the name of the enumerator, for machine-readable output.
 constexpr const char* name_of(obstacle what) noexcept {
-    constexpr const char* names[] = {"none",           "stopped",    "witness", "starting",
-                                     "no_state",       "no_store",   "blocked", "corrupt_state",
-                                     "slow_log",       "slow_apply", "backlog", "no_space",
-                                     "recently_failed"};
+    constexpr const char* names[] = {
+        "none",     "stopped",  "witness",         "starting", "no_state",
+        "no_store", "blocked",  "corrupt_state",   "slow_log", "slow_apply",
+        "backlog",  "no_space", "recently_failed", "rival"};
     return names[static_cast<u8>(what)];
 }
 

@@ -87,6 +87,7 @@ struct node_status : core::status {
     /// clusters have different history ids even if their cluster ids are equal.
     u64 history = 0;
     /// A node of another history that was in contact with this node in the last 30 seconds, or 0.
+    /// A former `rival` stays here until this node restarts.
     node_id foreign_peer;
     /// The monotonic time since which this node has not been current with a leader, or `never`
     /// while it is. It is in the distant past if the node may have missed entries before it was
@@ -99,6 +100,10 @@ struct node_status : core::status {
     node_health::obstacle leadership_obstacle = node_health::obstacle::starting;
     /// Why this node cannot supply a snapshot, or `none`.
     node_health::obstacle snapshot_obstacle = node_health::obstacle::starting;
+    /// The node of another cluster because of which this node serves nothing, or 0.
+    node_id rival;
+    /// If this replica is outdated, the cluster id of the recovered group on `rival`. Otherwise 0.
+    u64 rival_cluster = 0;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.
@@ -115,6 +120,7 @@ struct brief_status {
     role_kind role = role_kind::follower;
     term_t term;
     node_id leader;
+    u64 cluster = 0;  // 0 unless the core is running.
 };
 }  // namespace detail
 

@@ -35,6 +35,9 @@ struct client_options {
     duration silence_timeout = seconds(2);
     /// While this many calls are in progress, further calls fail with `busy`.
     u32 calls_max = 65'536;
+    /// Lets the client move to a new history of a group with the same cluster id, as it did in 0.4.
+    /// That history may be a restore, but also an unrelated cluster at a reused address.
+    bool follows_new_history = false;
 };
 
 }  // namespace remote

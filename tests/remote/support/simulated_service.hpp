@@ -1,6 +1,6 @@
 #pragma once
 // The real client logic, command servers and nodes on one thread, in virtual time. The client
-// address of node N is "nodeN:1".
+// address of node N is "nodeN:1", or "twinN:1" in an unrelated cluster with the same ids.
 
 #include "node/support/cluster.hpp"
 #include "remote/support/ledger.hpp"
@@ -47,8 +47,10 @@ public:
     };
 
     // Without `uses_ids`, the servers present the state machine as if it lacked exactly_once.
-    explicit simulated_service(bool uses_ids = true, u64 seed = 1, bool has_old_member = false)
-        : ledger_cluster(3), random(seed) {
+    explicit simulated_service(bool uses_ids = true, u64 seed = 1, bool has_old_member = false,
+                               bool is_twin = false)
+        : ledger_cluster(3), random(seed), prefix_(is_twin ? "twin" : "node") {
+        for (u64 id = 1; is_twin && id <= 3; ++id) at(id).disk.drawn = 100;
         if (!uses_ids) {
             calls_.latest_until = [](const void*, bool) { return instant{}; };
             calls_.request_window = {};
@@ -64,14 +66,16 @@ public:
         elect();
     }
     ~simulated_service() override {
+        clock_ = &now;
         for (const auto& each : servers) kill(each.first);
     }
 
     static std::string address_of(u64 id) { return "node" + std::to_string(id) + ":1"; }
-    user& add_user(const std::vector<std::string>& addresses = {"node1:1", "node2:1", "node3:1"}) {
+    user& add_user(const std::vector<std::string>& addresses = {"node1:1", "node2:1", "node3:1"},
+                   const remote::client_options& options = {}) {
         user& added = users.emplace_back();
         const protocol::hello greeting{random.next(), 0, 0, protocol::view_of("ledger")};
-        added.router.emplace(added.network, addresses, greeting, remote::client_options{});
+        added.router.emplace(added.network, addresses, greeting, options);
         return added;
     }
     call& begin(user& sender, bool is_query, duration limit = seconds(15), u64 group = 1) {
@@ -109,8 +113,9 @@ public:
         served.machine = &node(id).machine();
         served.owner = this;
         served.id = id;
-        served.dispatcher.emplace(served.network, raftkit::detail::service_id{"ledger"},
-                                  remote::command_options{.advertise = address_of(id)});
+        served.dispatcher.emplace(
+            served.network, raftkit::detail::service_id{"ledger"},
+            remote::command_options{.advertise = prefix_ + std::to_string(id) + ":1"});
         served.dispatcher->add(served, calls_);
     }
     // The node closes only after it has been isolated, so that its calls are freed.
@@ -131,12 +136,15 @@ public:
     std::deque<call> calls;
     std::map<u64, server> servers;
     std::deque<user> users;
+    simulated_service* twin = nullptr;  // It must be constructed first, and then runs in step.
+    std::map<std::string, std::string> aliases;  // Where new connections to an address lead.
 
 private:
     void poll_if_due(u64 id) override {
         if (!servers[id].node_hangs) ledger_cluster::poll_if_due(id);
     }
     void exchange() {
+        if (twin != nullptr) twin->run(twin->tick_length = tick_length);
         for (user& each : users) {
             for (auto& entry : each.network.links) transfer(entry.second);
             each.network.report_to(*each.router, now);
@@ -146,7 +154,10 @@ private:
         }
     }
     void transfer(memory_network::link& near) {
-        server& served = servers.at(static_cast<u64>(near.address[4] - '0'));
+        if (near.other_end == 0 && aliases.contains(near.address))
+            near.address = aliases[near.address];
+        simulated_service& site = near.address.starts_with(prefix_) ? *this : *twin;
+        server& served = site.servers.at(static_cast<u64>(near.address[4] - '0'));
         if (served.is_silent) return;
         if (near.other_end == 0 && served.dispatcher) near.other_end = served.network.dial("").id();
         memory_network::link* const far = served.network.find(near.other_end);
@@ -182,6 +193,7 @@ private:
         return table;
     }
 
+    std::string prefix_;
     const raftkit::detail::node_calls node_table_ = make_node_table();
     static inline const instant* clock_ = nullptr;
     static constexpr error reset_{errc::io, 0, raftkit::detail::remote_errors.disconnected};

@@ -4,6 +4,7 @@
 //
 //   lock       excludes other processes, also while the database is being replaced
 //   db/        the database
+//   db.owner   the cluster that the database belongs to (see node/detail/startup/state_owner.hpp)
 //   db.work/   the snapshots that the node is saving or restoring (see checkpoints.hpp)
 //   staging/   the checkpoints that the node has not taken over yet
 

@@ -108,7 +108,8 @@ inline bool basic_consensus<Unused>::is_needed() const noexcept {
 
 template <class Unused>
 inline bool basic_consensus<Unused>::may_campaign() const noexcept {
-    return is_needed() && may_vote() && !fence_.up() && !awaits_log_ && !snapshots_.blocks_apply();
+    return !suspended_ && is_needed() && may_vote() && !fence_.up() && !awaits_log_ &&
+           !snapshots_.blocks_apply();
 }
 
 // The election restriction (Raft §5.4.1): the candidate's log must be at least as up to date as

@@ -40,7 +40,7 @@ template <class Unused>
 template <class Reaches>
 heartbeat_state basic_consensus<Unused>::update_idle(bool allowed, Reaches reaches) noexcept {
     using kind = heartbeat_state::kind;
-    if (!running() || is_superseded()) return {};
+    if (ignores_peers()) return {};
     leader_state* office = leading();
     if (office == nullptr) {
         // The host's reply counts for CheckQuorum, so it has the conditions of flush_reply().

@@ -95,14 +95,28 @@ inline bool basic_consensus<Unused>::forget_first_list() noexcept {
     return true;
 }
 
-// Durably marks this data directory as superseded: the real cluster knows this node's id by another
-// directory (rule M8 in node/README.md).
 template <class Unused>
 inline void basic_consensus<Unused>::mark_superseded(node_id reported_by) noexcept {
     if (!running() || is_superseded() || !make_space_in_book()) return;
     directories_.mark_superseded(who_.self, reported_by);
     book_changed();
     become_follower(gate_.term(), {});
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::set_suspended(bool suspended) noexcept {
+    if (std::exchange(suspended_, suspended) == suspended || !running()) return;
+    suspended ? become_follower(gate_.term(), {}) : campaign_early_if_starting();
+}
+
+template <class Unused>
+inline duration basic_consensus<Unused>::silence_of(node_id id) const noexcept {
+    if (const leader_state* office = leading()) {
+        for (const progress& each : office->peers) {
+            if (each.id == id) return now_ - std::max(each.heard_at, office->elected_at);
+        }
+    }
+    return {};
 }
 
 // ---- whose messages count ----

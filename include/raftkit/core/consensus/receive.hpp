@@ -10,7 +10,7 @@ namespace core {
 
 template <class Unused>
 inline void basic_consensus<Unused>::receive(const envelope& mail) noexcept {
-    if (!running() || is_superseded()) return;
+    if (ignores_peers()) return;
     if (!mail.peer || mail.peer == who_.self) return reject();
     if (!accepts_sender(mail)) return reject();
     status_stale_ = true;
@@ -43,7 +43,7 @@ template <class Unused>
 // ReadIndex round that the follower has received, and therefore confirms nothing new.
 template <class Unused>
 inline bool basic_consensus<Unused>::receive_progress(node_id from, u64 bytes) noexcept {
-    if (!running() || is_superseded()) return false;
+    if (ignores_peers()) return false;
     if (progress* each = peer(from)) {
         status_stale_ |= each->activity.add(bytes, now_, each->heard_at, options_);
         return false;

@@ -1,14 +1,15 @@
 #pragma once
 // The facts about data directories that a node shares with a built-in transport. The transport
 // records which directory answers at each address that it dials, and attaches the node's history to
-// its rejections. Rules H4, M7 and M8 in node/README.md depend on both. Event loop only.
+// its rejections. It also collects the reports of rivals. Rules H4, H5, M7 and M8 in node/README.md
+// depend on these facts. Event loop only.
 
 #include <optional>
 #include <string_view>
 
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
-#include <raftkit/core/detail/history.hpp>
+#include <raftkit/core/detail/rivals.hpp>
 #include <raftkit/core/persist.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -18,8 +19,8 @@ namespace detail {
 struct rejection_details {
     u64 history = 0;        ///< The history id of the rejecting node, or 0 if it has none.
     bool founding = false;  ///< The rejecting node has not received any entry from a leader yet.
-    /// The rejecting node is an active voter, and reached the expected directory earlier at the
-    /// very address where the rejected one answers now. A wrong address cannot produce this.
+    /// The claim of a voter of 0.4 (rule M8). This release never sets the flag, because it stops a
+    /// founder of 0.4 for good.
     bool replaced = false;
     /// The rejected node has dialled, so the rejecting node may never have had it as a member.
     bool incoming = false;
@@ -46,13 +47,47 @@ struct rejection_details {
     static constexpr u64 mark = 0xfff0;
 };
 
+/// A peer's report that may keep this node from serving.
+struct rival_report {
+    enum class kind : u8 {
+        claim,    ///< A voter of the history `id` has dialled, and expects another directory.
+        lineage,  ///< Another host has a replica of the cluster `id`, whose rank is `value`.
+        leader    ///< The leader of the cluster `id` expects another directory.
+    };
+    kind what{};
+    node_id from;
+    u64 id = 0;
+    u64 value = 0;  ///< For a claim, the result of the sender's claim_against().
+    kinship host = kinship::none;
+};
+
 class directory_evidence {
 public:
     // The node keeps these fields current.
     const peer_book* book = nullptr;
     u64 history = 0;
-    bool founding = true, is_voter = false;
-    bool had_leader = false;  // Since this process started. A leftover directory finds no leader.
+    bool founding = true;
+    u64 lineage_rank = 0;  // The rank to report to other hosts, or 0.
+    const void* claimant = nullptr;
+    u64 (*make_claim)(const void* claimant, node_id peer, u64 expected) noexcept = nullptr;
+
+    /// The node takes these in its next poll.
+    lean_vector<rival_report> reports;
+    void add(const rival_report& report) noexcept {
+        if (reports.size() < locations_max) reports.push_back(report);  // The sender repeats it.
+    }
+
+    /// Returns the claim against a directory that has answered at the address of `peer` in place of
+    /// `expected`: the milliseconds since the last contact with `expected`, or 0 for no claim.
+    u64 claim_against(node_id peer, u64 expected) const noexcept {
+        return make_claim != nullptr ? make_claim(claimant, peer, expected) : 0;
+    }
+    /// Records the claim, if any, that has accompanied a rejection with the packed `details`.
+    void on_claim(node_id from, u64 details, u64 claim) noexcept {
+        if (claim != 0)
+            add({rival_report::kind::claim, from, rejection_details::unpack(details).history,
+                 claim});
+    }
 
     /// Records that the directory `incarnation` has answered at `address`, which was dialled.
     void on_reached(u64 incarnation, std::string_view address) noexcept {
@@ -70,10 +105,8 @@ public:
         if (book == nullptr) return 0;
         if (!address) return rejection_details{history, founding, false, true}.pack();
         const node_id key = key_of(expected, *address);
-        const bool stored = book->find(key) != 0;
-        return rejection_details{history, founding, is_voter && had_leader && stored, false,
-                                 stored || location_of(expected) == key}
-            .pack();
+        const bool was_there = book->find(key) != 0 || location_of(expected) == key;
+        return rejection_details{history, founding, false, false, was_there}.pack();
     }
 
     /// Returns a hash of a directory and the address at which this process last reached it, or 0.

@@ -100,7 +100,7 @@ public:
     /// Returns true if the book has changed.
     bool mark_newcomer() noexcept { return !std::exchange(book_.newcomer, true); }
     bool is_superseded() const noexcept { return superseded_; }
-    /// Records that the real cluster knows this node's id by another directory (M8). The mark is an
+    /// Records that a recovery of the group has made this directory outdated (H5). The mark is an
     /// entry for the node's own id, which the book does not have otherwise.
     void mark_superseded(node_id self, node_id reported_by) noexcept {
         RAFTKIT_ASSERT(!superseded_);
@@ -113,7 +113,7 @@ public:
     /// Compares a sender with the directory in the book, or else in the configuration (M3). The
     /// two agree, because forget_removed() erases a binding that the configuration contradicts.
     sender classify(node_id id, u64 incarnation, const configuration& latest) const noexcept {
-        if (id == history_key || is_annotation(incarnation)) return sender::invalid;
+        if (is_permanent_key(id) || is_annotation(incarnation)) return sender::invalid;
         const u64 known = find(id);
         const bool other = known != 0 ? !same_directory(known, incarnation)
                                       : core::names_other_directory(latest, id, incarnation);
@@ -129,10 +129,12 @@ public:
         RAFTKIT_ASSERT(known <= incarnation);
         store(id, incarnation);
     }
-    /// Removes the entries that the annotation `value` under `key` replaces (history.hpp).
+    /// Removes the entries that the annotation `value` under `key` replaces (annotations.hpp).
     void erase_annotation(node_id key, u64 value) noexcept {
         RAFTKIT_ASSERT(is_annotation(value));
-        erase_if([&](const binding& each) { return each.first == key || each.second == value; });
+        erase_if([&](const binding& each) {
+            return each.first == key || (each.second == value && !is_permanent_key(each.first));
+        });
     }
 
     bool is_full() const noexcept { return book_.incarnations.size() >= entries_max; }
@@ -161,7 +163,7 @@ public:
         const bool agreed = !latest.joint && latest.index <= commit;
         return erase_if([&](const binding& known) {
             if (is_annotation(known.second)) {
-                return known.first != history_key &&
+                return !is_permanent_key(known.first) &&
                        !some_of(latest.members, [&](const member& each) {
                            return same_directory(each.incarnation, known.second);
                        });

@@ -6,19 +6,11 @@
 #include <optional>
 
 #include <raftkit/base/prng.hpp>
+#include <raftkit/core/detail/annotations.hpp>
 #include <raftkit/core/message.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
-
-// The peer book also holds the history id and the addresses of rule M8, as *annotations*. Every
-// Storage therefore keeps them, and older releases discard them as entries of removed members. The
-// value of an annotation ends in 16 bits that no real incarnation has.
-inline constexpr u64 annotation_mark = 0xffff;
-inline constexpr node_id history_key{~u64{0}};
-constexpr bool is_annotation(u64 value) noexcept {
-    return (value & annotation_mark) == annotation_mark;
-}
 
 /// Combines a value with a running hash.
 constexpr u64 hash_with(u64 hash, u64 value) noexcept {
@@ -115,6 +107,11 @@ constexpr bool may_adopt_history(const history_claim& leader, u64 own_directory)
     return !leader.empty && (leader.listing != peer_listing::known || leader.names(own_directory));
 }
 
+/// Returns whether the claim of a leader shows that the receiver is none of its founders (rule M7).
+constexpr bool rules_out_founding(const history_claim& leader) noexcept {
+    return leader.listing == peer_listing::absent || leader.listing == peer_listing::new_learner;
+}
+
 /// Returns whether a would-be founder may accept the introductions of a voter (rules H4 and M7).
 /// `reached` means that the voter has answered at its configured address.
 constexpr bool may_found_with(const history_claim& own, u64 own_directory,
@@ -123,6 +120,11 @@ constexpr bool may_found_with(const history_claim& own, u64 own_directory,
     if (theirs.empty) return reached && same_directory(theirs.directory, own_directory);
     // A voter that expects another directory may have dialled this node by mistake.
     return reached || may_adopt_history(theirs, own_directory);
+}
+
+inline bool is_from_leader(const message& body) noexcept {
+    return std::holds_alternative<append_request>(body) ||
+           std::holds_alternative<snapshot_offer>(body);
 }
 
 // A claim travels as a PreVote for term 0, which no candidate sends. Every Transport can carry it.

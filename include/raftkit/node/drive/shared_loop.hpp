@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/core/detail/rivals.hpp>
 #include <raftkit/io/detail/apply_steps.hpp>
 #include <raftkit/io/watcher.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
@@ -99,6 +100,8 @@ public:
     void remove(u64 group, operation& done);
     /// Adds a host, or changes its address. Thread-safe. Fails with `invalid_option`.
     result<void> add_peer(node_id id, std::string_view address);
+    /// For the admin server: returns the identity of the host. Event loop only.
+    raftkit::detail::deployment& deployment() const noexcept;
 
     /// Calls `source.ready` when its descriptor has one of `events`. Call watch(), change(),
     /// unwatch() and on_turn_end() on the event loop, or before it starts.

@@ -23,8 +23,9 @@ result<void> driver<Parts>::open() {
     if (!messages_.conflicts.can_rejoin && parts_.options.first_start == start_rule::returns)
         return error{errc::invalid_option, 0, detail::option_errors.returns_unsupported};
     if (const error why = bootstrap_.read_disk()) return why;
-    const error superseded = messages_.conflicts.check_superseded(bootstrap_.log().peers);
+    const error superseded = detail::check_superseded(bootstrap_.log().peers, parts_.self.self);
     if (superseded && !parts_.options.resume_superseded) return superseded;
+    if (const error why = owner_record_.check(parts_.machine, bootstrap_.log())) return why;
     duties_.set_stored_level(bootstrap_.log().highest_level);
     result<std::vector<snapshot_manifest>> listing = bootstrap_.recover();
     if (!listing) return listing.why();
@@ -46,6 +47,8 @@ result<void> driver<Parts>::open() {
     if (const error why =
             start.snapshot ? duties_.check_supported(start.snapshot->members) : error{})
         return why;
+
+    if (const error why = owner_record_.take_over()) return why;
 
     auto& policies = parts_.policies;
     if constexpr (bindable_executor<bare<decltype((policies.apply_on))>>)

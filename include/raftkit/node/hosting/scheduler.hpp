@@ -40,6 +40,8 @@ struct scheduler_options {
     /// How long a group that has stopped waits for its last record to become durable before it
     /// counts as closed. The default is no limit.
     duration drain_time_max{never.ns};
+    /// If false, the host exchanges no deployment ids, claims or lineages, like a host of 0.4.
+    bool knows_rivals = true;
 };
 
 /// The numbers of a host's groups by their state. A leaderless group is open and knows no leader.

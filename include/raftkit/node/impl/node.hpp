@@ -67,7 +67,7 @@ public:
         if (!parts_.core) return {parts_.phase, role_kind::follower, {}, {}};
         const core::status& now = parts_.core->status();
         if (now.stopped) return {parts_.phase, role_kind::follower, now.term, {}};
-        return {parts_.phase, now.role, now.term, now.leader};
+        return {parts_.phase, now.role, now.term, now.leader, parts_.self.cluster};
     }
     void override_options(u32 priority, duration apply_slice) noexcept {
         parts_.options.apply_slice = apply_slice;

@@ -14,12 +14,14 @@
 // the deduplication table.
 
 #include <algorithm>
+#include <cstdio>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include <raftkit/base/ring.hpp>
+#include <raftkit/core/detail/history.hpp>
 #include <raftkit/remote/detail/server_list.hpp>
 #include <raftkit/session/caller.hpp>
 
@@ -50,7 +52,8 @@ public:
                 const remote::client_options& options)
         : servers_(network, greeting, options),
           random_(greeting.session_low),
-          calls_left_(options.calls_max) {
+          calls_left_(options.calls_max),
+          follows_new_history_(options.follows_new_history) {
         for (const std::string& each : addresses) servers_.add(each, {});
     }
 
@@ -177,8 +180,8 @@ private:
             path.back_off.emplace(std::move(ids), never, true, random_.next());
         }
         if (why.code != errc::busy) {
-            const known_server* next =
-                servers_.of_node({why.code == errc::not_leader ? why.detail : 0});
+            const known_server* next = servers_.redirect_target(
+                servers_.at_or_after(path.target), {why.code == errc::not_leader ? why.detail : 0});
             if (next == nullptr) {
                 next = &servers_.at_or_after(path.rotation + 1);
                 if (next->id == path.target) next = &servers_.at_or_after(next->id + 1);
@@ -206,13 +209,31 @@ private:
         path.obstacle = why;
         path.obstacle_at = now_;
     }
+    // Returns an error unless `leader` continues the history that the route has used. A provisional
+    // history id may still change.
+    error check_history(const route& path, known_server& server, const located& leader) const {
+        const error other_cluster{errc::foreign, 0, remote_errors.other_cluster};
+        if (path.cluster == 0)
+            return server.is_foreign ? about(other_cluster, server.address) : error{};
+        if (leader.cluster == path.cluster) {
+            const bool may_change = follows_new_history_ || (path.history & final_history_bit) == 0;
+            if (leader.history == path.history ||
+                (may_change && std::ranges::count(path.former_histories, leader.history) == 0))
+                return {};
+            // The recovery of one group changes the cluster id, and leaves the other groups valid.
+            server.is_foreign = true;
+        }
+        char ids[80];
+        (void)std::snprintf(ids, sizeof ids, ", with the history %012llx instead of %012llx,",
+                            static_cast<unsigned long long>(leader.history),
+                            static_cast<unsigned long long>(path.history));
+        return about(other_cluster, server.address + ids);
+    }
+
     // An answer counts even if the search has moved on, or else a distant leader is never found.
-    void on_located(route& path, const known_server& server, const located& leader) {
+    void on_located(route& path, known_server& server, const located& leader) {
         if (path.has_leader || leader.cluster == 0) return;
-        if ((path.cluster != 0 && leader.cluster != path.cluster) ||
-            std::ranges::count(path.former_histories, leader.history) != 0)
-            return retarget(path,
-                            about({errc::foreign, 0, remote_errors.other_cluster}, server.address));
+        if (const error why = check_history(path, server, leader)) return retarget(path, why);
         path.cluster = leader.cluster;
         // A cluster that was restored has forgotten requests, and its log has another time.
         if (leader.history != 0 && leader.history != path.history) {
@@ -409,6 +430,7 @@ private:
     std::map<u64, route> routes_;  // By group.
     prng random_;
     u64 calls_left_;
+    bool follows_new_history_;
     instant now_{}, next_tick_{};
 };
 

@@ -26,6 +26,7 @@ struct known_server {
     std::size_t partial_bytes = 0;  // The size of the incomplete frame in the input.
     error failure{};  // Why the last connection has closed, unless a new one is ready.
     address_map listed{};
+    bool is_foreign = false;  // The connected process leads a group of another history.
 };
 
 /// Returns whether a retry would fail with `why` too, until an operator changes something.
@@ -71,6 +72,22 @@ public:
         return best;
     }
 
+    /// Returns the server that `source` means by the member `node`, or null. A server of another
+    /// cluster may have the same node id, but announces another address for itself.
+    known_server* redirect_target(const known_server& source, node_id node) {
+        const auto named = source.listed.find(node.value);
+        if (!node || named == source.listed.end()) return of_node(node);
+        const std::string& address = named->second;
+        known_server* found = find_if([&](const known_server& each) {
+            const auto own = each.listed.find(node.value);
+            return each.node == node && own != each.listed.end() && own->second == address;
+        });
+        if (found != nullptr) return found;
+        if (may_be_address(address)) add(address, node);
+        found = find_if([&](const known_server& each) { return each.address == address; });
+        return found != nullptr && !found->failure && found->node == node ? found : of_node(node);
+    }
+
     /// Returns the connection to `server`, and dials it if there is none.
     auto& connect(known_server& server) {
         if (server.connection_id != 0) return *network_.find(server.connection_id);
@@ -102,7 +119,7 @@ public:
         return {};
     }
     static void on_closed(known_server& server, error why) {
-        server.is_ready = false;
+        server.is_ready = server.is_foreign = false;
         server.connection_id = server.partial_bytes = 0;
         server.failure = why;
         server.listed.clear();

@@ -2,6 +2,7 @@
 // Assesses an overview, and writes the summary at the top of the status page.
 
 #include <algorithm>
+#include <cstdio>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -98,9 +99,22 @@ inline std::string bootstrap_wait_text(const overview& view) {
     return text + raftkit::detail::other_cluster_text(now, view.join) + ". ";
 }
 
+// Formats a history id as the log does.
+inline std::string history_text(u64 history) {
+    char digits[20] = "none";
+    if (history != 0)
+        (void)std::snprintf(digits, sizeof digits, "%012llx",
+                            static_cast<unsigned long long>(history));
+    return digits;
+}
+
 // Describes why the node cannot take part in the cluster at all. Returns "" if it can take part.
 inline std::string isolation_text(const overview& view) {
     const node_status& now = view.status;
+    if (now.rival) {
+        return "This node serves nothing, because node " + std::to_string(now.rival.value) +
+               " of another cluster claims its place. See the warnings below. ";
+    }
     if (now.waits_for_count != 0 && !now.leader) return bootstrap_wait_text(view);
     if (now.awaits_founding && !now.leader) {
         return "This node is waiting for the command to bootstrap a cluster. If the cluster is "
@@ -176,11 +190,13 @@ inline void add_host_warnings(const overview& view, health_report& report) {
 // Assesses a server with several groups.
 inline health_report assess_groups(const overview& view) {
     using state = node_readiness::state;
-    std::vector<u64> leaderless, not_ready, diverged, unresponsive;
+    std::vector<u64> leaderless, not_ready, diverged, rivalled, unresponsive;
     for (const overview::group& each : view.groups) {
         const bool is_member = each.readiness != state::not_member;
         if (!each.leader && is_member) leaderless.push_back(each.number);
         if (each.readiness != state::ready) not_ready.push_back(each.number);
+        if (each.leadership_obstacle == node_health::obstacle::rival)
+            rivalled.push_back(each.number);
         if (each.diverged) diverged.push_back(each.number);
     }
     for (const overview::member& each : view.members) {
@@ -210,6 +226,10 @@ inline health_report assess_groups(const overview& view) {
     if (!view.failed_groups.empty()) {
         report.add(health::problem, "An error has closed " + groups(view.failed_groups) +
                                         " on this node. See the warnings below. ");
+    }
+    if (!rivalled.empty()) {
+        report.add(health::problem, "Another host has a rival copy of " + groups(rivalled) +
+                                        ". See the warnings below. ");
     }
     if (!diverged.empty()) {
         report.add(health::problem, "This node's state differs from the leader's in " +

@@ -50,6 +50,7 @@ struct overview {
         node_readiness::state readiness = node_readiness::state::ready;
         bool diverged = false;  ///< Whether this replica's state differs from the leader's.
         node_health::obstacle leadership_obstacle = node_health::obstacle::none;
+        u64 history = 0;
     };
 
     std::string program, cluster_name, directory;
@@ -164,6 +165,7 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     row.applied = now.applied.value;
     row.readiness = now.readiness;
     row.leadership_obstacle = now.leadership_obstacle;
+    row.history = now.history;
     row.diverged = now.divergences != 0;
     return row;
 }

@@ -153,14 +153,15 @@ inline std::string group_row(const overview& view, const overview::group& row) {
     text += view.has_slots ? number_cell("Keys", row.keys) + number_cell("Term", row.term)
                            : "<td class=\"number\">" + number(row.term) + "</td>";
     return text + number_cell("Applied index", row.applied) +
-           named_cell("Members", members.erase(0, 2)) + "</tr>\n";
+           named_cell("Members", members.erase(0, 2)) +
+           named_cell("History id", history_text(row.history)) + "</tr>\n";
 }
 
 inline std::string groups_section(const overview& view) {
-    std::string text =
-        table_start("groups", "Groups",
-                    {"Group", view.has_slots ? "Slots" : "", "Leader", "Replica",
-                     view.has_slots ? "#Keys" : "", "#Term", "#Applied index", "Members"});
+    std::string text = table_start(
+        "groups", "Groups",
+        {"Group", view.has_slots ? "Slots" : "", "Leader", "Replica", view.has_slots ? "#Keys" : "",
+         "#Term", "#Applied index", "Members", "History id"});
     const bool fits = view.groups.size() <= view.rows_max;
     std::size_t shown = 0;
     for (const bool first_pass : {true, false}) {
@@ -196,7 +197,7 @@ inline std::string node_section(const overview& view) {
            definition_item(
                "Feature level",
                number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
-           cluster + "</dl>\n";
+           cluster + definition_item("History id", history_text(now.history)) + "</dl>\n";
 }
 
 inline std::string activity_text(const overview::transfer& transfer) {

@@ -89,6 +89,12 @@ public:
     /// A crash before is_durable() leaves the old or the new replica, or possibly none if `last` is
     /// empty. Fails with `busy` if the group is open, or with the log's failure.
     result<void> replace(const identity& self, const log_base& base, const run_view& last) noexcept;
+    /// Calls replace(), and gives the new replica the peer book `peers` in the same record.
+    result<void> replace_with_peers(const identity& self, const log_base& base,
+                                    const run_view& last, const peer_book& peers) noexcept;
+
+    /// For the scheduler: changes the cluster id of an adopted group whose replica is empty.
+    void set_cluster(u64 group, u64 cluster) noexcept;
 
     /// Handles a `persisted` or `loaded` event of the inner storage, and ignores other events. The
     /// caller must call advance() afterwards.

@@ -28,11 +28,13 @@ struct shared_log_options {
 struct stored_group {
     identity self;  ///< `self.group` is the group's id.
     hard_state hard;
-    log_id base;                ///< The last entry that was compacted.
-    log_id last;                ///< The last entry of the group's log.
-    u64 live_bytes = 0;         ///< The space that the group's entries take in the shared log.
-    bool is_open = false;       ///< A group_log has opened the group.
-    bool lost_entries = false;  ///< Corruption has destroyed entries after `base`.
+    log_id base;                 ///< The last entry that was compacted.
+    log_id last;                 ///< The last entry of the group's log.
+    u64 live_bytes = 0;          ///< The space that the group's entries take in the shared log.
+    bool is_open = false;        ///< A group_log has opened the group.
+    bool lost_entries = false;   ///< Corruption has destroyed entries after `base`.
+    u64 deployment = 0;          ///< The host's deployment id as this group has stored it, or 0.
+    bool was_recovered = false;  ///< A recovery or a restore has changed the group's cluster id.
 };
 
 /// The current size of a shared log, and the totals of its activity since it was opened.

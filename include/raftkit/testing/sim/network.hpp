@@ -50,6 +50,9 @@ struct mail_slot {
     /// led to. `take_details` passes them to the rejected node, directly after `not_let_in`.
     u64 (*rejection_details)(void* who, node_id peer, bool misdirected) = nullptr;
     void (*take_details)(void* who, u64 details) = nullptr;
+    /// Return and deliver the claim that follows those details (rule M8 in node/README.md).
+    u64 (*claim)(void* who, node_id peer, bool misdirected) = nullptr;
+    void (*take_claim)(void* who, u64 claim) = nullptr;
 };
 
 // What a partition stops, as those inside see it.
@@ -290,6 +293,8 @@ private:
             if (judge->rejection_details != nullptr && judged->take_details != nullptr)
                 judged->take_details(judged->who,
                                      judge->rejection_details(judge->who, other, misdirected));
+            if (judge->claim != nullptr && judged->take_claim != nullptr)
+                judged->take_claim(judged->who, judge->claim(judge->who, other, misdirected));
             return false;
         }
         return true;

@@ -137,7 +137,6 @@ private:
     };
 
     old_disk take_disk();
-    bool stops_as_superseded(error why);
     node_options make_options();
     switched_machine make_machine();
     u64 capacity() const noexcept {

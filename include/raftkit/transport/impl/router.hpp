@@ -6,6 +6,7 @@
 #include <raftkit/transport/detail/router/identity.hpp>
 #include <raftkit/transport/detail/router/lifecycle.hpp>
 #include <raftkit/transport/detail/router/receive.hpp>
+#include <raftkit/transport/detail/router/rivals.hpp>
 #include <raftkit/transport/detail/router/send.hpp>
 #include <raftkit/transport/shared/router.hpp>
 
@@ -38,6 +39,12 @@ RAFTKIT_INLINE std::vector<address_conflict> router::take_address_conflicts() no
     return state_->take_address_conflicts();
 }
 RAFTKIT_INLINE group_transport router::transport_of(u64 group) { return {*state_, group}; }
+RAFTKIT_INLINE void router::use_deployment(detail::deployment& shared) noexcept {
+    state_->use_deployment(shared);
+}
+RAFTKIT_INLINE void router::set_cluster(u64 group, u64 cluster) noexcept {
+    state_->set_cluster(group, cluster);
+}
 RAFTKIT_INLINE void router::adopt(u64 group) noexcept { state_->adopt(group); }
 RAFTKIT_INLINE void router::receive(instant now) noexcept { state_->receive(now); }
 RAFTKIT_INLINE instant router::advance(instant now) noexcept { return state_->advance(now); }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/core/detail/rivals.hpp>
 #include <raftkit/transport/shared/group_transport.hpp>
 #include <raftkit/transport/shared/link.hpp>
 #include <raftkit/transport/shared/router_options.hpp>
@@ -51,6 +52,11 @@ public:
     group_transport transport_of(u64 group);
     /// Starts sending and receiving for `group`. Does nothing unless its transport is open.
     void adopt(u64 group) noexcept;
+
+    /// For the scheduler: lends the host's identity to the router until close().
+    void use_deployment(detail::deployment& shared) noexcept;
+    /// For the scheduler: changes the cluster id of an adopted group whose replica is empty.
+    void set_cluster(u64 group, u64 cluster) noexcept;
 
     /// Reads the link, queues each message for its group and wakes that group, and answers
     /// heartbeat batches. Reads nothing while `queued_bytes_max` is exceeded.

@@ -187,6 +187,8 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
         if (from.dialled()) address = from.dialled_address();
         hello details;
         details.incarnation = evidence_->details_for(peer_for(who).incarnation, address);
+        if (address && who == from.peer)
+            details.cluster = evidence_->claim_against(who, peer_for(who).incarnation);
         encode(details, made);
     }
     (void)from.send(made, false);

@@ -159,6 +159,9 @@ inline constexpr struct membership_error_group : error_group {
     message same_id{"replace_member: the same id", "node # cannot replace itself",
         "Give the new member a different id. To keep the id, remove the member, add it again and "
         "promote it"};
+    message moved_non_member{"set_address: not a member",
+        "the address of node # cannot be changed, because it is not a member",
+        "Check the id with raftctl members"};
     message superseded{"replace_member: superseded",
         "node # has replaced no member, because a later request has cancelled or corrected this "
         "one", "List the members, and remove any learner that is no longer needed"};
@@ -201,6 +204,10 @@ inline constexpr struct node_error_group : error_group {
         "node # has lost log entries that it had acknowledged, and the leader sends them again",
         "Check whether its disk ignores fsync or was restored from an older copy. Either can lose "
         "committed writes"};
+    message has_rival{"node: has a rival",
+        "this node serves no requests, because another cluster claims its place or its group was "
+        "recovered elsewhere",
+        "Use another member. The node's log and raftctl status say what to do"};
     message witness{"node: a witness", "this node is a witness and stores no data",
         "Send the request to another member"};
     message cancelled{"node: cancelled before it was begun",

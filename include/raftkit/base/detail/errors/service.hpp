@@ -71,6 +71,11 @@ inline constexpr struct service_error_group : error_group {
         "or was wiped",
         "Check both paths. If the data directory was wiped on purpose, move the state machine's "
         "files aside too, and the node will fetch the state from its cluster or its backup"};
+    message foreign_state{"start: the state of another cluster",
+        "the state machine's files belong to another cluster or group than the node's data "
+        "directory[, according to @]",
+        "Check both paths and their volumes. If you have put this state there on purpose, and it "
+        "comes from the node's own cluster, move the .owner file aside"};
     message state_wiped{"start: a log without its stored state",
         "the state machine is empty, but the log was compacted at its durable_index(), and no "
         "snapshot can rebuild the state",

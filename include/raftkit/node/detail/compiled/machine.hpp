@@ -12,6 +12,7 @@
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
+#include <raftkit/node/detail/machines/owner_file.hpp>
 #include <raftkit/node/simple_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -97,6 +98,7 @@ struct machine_calls {
     result<void> (*commit_batch)(void*, transactional::batch&) = nullptr;
     error (*reload_wrappers)(void*, u32 traits) = nullptr;
     result<image_proxy> (*capture_delta)(void*, const void* since) = nullptr;
+    owned<owner_file> (*find_owner_file)(const void*) = nullptr;
 };
 
 // A non-owning, type-erased reference to a state machine. The proxy has every optional member
@@ -122,6 +124,7 @@ public:
     const machine_capabilities& capabilities() const noexcept { return calls_->capabilities; }
     u64 digest() const noexcept { return calls_->digest != nullptr ? calls_->digest(machine_) : 0; }
     log_id durable_index() const noexcept { return calls_->durable_index(machine_); }
+    owned<owner_file> find_owner_file() const { return calls_->find_owner_file(machine_); }
     log_id stored_position() const noexcept {
         return calls_->stored_position != nullptr ? calls_->stored_position(machine_) : log_id{};
     }
@@ -256,10 +259,14 @@ struct machine_table {
         }
         if constexpr (digesting_machine<Machine>)
             calls.digest = [](const void* self) noexcept { return of(self).digest(); };
-        if constexpr (durable_machine<Machine>)
+        if constexpr (durable_machine<Machine>) {
             calls.durable_index = [](const void* self) noexcept {
                 return of(self).durable_index();
             };
+            calls.find_owner_file = [](const void* self) {
+                return detail::owner_file_of(of(self));
+            };
+        }
         if constexpr (transactional_machine<Machine>) {
             calls.commit_batch = [](void* self, transactional::batch& batch) {
                 return of(self).commit_batch(batch);

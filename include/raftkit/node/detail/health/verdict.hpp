@@ -4,7 +4,7 @@
 // and the alerts only present that status.
 //
 //   Question             The answer is no if the replica has stopped, has no state, has a blocked
-//                        event loop, or
+//                        event loop, has a rival, or
 //   Can it serve?        is starting, has no leader, or has lagged or been stuck for ten seconds.
 //   Should it lead?      is starting, is a witness, or has a trouble in obstacle_to_leading()
 //                        or a backlog.
@@ -41,6 +41,7 @@ struct replica_facts {
     /// behind the leader.
     node_readiness::state progress = node_readiness::state::ready;
     bool is_blocked = false;  ///< The event loop is more than ten seconds late.
+    bool has_rival = false;   ///< Another cluster or lineage has the better claim to its place.
 };
 
 struct health_verdict {
@@ -63,6 +64,7 @@ constexpr node_health::obstacle common_obstacle(const replica_facts& facts) noex
     using enum node_health::obstacle;
     if (facts.is_closing || facts.phase == node_phase::failed || facts.phase == node_phase::stopped)
         return stopped;
+    if (facts.has_rival) return rival;
     if (facts.phase == node_phase::needs_install) return no_state;
     return facts.is_blocked ? blocked : none;
 }
@@ -88,6 +90,7 @@ inline health_verdict assess_replica(const replica_facts& facts) noexcept {
     if (facts.progress == state::ready && (facts.troubles.stays_unhealthy || facts.is_blocked))
         verdict.to_serve = state::catching_up;
     if (common == obstacle::stopped) verdict.to_serve = state::stopped;
+    if (common == obstacle::rival) verdict.to_serve = state::no_leader;
     if (common == obstacle::none) {
         verdict.to_lead = obstacle_to_leading(facts);
         verdict.is_dependable = verdict.to_lead == obstacle::none;

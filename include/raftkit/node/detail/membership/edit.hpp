@@ -4,9 +4,9 @@
 // once a majority of the new voters has answered a fresh heartbeat (quorum_check.hpp). A later
 // request can cancel or correct a replacement that still waits (leader/member_replacement.hpp).
 //
-// Invariants: adding, promoting and removing are idempotent. An edit that fails changes nothing. An
-// address changes only for a learner that has never responded, so a mistyped address can be
-// corrected, but cannot disconnect a member.
+// Invariants: all edits but a replacement are idempotent. An edit that fails changes nothing. An
+// addition changes the address only of a learner that has never responded, so a mistyped id cannot
+// disconnect a member.
 
 #include <string_view>
 
@@ -30,10 +30,31 @@ inline bool is_listed(const configuration& members, node_id id) noexcept {
     return members.find(id) != nullptr || core::find_away(members, id) != nullptr;
 }
 
+// Returns whether an address has changed.
+inline bool assign_address(configuration& members, const member_request& request) {
+    bool changed = false;
+    for (auto* list : {&members.members, &members.away}) {
+        for (member& each : *list) {
+            if (each.id == request.id)
+                changed |= std::exchange(each.address, request.address) != request.address;
+        }
+    }
+    return changed;
+}
+
+inline error check_address_of(const member_request& request) {
+    return request.allows_any_address ? error{} : check_member_address(request.address);
+}
+
+inline result<bool> move_member(configuration& members, const member_request& request) {
+    if (const error why = check_address_of(request)) return why;
+    if (!is_listed(members, request.id))
+        return error{errc::invalid_change, 0, membership_errors.moved_non_member, request.id.value};
+    return assign_address(members, request);
+}
+
 inline result<bool> add_or_correct_learner(configuration& members, const member_request& request) {
-    if (const error why =
-            request.allows_any_address ? error{} : check_member_address(request.address))
-        return why;
+    if (const error why = check_address_of(request)) return why;
     const member* const known = members.find(request.id);
     if (known == nullptr) {
         members.members.push_back({request.id, member_role::learner, {}, 0, request.address});
@@ -47,11 +68,7 @@ inline result<bool> add_or_correct_learner(configuration& members, const member_
     }
     if (request.edit == member_edit::add_voter && core::find_away(members, request.id) == nullptr)
         members.away.push_back({request.id, member_role::voter, {}, 0, request.address});
-    for (auto* list : {&members.members, &members.away}) {
-        for (member& each : *list) {
-            if (each.id == request.id) each.address = request.address;
-        }
-    }
+    assign_address(members, request);
     return true;
 }
 
@@ -80,6 +97,8 @@ inline result<bool> edit_members(configuration& members, const member_request& r
         core::remove_member(members, request.id);
         return was_listed;
     }
+    // Another directory may answer at the old address.
+    if (request.edit == member_edit::set_address) return move_member(members, request);
     if (request.was_wiped)
         return error{errc::invalid_change, 0, core_errors.directory_changed, request.id.value};
     if (request.edit == member_edit::replace) return advance_replacement(members, request);

@@ -13,6 +13,7 @@ enum class member_edit : u8 {
     add_voter,  ///< Adds a learner that the autopilot promotes.
     promote,
     remove,
+    set_address,
     /// Takes the next step of a replacement: adds the learner, or gives it the old member's role.
     replace
 };

@@ -1,14 +1,11 @@
 #pragma once
 // Handles a peer that rejects this node because it associates this node's id with a different data
-// directory (node/README.md, rules M7 and M8). A wiped node asks to rejoin the cluster. A node that
-// bootstrapped a second cluster by mistake discards its bootstrap configuration, or marks its data
-// directory as superseded and stops.
+// directory (node/README.md, rule M7). A would-be founder discards its bootstrap configuration, and
+// may ask to rejoin the cluster.
 //
-// Invariant: the node asks to rejoin, or stops, only after the write that records the decision is
-// durable. After a crash in between, the next rejection repeats the decision and the write. Event
-// loop only.
+// Invariant: the node asks to rejoin only after the write that records the decision is durable.
+// After a crash in between, the next rejection repeats the decision and the write. Event loop only.
 
-#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/core/detail/directory_evidence.hpp>
@@ -29,14 +26,6 @@ public:
                         Notify notify) noexcept
         : state_(state), transport_(transport), initial_(initial), notify_(notify) {}
 
-    /// Returns an error if `recorded` says that the cluster uses another data directory for this
-    /// node's id, so that this node must not run (node/README.md, rule M8).
-    error check_superseded(const peer_book& recorded) const noexcept {
-        const u64 reported_by = recorded.find(state_.self.self);
-        if (reported_by == 0) return {};
-        return {errc::foreign, 0, storage_errors.superseded, reported_by};
-    }
-
     void on_rejected_by(node_id peer, rejection_details details) noexcept {
         // The other founders may still need this node's answers to complete their first start.
         if (details.founding) return;
@@ -47,58 +36,28 @@ public:
         if (may_be_misdialled(details)) return;
         if (!state_.core || rejoining_ || core::asks_to_return(state_.self.incarnation)) return;
         const bool rejoins = can_rejoin && state_.options.first_start == start_rule::returns;
-        const bool is_second_cluster = reveals_second_cluster(peer);
-        if (!rejoins && !is_second_cluster) return;
-        if (state_.core->forget_first_list()) {
+        if ((rejoins || reveals_second_cluster(peer)) && state_.core->forget_first_list())
             rejoining_ = rejoins;
-        } else if (is_second_cluster && details.replaced && state_.core->peers().joined) {
-            replaced_for_ = peer;
-            advance();
-        }
     }
 
-    /// Stops a founder that has replaced a member's directory, once its cluster has had a leader.
-    /// Until then it serves nothing, and its entries may be the leftover of an unrelated cluster.
-    void advance() noexcept {
-        had_leader_ = had_leader_ || state_.leader();
-        if (!replaced_for_ || (!had_leader_ && state_.core->has_entries())) return;
-        const node_id peer = std::exchange(replaced_for_, {});
-        if (reveals_second_cluster(peer)) state_.core->mark_superseded(peer);
-    }
-
-    /// Remembers whether `batch` records the decision to stop or to rejoin, so that on_durable()
-    /// can act on it. For a rejoining node, it also sets the bit in the stored incarnation that
-    /// asks the leader to add the node back.
+    /// If `batch` records the decision to rejoin, sets the bit in the stored incarnation that asks
+    /// the leader to add the node back.
     void before_write(persist_batch& batch) noexcept {
         RAFTKIT_ASSERT(batch.peers != nullptr);
-        if (!stop_after_ && check_superseded(*batch.peers)) stop_after_ = batch.id;
         if (!rejoining_ || rejoin_after_) return;
         batch.incarnation = state_.self.incarnation | core::return_mark;
         rejoin_after_ = batch.id;
     }
 
-    /// Asks to rejoin, or stops the node, once the write that records that decision is durable.
-    /// `upto` identifies the last durable write. Returns an error if the node must stop.
-    error on_durable(ticket upto) noexcept {
+    /// Asks to rejoin once that decision is durable. `upto` identifies the last durable write.
+    void on_durable(ticket upto) noexcept {
         if (rejoin_after_ && upto >= rejoin_after_) request_rejoin();
-        return stop_after_ && upto >= stop_after_ ? check_superseded(state_.core->peers())
-                                                  : error{};
-    }
-
-private:
-    // Returns true if a node of an unrelated cluster may have dialled this founder by mistake (rule
-    // M7). The members of a wiped founder's own cluster also reject the connections that it dials.
-    // Older releases and custom transports send no history, and are believed.
-    bool may_be_misdialled(const rejection_details& details) const noexcept {
-        return initial_.bootstrap && details.history != 0 && !details.confirmed &&
-               !details.replaced && details.history != dialled_history_;
     }
 
     // Returns true if the rejection by `peer` suggests that this node has bootstrapped a second
     // cluster (node/README.md, rule M8). That is so if `peer` is outside the bootstrap
     // configuration and this node's cluster has never recorded the data directory of such a member,
-    // because `peer` must then know this node's id from another cluster. Only
-    // `rejection_details::replaced` rules out an unrelated cluster with a wrong address.
+    // because `peer` must then know this node's id from another cluster. That cluster may be unrelated.
     //
     // A rejection by a peer inside the bootstrap configuration proves nothing. That peer may itself
     // be wiped, and may have met a node that was started on an empty disk by mistake.
@@ -120,6 +79,15 @@ private:
         });
     }
 
+private:
+    // Returns true if a node of an unrelated cluster may have dialled this founder by mistake (rule
+    // M7). The members of a wiped founder's own cluster also reject the connections that it dials.
+    // Older releases and custom transports send no history, and are believed.
+    bool may_be_misdialled(const rejection_details& details) const noexcept {
+        return initial_.bootstrap && details.history != 0 && !details.confirmed &&
+               !details.replaced && details.history != dialled_history_;
+    }
+
     void request_rejoin() noexcept {
         rejoining_ = false;
         rejoin_after_ = {};
@@ -138,11 +106,8 @@ private:
     // True if the node has discarded its bootstrap configuration in order to rejoin, but that is
     // not durable yet.
     bool rejoining_ = false;
-    bool had_leader_ = false;  // This node has known a leader since it started.
-    node_id replaced_for_;  // A voter that reached another directory at this node's address, or 0.
     u64 dialled_history_ = 0;  // The history of the last peer that rejected a dialled connection.
-    // The writes that record the decision to rejoin and the decision to stop, or 0.
-    ticket rejoin_after_, stop_after_;
+    ticket rejoin_after_;      // The write that records the decision to rejoin, or 0.
 };
 
 }  // namespace detail

@@ -7,7 +7,7 @@
 // In two cases, the transport admits a peer with any data directory.
 //
 // A node that is not a voter admits every peer. The node may be replaying old configurations, and
-// its rejection could permanently stop a legitimate member (node/README.md, rule M8).
+// its rejection could make a legitimate founder give up (node/README.md, rule M7).
 //
 // A node that rejected a peer while it had no leader or was behind admits that peer afterwards,
 // because it may have missed the peer's replacement. This lasts until the node has caught up or the

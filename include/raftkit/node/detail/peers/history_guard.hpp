@@ -101,14 +101,7 @@ public:
         return other_history_error(peer, theirs, own_.id());
     }
 
-    /// Handles a rejection by a replica of `cluster` that has answered at the address of `peer`.
-    void on_other_cluster(node_id peer, u64 incarnation, u64 cluster) noexcept {
-        // A new learner may still be replaying the configurations of an earlier history.
-        if (state_.core->status().joined && was_recovered_as(own_.directory_of(peer), incarnation))
-            replaced_ = make_owned<error>(group_recovered_error(peer, cluster));
-    }
-    /// Returns the reason to stop if a recovered group has replaced this node's history, or null.
-    const error* replaced() const noexcept { return replaced_.get(); }
+    own_history<>& own() noexcept { return own_; }
 
     void describe(node_status& into) const noexcept {
         into.rejected += rejected_;
@@ -177,11 +170,6 @@ private:
         return false;
     }
 
-    static bool is_from_leader(const message& body) noexcept {
-        return std::holds_alternative<append_request>(body) ||
-               std::holds_alternative<snapshot_offer>(body);
-    }
-
     // Returns whether this node must adopt the sender's history id before it stores the sender's
     // entries (rule H3). Founders derive equal ids only if each has met all the others.
     bool needs_leaders_id(const envelope& mail) noexcept {
@@ -244,6 +232,8 @@ private:
             (trusts(sender.peer, sender.incarnation) || is_history_of_cofounder(theirs.history));
         if ((own.empty || replaces_id || missed_founding(own, theirs)) && leads &&
             may_adopt_history(theirs, state_.self.incarnation)) {
+            // A would-be founder must not help another one to found this history a second time.
+            if (own.empty && rules_out_founding(theirs)) (void)state_.core->forget_first_list();
             adopt_id(theirs);
             sender.is = relation::joined;
             sender.leads = false;
@@ -375,7 +365,6 @@ private:
     u64 rejected_ = 0;  // The number of claims from unexpected directories.
     term_t confirmed_term_;
     instant ask_leader_at_ = core::long_ago;
-    owned<error> replaced_;
     bool id_may_be_outdated_ = false;
     bool holds_announcements_ = false;
     bool has_news_ = false;  // A held message may have become acceptable.

@@ -12,11 +12,13 @@
 #include <raftkit/node/detail/components/transport_adapter.hpp>
 #include <raftkit/node/detail/peers/bootstrap_mismatch.hpp>
 #include <raftkit/node/detail/peers/changed_directories.hpp>
+#include <raftkit/node/detail/peers/directory_claims.hpp>
 #include <raftkit/node/detail/peers/directory_conflicts.hpp>
 #include <raftkit/node/detail/peers/dropped_entries.hpp>
 #include <raftkit/node/detail/peers/expected_directories.hpp>
 #include <raftkit/node/detail/peers/history_guard.hpp>
 #include <raftkit/node/detail/peers/removal_inquiry.hpp>
+#include <raftkit/node/detail/peers/rival_guard.hpp>
 #include <raftkit/node/status.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,6 +38,7 @@ public:
         : expected(state, transport),
           conflicts(state, transport, initial, notify),
           histories(state, transport, expected, notify),
+          rivals(state, histories.own(), notify),
           state_(state),
           transport_(transport),
           peers_(peers),
@@ -80,13 +83,14 @@ public:
     expected_directories<transport_type> expected;
     directory_conflicts<transport_type, typename Types::storage, typename Types::notify> conflicts;
     history_guard<transport_type, typename Types::notify> histories;
+    rival_guard<typename Types::notify> rivals;
 
     /// Does the work that earlier messages have left. Requires that the core has started.
     void advance() noexcept {
         histories.advance([this](const envelope& held) { pass_to_core(held); });
         histories.release_announcements(
             [this](node_id from, const core::about& held) { on_announcement(from, held); });
-        conflicts.advance();
+        rivals.advance([this](node_id peer) { return conflicts.reveals_second_cluster(peer); });
         if (const node_id peer = state_.core->take_rolled_back_peer())
             notify_(rejected{peer, {errc::corrupt, 0, node_errors.rolled_back, peer.value}});
         if constexpr (need::transport_shared<transport_type>)
@@ -145,6 +149,7 @@ public:
             message.body,
             overloaded{
                 [&](const core::about& announced) {
+                    claims_.on_contact(from, message.incarnation, bool(last_connected_));
                     if (histories.admits_announcement(from, message.incarnation, announced))
                         on_announcement(from, announced);
                 },
@@ -175,6 +180,7 @@ public:
     /// Call this when the core has started. A peer may have connected during the recovery, and the
     /// core needs to know that to campaign early.
     void start() noexcept {
+        rivals.start();
         histories.start();
         if (last_connected_) state_.core->peer_changed(last_connected_, true);
     }
@@ -184,6 +190,7 @@ public:
         if (peer.reachable && peer.peer == mismatch_.peer) mismatch_ = {};
         if (peer.reachable) changed_directories_.forget(peer.peer);
         if (!peer.reachable) histories.discard_announcement(peer.peer);
+        if (!peer.reachable) claims_.on_disconnected(peer.peer);
         if (!peer.reachable) peers_.on_disconnected(peer.peer);
         if (!peer.reachable) requests_.idempotent.on_disconnected(peer.peer);
         notify_(peer_changed{peer.peer, peer.reachable});
@@ -198,6 +205,7 @@ public:
         into.cluster_there = mismatch_.peer_cluster;
         changed_directories_.describe(state_, into);
         histories.describe(into);
+        rivals.describe(into);
         into.removed = removal_.is_confirmed();
     }
 
@@ -254,7 +262,7 @@ private:
     void on_rejection(const transport_adapter::rejection& report) noexcept {
         const node_id peer = report.event.peer;
         if (report.other_cluster && state_.core)
-            histories.on_other_cluster(peer, report.incarnation, report.cluster);
+            rivals.on_other_cluster(peer, report.incarnation, report.cluster);
         if (report.cluster != 0) {
             mismatch_.record(peer, report.cluster, state_.self.cluster, state_.options,
                              state_.imported_state);
@@ -264,6 +272,10 @@ private:
         // connection.
         if (report.other_cluster && report.by_peer && !mismatch_.peer) mismatch_.peer = peer;
         if (report.other_directory && report.by_peer && state_.core) {
+            if (report.details.replaced) {
+                constexpr u64 silence_ms = unknown_silence.ns / milliseconds(1).ns;
+                histories.own().evidence.on_claim(peer, report.details.pack(), silence_ms);
+            }
             if (const error why = histories.on_rejection(peer, report.details.history)) {
                 conflicts.on_rejected_by(peer, report.details);
                 return notify_(rejected{peer, why});
@@ -301,6 +313,7 @@ private:
     typename Types::notify notify_;
     node_id last_connected_;
     removal_inquiry removal_{state_};
+    directory_claims<> claims_{state_, histories.own().evidence};
     dropped_entries dropped_;
     bootstrap_mismatch mismatch_;
     changed_directories changed_directories_;

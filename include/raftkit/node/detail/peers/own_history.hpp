@@ -1,6 +1,6 @@
 #pragma once
 // Determines which history this node's data directory belongs to, and keeps that fact and the
-// members' addresses in the peer book (rules H1 and M8 in node/README.md).
+// members' addresses in the peer book (rules H1 and M7 in node/README.md).
 //
 // Invariant: the history id changes only to that of the node's leader, or becomes provisional if
 // that leader has none. Event loop only, and only after the core has started.
@@ -58,7 +58,6 @@ public:
     /// new directory.
     bool advance() noexcept {
         const auto& core = *state_.core;
-        evidence.had_leader |= bool(core.leader());
         const bool reached = evidence.take_change();
         if (!was_settled_ && is_settled()) {
             was_settled_ = true;
@@ -70,7 +69,6 @@ public:
         evidence.book = &core.peers();
         evidence.history = id();
         evidence.founding = !core.has_entries();
-        evidence.is_voter = core.members().votes(state_.self.self) && core.status().joined;
         // A learner that is still replaying old configurations would derive an outdated id.
         if (core.status().joined || stored_id() != 0) id_ = evidence.history;
         // An upgraded node stores its id only when it can no longer derive it. Its disk may be
@@ -95,8 +93,8 @@ private:
         return state_.core->has_entries() && has_unmet_voter() ? as_provisional(derived) : derived;
     }
 
-    // Only a member that was added after the founding can stop a wiped founder, so the founders
-    // store no locations.
+    // A wiped founder dials the other founders, which confirms their rejections. Only the members
+    // that were added later therefore store locations.
     void store_locations() noexcept {
         for (const member& each : state_.core->members().members) {
             if (const node_id key = evidence.location_of(each.incarnation))

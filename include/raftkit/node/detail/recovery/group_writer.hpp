@@ -30,6 +30,10 @@ public:
         options_.directory = host.directory;
     }
 
+    /// A simulation replaces these two values.
+    u64 random = os_random();
+    i64 unix_ns = raftkit::unix_ns();
+
     /// Makes the stored replica the only voter. `state` must be its usable choose_state().
     result<identity> recover(const surviving_state& state, auto&& on_progress) {
         RAFTKIT_ASSERT(old_.has_value());
@@ -59,7 +63,7 @@ public:
 
     /// Replaces the replica by an empty one of `cluster`. A crash may also leave no replica.
     result<identity> rejoin(u64 cluster) {
-        const identity self{cluster, group_, host_.log->host().self, incarnation_from(os_random())};
+        const identity self{cluster, group_, host_.log->host().self, incarnation_from(random)};
         if (const error why = keep_old_replica()) return why;
         if (const error why = replace_in_log(self, {}, {})) return why;
         return self;
@@ -74,13 +78,13 @@ public:
 private:
     result<identity> become_only_voter(surviving_state state, auto&& write_snapshots) {
         const identity& host = host_.log->host();
-        const identity was =
-            old_ ? old_->self : identity{host.cluster, group_, host.self, os_random()};
+        const identity was = old_ ? old_->self : identity{host.cluster, group_, host.self, random};
         if (old_) state.term = old_->hard.term;
         configuration alone;
         alone.members = {{host.self, member_role::voter, member_role::none, 0, own_address()}};
-        const result<plan> next = make_plan(
-            std::move(state), {was, os_random(), alone, recovered_incarnation(was.incarnation)});
+        const result<plan> next =
+            make_plan(std::move(state),
+                      {was, hash_with(1, random), alone, recovered_incarnation(was.incarnation)});
         if (!next) return next.why();
 
         if (const error why = keep_old_replica()) return why;
@@ -127,7 +131,19 @@ private:
         host_log_writer log(host_.files, options_);
         host_.lock = {};  // The log takes the lock itself.
         const error why = log.open(host_.log->host());
-        return why ? why : log.replace(self, base, last);
+        return why ? why : log.replace(self, base, last, new_annotations(!last.empty()));
+    }
+
+    // The old replica may be the only one that stores the host's deployment id.
+    peer_book new_annotations(bool starts_lineage) const {
+        const peer_book old = old_ ? old_->peers : peer_book{};
+        const u64 rank = std::max(static_cast<u64>(std::max<i64>(unix_ns, 0) / milliseconds(1).ns),
+                                  annotation_in(old, lineage_key) + 1);
+        peer_book made;
+        made.incarnations.emplace_back(lineage_key, to_annotation(starts_lineage ? rank : 0));
+        if (const u64 stored = old.find(deployment_key))
+            made.incarnations.emplace_back(deployment_key, stored);
+        return made;
     }
 
     stopped_host<Files>& host_;

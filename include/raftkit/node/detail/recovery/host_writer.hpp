@@ -47,8 +47,9 @@ public:
         return commit(group);
     }
 
-    error replace(const identity& self, const log_base& base, const run_view& last) {
-        if (const error why = log_.replace(self, base, last).why()) return why;
+    error replace(const identity& self, const log_base& base, const run_view& last,
+                  const peer_book& peers) {
+        if (const error why = log_.replace_with_peers(self, base, last, peers).why()) return why;
         return commit(self.group);
     }
 

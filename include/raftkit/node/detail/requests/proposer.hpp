@@ -41,6 +41,8 @@ public:
         const bool appends = idempotent || kind == propose || kind == replace_member ||
                              kind == change || kind == raise_level;
         const bool reads = kind == read || kind == read_stale || kind == read_anywhere;
+        if (state_.has_rival && (appends || reads))
+            return {errc::not_leader, 0, node_errors.has_rival};
         if (state_.is_witness && (appends || reads)) {
             const node_id other = state_.leads() ? node_id{} : state_.leader();
             return {errc::not_leader, 0, node_errors.witness, other.value};

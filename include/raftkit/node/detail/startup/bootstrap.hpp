@@ -96,18 +96,23 @@ public:
         core::recovered& start = *recovered_;
         persist_batch peers_write, base_write;
         peers_write.peers = &start.peers;
-        // An entry for the node's own id marks it as superseded, which the operator has overruled.
-        const auto is_mark = [&](const auto& each) { return each.first == parts_.self.self; };
-        if (drop_few(start.peers.incarnations, is_mark) != 0) peers_write.id = {1};
+        // An entry for the node's own id marks it as superseded or outdated.
+        const auto is_mark = [&](const auto& each) {
+            return each.first == parts_.self.self || each.first == successor_key;
+        };
+        if (parts_.options.resume_superseded && drop_few(start.peers.incarnations, is_mark) != 0)
+            peers_write.id = {1};
         parts_.founded_here = is_still_founding(start);
         if (!is_blank(start) && !after_import_) return {peers_write, base_write};
-        // A repair may leave the log empty. A member that was added to a running cluster must not
+        // A repair may leave the log empty. A node that has joined a running cluster must not
         // then act as one of its founders (node/README.md, rule M2).
         const bool repaired = start.fence.has_value();
         const bool has_configuration =
             after_import_ || (parts_.options.bootstrap.has_value() &&
                               !core::asks_to_return(parts_.self.incarnation));
-        const bool newcomer = !has_configuration || (repaired && start.peers.newcomer);
+        const bool newcomer =
+            !has_configuration ||
+            (start.peers.newcomer && (repaired || start.peers.find(history_key) != 0));
         const bool stores_configuration = after_import_ || !newcomer;
         parts_.founded_here = stores_configuration && !repaired;
         base_write.reset = &start.base;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/checkpoint.hpp>
+#include <raftkit/core/detail/annotations.hpp>
 #include <raftkit/node/detail/startup/corruption_handler.hpp>
 #include <raftkit/node/detail/startup/plan.hpp>
 #include <raftkit/node/parts.hpp>
@@ -111,7 +112,10 @@ result<disk_contents> startup<Parts>::read_disk() {
     if (log->found && log->found->part == damaged_part::hard_state)
         return corruption_.reject(*log->found, beyond_repair);
     found.log = std::move(*log);
-    result<store_report> report = parts_.snapshots.recover(parts_.self);
+    // A store may name its files after the cluster id, so it always gets the same one.
+    identity owner = parts_.self;
+    owner.cluster = cluster_in(found.log.peers, first_cluster_key, owner.cluster);
+    result<store_report> report = parts_.snapshots.recover(owner);
     if (!report) return report.why();
     report_damage(parts_, report->found);
     for (const damage& each : report->found)

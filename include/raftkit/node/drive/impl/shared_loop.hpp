@@ -314,6 +314,9 @@ RAFTKIT_INLINE void shared_loop::join(const hosting::hosted_node& node) noexcept
     impl_->group_closed_.wait(hold, [&] { return node.closed(); });
 }
 RAFTKIT_INLINE void shared_loop::remove(u64 group, operation& done) { impl_->remove(group, done); }
+RAFTKIT_INLINE raftkit::detail::deployment& shared_loop::deployment() const noexcept {
+    return impl_->scheduler_.resources().deployment;
+}
 RAFTKIT_INLINE result<void> shared_loop::add_peer(node_id id, std::string_view address) {
     return impl_->scheduler_.add_peer(id, address);
 }

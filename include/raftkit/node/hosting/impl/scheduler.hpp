@@ -36,6 +36,15 @@ RAFTKIT_INLINE result<void> scheduler::open() {
         return why;
     }
     is_open_ = true;
+    detail::deployment& own = resources_.deployment;
+    own.allowed = options_.allowed_deployments;
+    for (const stored_group& each : log_.groups()) {
+        own.has_groups = true;
+        if (!own.yields_to(each.deployment)) continue;
+        own.id = each.deployment;
+        own.stored_in = each.self.group;
+    }
+    if (limits_.knows_rivals) network_.use_deployment(own);
     observe_network();
     if (const error why = network_.open(host, {&inbox_}).why()) return why;
     for (const auto& [id, address] : options_.addresses) {
@@ -121,7 +130,8 @@ RAFTKIT_INLINE error scheduler::why_stopped() const noexcept {
 
 RAFTKIT_INLINE result<node_options> scheduler::prepare(const group_options& group) const {
     group_history history;
-    if (const auto stored = log_.find(group.id)) history.cluster = stored->self.cluster;
+    const std::optional<stored_group> stored = log_.find(group.id);
+    if (stored) history.cluster = stored->self.cluster;
     history.was_removed = log_.was_removed(group.id);
     std::unique_lock hold(mutex_);
     const bool is_stopping = is_stopping_, is_open = open_.contains(group.id);
@@ -129,7 +139,11 @@ RAFTKIT_INLINE result<node_options> scheduler::prepare(const group_options& grou
     hold.unlock();
     if (is_stopping) return why_stopped();
     if (is_open) return error{errc::busy, 0, detail::host_errors.is_open, group.id};
-    if (options) options->resources = &resources_;
+    if (!options) return options;
+    options->resources = &resources_;
+    // An application may pass the cluster id from before the recovery to join() at every start.
+    if (group.cluster && stored && stored->was_recovered)
+        options->who.cluster = stored->self.cluster;
     return options;
 }
 
@@ -177,6 +191,9 @@ RAFTKIT_INLINE result<identity> scheduler::remove(u64 group, operation& durable)
     if (!stored && !log_.was_removed(group))
         return error{errc::not_found, 0, detail::host_errors.not_stored, group};
     if (const error why = log_.remove(group, durable).why()) return why;
+    detail::deployment& own = resources_.deployment;
+    own.has_groups = log_.counters().groups != 0;
+    if (own.stored_in == group) own.stored_in = 0;
     // A leader addresses a former member for up to an election timeout after the removal commits.
     std::erase_if(unwanted_until_, [this](const auto& each) { return each.second <= now_; });
     if (stored) unwanted_until_[group] = now_ + options_.node.election_timeout_max * 2;
@@ -328,6 +345,7 @@ RAFTKIT_INLINE void scheduler::poll_group(hosted_node& node, duration apply_slic
     const hosted_node::calls& calls = *node.calls_;
     const u64 group = node.info_.group;
     if (!std::exchange(node.log_has_adopted_, true)) log_.adopt(group);
+    resources_.deployment.has_groups = true;
     // Peers must not learn an incarnation, or the outcome of a repair, that a crash could undo.
     if (!node.router_has_adopted_ && log_.is_durable(group)) {
         node.router_has_adopted_ = true;
@@ -349,8 +367,12 @@ RAFTKIT_INLINE void scheduler::poll_group(hosted_node& node, duration apply_slic
     }
 
     const detail::brief_status status = calls.brief_status(node.node_);
-    const group_info info{group,       node.info_.cluster, status.phase,
-                          status.role, status.term,        status.leader};
+    const u64 cluster = status.cluster != 0 ? status.cluster : node.info_.cluster;
+    if (cluster != node.info_.cluster) {  // An empty replica has joined a recovered group.
+        log_.set_cluster(group, cluster);
+        network_.set_cluster(group, cluster);
+    }
+    const group_info info{group, cluster, status.phase, status.role, status.term, status.leader};
     if (info != node.info_) update_info(node, info);
     if (status.phase == node_phase::stopped) return stop_polling(node);
     if (deadline > now_ && node.inbox_->may_sleep()) {

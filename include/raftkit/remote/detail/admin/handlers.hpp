@@ -28,6 +28,7 @@ inline void describe_replica(const node_status& now, const configuration* member
     group.set("readiness", name_of(now.readiness)).set("health", name_of(now.health));
     group.set("leadership_obstacle", name_of(now.leadership_obstacle));
     group.set("snapshot_obstacle", name_of(now.snapshot_obstacle));
+    if (now.rival) group.set("rival", now.rival.value).set("rival_cluster", now.rival_cluster);
     if (members == nullptr) return void(body += group.encode());
     group.set("configuration", members->index.value);
     body += group.set("changing", u64{members->joint || members->index > now.commit}).encode();
@@ -154,6 +155,11 @@ inline void save_snapshot(node_ref& node, const admin_request& request) {
     run_with_callback<snapshot_call>(node, request.timeout, done);
 }
 
+// A host handles this request itself.
+inline void reject_allowance(node_ref& /*node*/, const admin_request& request) {
+    request.fail(errc::invalid_option, "this is a single node, and only hosts have deployments");
+}
+
 using admin_handler = void (*)(node_ref&, const admin_request&);
 
 // Returns the handler of a request, or null if the request is unknown or has an invalid field.
@@ -169,6 +175,8 @@ inline admin_handler find_admin_handler(const admin_record& fields) {
     if (fields.name == "snapshot") return &open_for_export;
     if (fields.number("id") == 0) return nullptr;
     if (fields.name == "add") return &edit_one_member<member_edit::add>;
+    if (fields.name == "allow") return &reject_allowance;
+    if (fields.name == "address") return &edit_one_member<member_edit::set_address>;
     if (fields.name == "promote") return &edit_one_member<member_edit::promote>;
     if (fields.name == "remove") return &edit_one_member<member_edit::remove>;
     return fields.name == "replace" && fields.number("old") != 0 ? &replace_one_member : nullptr;

@@ -38,6 +38,8 @@ struct node_admin_target {
 // `Loop` is drive::shared_loop, which an application without a host need not compile.
 template <class Loop>
 struct host_admin_target {
+    static constexpr std::size_t allowed_max = 1024;
+
     void dispatch(admin_request request, admin_handler handler) const {
         const std::shared_ptr<Loop> owner = loop.lock();
         if (owner == nullptr) return reject_as_stopped(request);
@@ -47,6 +49,14 @@ struct host_admin_target {
             const u64 group = request.fields.number("group");
             if (request.fields.name == "status")
                 return request.succeed(describe(host, group, every));
+            if (request.fields.name == "allow") {
+                std::vector<u64>& allowed = host.deployment().allowed;
+                if (allowed.size() >= allowed_max)
+                    return request.fail(errc::busy,
+                                        "this host allows too many deployments. Restart it first");
+                allowed.push_back(request.fields.number("id"));
+                return request.succeed("");
+            }
             const auto* const replica = host.find(group);
             if (replica == nullptr || replica->handle == nullptr)
                 return request.fail(errc::not_started,
@@ -60,6 +70,7 @@ struct host_admin_target {
     static std::string describe(const Loop& host, u64 group, bool every_group) {
         admin_record head("host");
         head.set("id", host.node_defaults().who.self.value).set("address", host.own_address());
+        head.set("deployment", host.deployment().id);
         const auto groups = host.groups();
         const auto failed = host.failed_groups();
         // A host without replicas serves nothing, but no quorum depends on it either.

@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include <raftkit/core/detail/annotations.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/shared/detail/echo.hpp>
 #include <raftkit/storage/shared/detail/index.hpp>
@@ -41,7 +42,15 @@ struct group_state {
         return record;
     }
     hosting::stored_group summary(bool is_open) const noexcept {
-        return {meta.self, hard, meta.base.at, last, index.live_bytes(), is_open, lost_entries()};
+        return {meta.self,
+                hard,
+                meta.base.at,
+                last,
+                index.live_bytes(),
+                is_open,
+                lost_entries(),
+                annotation_in(meta.peers, deployment_key),
+                meta.peers.find(lineage_key) != 0 || meta.peers.find(first_cluster_key) != 0};
     }
 
     u64 id;

@@ -33,7 +33,9 @@ public:
     }
 
     // Implements shared_log::replace().
-    error replace(const identity& self, const log_base& base, const run_view& last);
+    error replace(const identity& self, const log_base& base, const run_view& last,
+                  const peer_book& peers);
+    void set_cluster(open_group& group, u64 cluster);
     void write(open_group& group, const persist_batch& batch);
     void compact(open_group& group, const log_base& base);
     // Posts a `persisted` event to each group whose records have become durable.
@@ -164,8 +166,8 @@ inline void group_table::write_state(group_state& group, const opening_record& s
     log_->write(record, &group);
 }
 
-inline error group_table::replace(const identity& self, const log_base& base,
-                                  const run_view& last) {
+inline error group_table::replace(const identity& self, const log_base& base, const run_view& last,
+                                  const peer_book& peers) {
     if (open.contains(self.group))
         return {errc::busy, 0, detail::shared_log_errors.group_busy, self.group};
     group_state& state = log_->contents.find_or_add(self.group);
@@ -177,6 +179,7 @@ inline error group_table::replace(const identity& self, const log_base& base,
 
     // The two flags keep members() from making the new replica a founder.
     group_metadata meta{self, base, {}, {}, true};
+    meta.peers = peers;
     meta.peers.newcomer = true;
     const std::vector<std::byte> encoded = encode_state(meta);
     record.kind = record_kind::state;
@@ -187,6 +190,14 @@ inline error group_table::replace(const identity& self, const log_base& base,
     write_entries(state, record, {&last, 1});
     state.last_write = log_->last();
     return log_->failure;
+}
+
+inline void group_table::set_cluster(open_group& group, u64 cluster) {
+    const u64 before = log_->last();
+    opening_record changed{group.state->meta, group.state->last, false};
+    changed.meta.self.cluster = cluster;
+    write_state(*group.state, changed);
+    await_durability(group, before);
 }
 
 inline group_metadata group_table::changed_by(const persist_batch& batch, group_metadata meta) {

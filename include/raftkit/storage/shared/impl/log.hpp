@@ -34,9 +34,22 @@ RAFTKIT_INLINE result<void> shared_log::remove(u64 group, operation& done) noexc
 }
 RAFTKIT_INLINE result<void> shared_log::replace(const identity& self, const log_base& base,
                                                 const run_view& last) noexcept {
+    return replace_with_peers(self, base, last, {});
+}
+RAFTKIT_INLINE result<void> shared_log::replace_with_peers(const identity& self,
+                                                           const log_base& base,
+                                                           const run_view& last,
+                                                           const peer_book& peers) noexcept {
     const std::lock_guard hold(engine_->mutex);
     if (!engine_->is_open) return error{errc::stopped, 0, detail::shared_log_errors.not_open};
-    return engine_->groups.replace(self, base, last);
+    return engine_->groups.replace(self, base, last, peers);
+}
+RAFTKIT_INLINE void shared_log::set_cluster(u64 group, u64 cluster) noexcept {
+    const std::lock_guard hold(engine_->mutex);
+    const auto found = engine_->groups.open.find(group);
+    if (found == engine_->groups.open.end() || found->second.state == nullptr) return;
+    engine_->groups.set_cluster(found->second, cluster);
+    engine_->on_group_write();
 }
 RAFTKIT_INLINE void shared_log::on_event(event& arrived) noexcept { engine_->on_event(arrived); }
 RAFTKIT_INLINE instant shared_log::advance(instant now) noexcept { return engine_->advance(now); }

@@ -85,19 +85,14 @@ inline void cluster::check_second_cluster_stops() {
     if (!first_cluster_contacts(founder)) return;
     wait();
     if (!first_cluster_contacts(founder)) return;
-    // Only a leader that has reached the founder's earlier directory can prove the replacement.
-    const auto has_proof = [&](const auto& each) {
-        const member* listed = each->leads() ? each->newest_members().find(founder) : nullptr;
-        if (listed == nullptr || each->id().value <= world_.plan.voters) return false;
-        return raftkit::detail::is_among(
-            raftkit::detail::directory_evidence::key_of(listed->incarnation, ""),
-            world_.check.of(each->id()).durable.met);
-    };
-    const bool must_stop = (world_.plan.checks_directories || world_.plan.heals) &&
-                           raftkit::detail::some_of(seats_, has_proof);
-    if (must_stop) RAFTKIT_MARK(sim_second_cluster_contacted);
-    if (!seat(founder).up() || !seat(founder).node().status().joined) return;
-    if (!must_stop && seat(founder).node().status().foreign_peer) return;
+    // A transport that does not check directories cannot tell who has dialled, and makes no claim.
+    const bool must_refuse = world_.plan.checks_directories || world_.plan.heals;
+    if (must_refuse) RAFTKIT_MARK(sim_second_cluster_contacted);
+    if (!seat(founder).up()) return;
+    const node_status status = seat(founder).node().status();
+    if (!status.joined ||
+        (must_refuse ? status.rival && !status.leader : bool(status.foreign_peer)))
+        return;
     world_.failure =
         "node " + words(founder) +
         ": I-21 keeps serving a second cluster after the original cluster's leader contacted it";

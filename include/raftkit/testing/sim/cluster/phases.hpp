@@ -37,11 +37,13 @@ inline bool cluster::converge() {
     const duration bound =
         timeout * ((world_.plan.heals ? 12 : 6) + 3 * static_cast<i64>(tasks_.size())) +
         std::min(backoff, seconds(30));
+    u32 actions_left = 30;
     for (duration waited; runs() && waited < bound;) {
         const bool converged = come_to_rest(timeout * 3);
         const bool acted = upgrade_reported_nodes() || remove_awaited_founders() ||
                            replace_rejected_members() || remove_offline_voter();
         if (converged && !acted) break;
+        if (acted && --actions_left == 0) world_.fail({}, "I-11 the operator's actions never end");
         waited = acted ? duration{} : waited + timeout * 3;
     }
     if (world_.plan.raise_every.ns != 0 || world_.plan.heals) finish_upgrade(bound);

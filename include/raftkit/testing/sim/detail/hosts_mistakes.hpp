@@ -28,8 +28,8 @@ inline hosts_plan unrelated_plan_for(const hosts_plan& original) {
     return made;
 }
 
-// Runs in the unrelated cluster. Gives the visitor data of every group, because an empty replica
-// belongs to no cluster. Some groups then remove the visitor again.
+// Runs in the unrelated cluster. Adds the visitor to most groups, and some of them then remove it
+// again. The other groups have no replica there, because an empty one belongs to no cluster.
 inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
     const auto settle = [this] {
         run_for(check_interval);
@@ -38,7 +38,9 @@ inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
             world_.fail("I-11 its groups do not converge");
     };
     start();
-    for (const auto& each : groups_) each->add_if_absent(visitor);
+    for (const auto& each : groups_) {
+        if (dice.below(3) != 0) each->add_if_absent(visitor);
+    }
     settle();
     const auto place = static_cast<u32>(visitor.value - 1);
     for (const auto& each : groups_) {
@@ -52,14 +54,16 @@ inline void host_cluster::prepare_visitor(node_id visitor, prng& dice) {
     run_for(check_interval);
 }
 
-// Runs in the unrelated cluster. The only founder of a group elects itself, and then serves another
-// history at a member's address, as a wiped founder does. Rule M8 may stop only that replica.
-inline void host_cluster::start_leftover(node_id visitor) {
-    host(visitor).start();
-    for (std::size_t index = 0; index < groups_.size(); ++index) {
-        if (world_.plan.groups[index].founders == std::vector{visitor.value})
-            groups_[index]->seat(visitor).allow_superseding();
-    }
+// Runs in the unrelated cluster, after the contact. A claim may have kept the visitor's replicas
+// from serving, but must have done no lasting harm (rule M8 in node/README.md).
+inline void host_cluster::check_visitor_recovers(node_id visitor) {
+    const auto serves = [visitor](hosted_group& each) {
+        return !each.seat(visitor).up() || !each.seat(visitor).node().status().rival;
+    };
+    if (run_until_all({}, serves)) return;
+    RAFTKIT_MARK(hosts_claim_refused);
+    if (!run_until_all(raftkit::detail::refusal_time + seconds(1), serves))
+        world_.fail("I-23 keeps refusing to serve after the contact has ended");
 }
 
 // Advances the unrelated cluster in step with this one, for as long as it exists.
@@ -72,7 +76,7 @@ inline void host_cluster::run_visitor(node_id visitor) {
         world& group = groups_[index]->state();
         const member* const listed = group.check.members_now().find(visitor);
         const u64 foreign = unrelated_->groups_[index]->seat(visitor).incarnation();
-        if (listed != nullptr && same_directory(listed->incarnation, foreign))
+        if (listed != nullptr && foreign != 0 && same_directory(listed->incarnation, foreign))
             group.fail(visitor, "I-23 became a member with the data of an unrelated cluster");
     }
     world_.time.after(step, 0, [this, visitor] { run_visitor(visitor); });
@@ -127,7 +131,7 @@ inline void host_cluster::survive_unrelated_host() {
         if (each->up() && (is_leftover || each->id() != id))
             each->kill(death::process, sim_host::for_good);
     }
-    if (is_leftover) unrelated_->start_leftover(id);
+    if (is_leftover) unrelated_->host(id).start();
 
     const std::string mistake = name_of(world_.plan.contact);
     say("an unrelated host replaces host " + words(id) + ": " + mistake);
@@ -135,7 +139,12 @@ inline void host_cluster::survive_unrelated_host() {
     const duration length = faults_last(world_.plan.common);
     const instant arrival = instant{} + length / 4;
     if (world_.plan.contact_during_faults) repeat_faults({}, arrival);
-    if (!is_leftover) set_address(id, "unrelated:7000");
+    if (!is_leftover && !world_.plan.reuses_address) set_address(id, "unrelated:7000");
+    // A leftover host and its peers have each other's addresses, which counts as a permission.
+    world_.foreign_hosts = u64{1} << id.value;
+    world_.barred_hosts = is_leftover ? 0 : world_.foreign_hosts;
+    unrelated_->world_.foreign_hosts = ~u64{0};
+    unrelated_->world_.barred_hosts = is_leftover ? 0 : ~world_.plan.older_hosts;
     world_.links.take_host(unrelated_->links(), id, is_leftover);
     for (const auto& each : groups_) each->add_if_absent(id);
     forget_transfers();
@@ -147,10 +156,15 @@ inline void host_cluster::survive_unrelated_host() {
                        [id](std::size_t /*group*/, node_id each) { return each != id; });
     }
 
+    unrelated_->check_visitor_recovers(id);  // This cluster's time stands still meanwhile.
+    if (!unrelated_->world_.ok()) world_.fail("in the unrelated cluster, " + unrelated_->failure());
     unrelated_.reset();
     running_now = this_run;
     if (!world_.ok()) return;
     set_address(id, address_of_host(id));
+    // The last frames of the visitor may still be on their way.
+    world_.barred_hosts = 0;
+    world_.time.after(seconds(1), 0, [this] { world_.foreign_hosts = 0; });
     end_faults();
     forget_transfers();
     converge();

@@ -6,7 +6,7 @@
 //   a quorum of intact voters is up    safety and liveness are checked
 //   there is no such quorum            safety is checked, and a surviving voter must report
 //   all founders were wiped and found  the first cluster's checkers no longer apply; the second
-//   a second cluster                   cluster must stop when a member of the first contacts it
+//   a second cluster                   cluster must not serve while the first one contacts it
 
 #include <raftkit/testing/sim/group.hpp>
 

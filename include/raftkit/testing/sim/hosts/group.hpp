@@ -210,8 +210,11 @@ inline void hosted_group::remove_former_members() {
         const node_id who = each->id();
         const bool needed = now.find(who) != nullptr || core::find_away(now, who) != nullptr ||
                             task_for(who) != nullptr;
-        if (!world_.faults || needed || !each->has_joined() || each->lost() || depends_on(who))
+        if (!world_.faults || each->lost()) continue;
+        if (plan_->deletes_removed ? !each->confirm_removal()
+                                   : needed || !each->has_joined() || depends_on(who))
             continue;
+        if (plan_->deletes_removed) RAFTKIT_MARK(hosts_removal_confirmed);
         if (world_.founds(who)) RAFTKIT_MARK(hosts_replica_moved);
         each->lose();
         renew(*each, false);

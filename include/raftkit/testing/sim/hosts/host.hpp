@@ -63,6 +63,9 @@ struct hosts_world {
     std::string failure, failed_label;
     /// The addresses that the operator has changed, by host id. They outlast restarts.
     std::map<u64, std::string> changed_addresses;
+    /// One bit for each id under which a host of an unrelated cluster is connected, and for those
+    /// among them that rule H6 in node/README.md must keep from opening a group here.
+    u64 foreign_hosts = 0, barred_hosts = 0;
 };
 
 inline std::string address_of_host(node_id id) {
@@ -189,12 +192,25 @@ public:
     /// Checks the sizes of the log and of the files of a host that has been idle for a while.
     void check_idle_disk();
 
+    void on(const rejected& event) noexcept {
+        if (event.why.where != raftkit::detail::router_errors.other_deployment.where) return;
+        RAFTKIT_MARK(hosts_deployment_rejected);
+        say(to_string(event.why));
+    }
     /// Receives an event of the scheduler.
     void on(const hosting::group_wanted& wanted) noexcept {
+        if ((in_->foreign_hosts >> wanted.from.value & 1) != 0) {
+            const auto& own = running_->groups.resources().deployment;
+            if (knows_rivals() && own.stored_in != 0 &&
+                (in_->barred_hosts >> wanted.from.value & 1) != 0)
+                fail("I-23 opens a group for an unrelated deployment");
+            return;  // The replica would rightly join the other cluster, which has other checkers.
+        }
         after({}, [this, wanted] { replicas_.at(wanted.group)->on_wanted(wanted.cluster); });
     }
 
 private:
+    bool knows_rivals() const noexcept { return (in_->plan.older_hosts >> id_.value & 1) == 0; }
     u64 task_group() const noexcept { return id_.value << 32 | life_; }
     void say(const std::string& text) {
         if (in_->log.in_words()) in_->log.say(in_->time.now(), "h" + words(id_) + " " + text);
@@ -268,6 +284,7 @@ void basic_sim_host<Replica>::make_process() {
         options.peer(id, changed.contains(id) ? changed.at(id) : address_of_host({id}));
     options.spread_leaders = plan.spread_leaders;
     hosting::scheduler_options limits = plan.scheduler;
+    limits.knows_rivals = knows_rivals();
     limits.clocks.unix_ns = &sim_unix_ns;
     if (plan.common.sleeps) limits.clocks.slept = &sim_sleep;
     running_ = std::make_unique<process>(plan, disk, disk_.files(), workshop_, in_->links,

@@ -22,6 +22,7 @@ struct group_plan {
     duration move_every{};      ///< The mean time between two moves of a replica to another host.
     bool opens_spares = false;  ///< The other hosts join at once, instead of when a leader asks.
     bool has_apply_thread = false;  ///< Commands are not applied on the event loop.
+    bool deletes_removed = false;   ///< The hosts delete a replica when hosting::replica_set would.
 };
 
 /// The fault that strikes once all groups have converged and are idle.
@@ -92,6 +93,8 @@ struct hosts_plan {
     unrelated_contact contact = unrelated_contact::none;
     u64 first_process = 1;               ///< The id of the first host process that starts.
     bool contact_during_faults = false;  ///< Hosts and links fail during the `contact`.
+    bool reuses_address = false;  ///< The wrong address is the member's old one, as with stale DNS.
+    u64 older_hosts = 0;  ///< One bit for each host id that lacks the messages about rivals.
 };
 
 /// Returns a plan without faults and clients, and with default options, in which every host is a
@@ -300,6 +303,9 @@ inline hosts_plan draw_hosts_plan(u64 seed) {
     const bool has_apply_pool = dice.below(3) == 0;
     for (group_plan& each : made.groups)
         each.has_apply_thread |= has_apply_pool && dice.below(4) != 0;
+    made.reuses_address = dice.below(2) == 0;
+    if (dice.below(4) == 0) made.older_hosts = dice.next();
+    for (group_plan& each : made.groups) each.deletes_removed = dice.below(2) == 0;
     return made;
 }
 

@@ -65,8 +65,13 @@ public:
     /// members(). Otherwise it joins the group when a leader addresses the host.
     void renew(bool from_list, start_rule rule);
 
-    /// Accepts that the replica stops because its peers know another directory under its id.
-    void allow_superseding() noexcept { directory_.renewed = true; }
+    /// Takes the next step of hosting::replica_set for a replica that reports its removal: closes
+    /// it, and returns true once it has closed and still reports that.
+    bool confirm_removal() {
+        if (up() && node_->status().removed) close({}, seconds(1));
+        return !up() && !lost_ && closed_as_removed_;
+    }
+
     /// Blocks the replica's snapshot jobs until resume_jobs().
     void stall_snapshots() noexcept { snapshot_gate_.stall(); }
     /// Blocks the replica's apply thread, if the plan gives it one, until resume_jobs().
@@ -82,10 +87,9 @@ public:
         removal_running_ = false;
     }
     void on_wanted(u64 cluster) {
-        // All replicas share `cluster_`, so an unrelated leader must not change it.
-        if (up() || lost_ || wanted_ || (*cluster_ != 0 && *cluster_ != cluster)) return;
+        if (up() || lost_ || wanted_) return;
         RAFTKIT_MARK(hosts_group_wanted);
-        *cluster_ = cluster;
+        own_cluster_ = cluster;
         open();
     }
     void on_disk_damaged() {
@@ -121,6 +125,8 @@ private:
     const group_plan* plan_;
     sim_host* host_;
     u64* cluster_;
+    u64 own_cluster_ = 0;  // The id that a leader has named, or that the replica has stored.
+    bool closed_as_removed_ = false;
     bool wanted_ = false;   // The application keeps the replica open.
     bool retried_ = false;  // The replica was opened again after corruption had stopped it.
     bool retried_after_faults_ = false;
@@ -151,7 +157,7 @@ inline result<node_options> sim_replica::prepare(const seat_plan& drawn) {
         RAFTKIT_MARK(hosts_tombstone_enforced);
         directory_.has_list = false;
     }
-    return groups.prepare(group.join(*cluster_));
+    return groups.prepare(group.join(own_cluster_ != 0 ? own_cluster_ : *cluster_));
 }
 
 inline void sim_replica::make_node(const life_numbers& numbers) {
@@ -203,7 +209,7 @@ inline void sim_replica::start() {
     ++life_;
     options_ = *prepared;
     role_ = {};
-    settled_ = false;
+    settled_ = closed_as_removed_ = false;
     closed_for_ = {};
     make_node(drawn.numbers);
     if (host_->has_bad_spare()) on_disk_damaged();
@@ -217,7 +223,8 @@ inline void sim_replica::start() {
         return on_failure(added.why(), true);
     }
     opened_ = true;
-    *cluster_ = node_->status().cluster;
+    own_cluster_ = node_->status().cluster;
+    if (*cluster_ == 0) *cluster_ = own_cluster_;
     // One snapshot is being removed, and each other host may be receiving an older one.
     const u64 found = in_->check.of(id_).snapshots.size();
     snapshots_max_ =
@@ -262,6 +269,7 @@ inline void sim_replica::on_closed() {
     RAFTKIT_MARK(hosts_group_closed);
     say("has closed");
     const error why = node_->status().stop_cause;
+    closed_as_removed_ = node_->status().removed;
     in_->closed(in_->watcher, id_);
     destroy_node();
     if (why && why.code != errc::stopped) return on_failure(why, false);
@@ -274,13 +282,13 @@ inline void sim_replica::on_failure(error why, bool at_open) {
     const bool host_stops = why.code == errc::stopped || host_->running().log.failure();
     if (disk().crashed() || host_stops) return;
     const bool corrupt = damaged_ && (why.code == errc::corrupt || why.code == errc::io);
-    const bool superseded = why.code == errc::foreign && directory_.renewed;
+    if (why.code == errc::foreign && in_->second_founder) return;  // The group was recovered.
     // Once the faults have ended, only corruption can explain an error that keeps recurring.
     const bool is_transient = host_->excuses(why) && (host_->has_faults() || !corrupt ||
                                                       !std::exchange(retried_after_faults_, true));
     if (must_remove_ || is_transient || (corrupt && !at_open && !std::exchange(retried_, true)))
         return host_->after(milliseconds(100), [this] { start(); });
-    if (!corrupt && !superseded) in_->fail(id_, "fails: " + to_string(why));
+    if (!corrupt) in_->fail(id_, "fails: " + to_string(why));
     lost_ = true;
     host_->run().collect(*in_);
 }
@@ -340,6 +348,8 @@ inline void sim_replica::renew(bool from_list, start_rule rule) {
     say("starts over without data");
     lost_ = damaged_ = retried_ = retried_after_faults_ = false;
     wanted_ = from_list;
+    closed_as_removed_ = false;
+    own_cluster_ = 0;
     directory_ = {.renewed = true, .has_list = from_list && in_->founds(id_), .rule = rule};
     if (witness_) witness_->incarnation = 0;
     in_->check.emptied(id_);

@@ -64,10 +64,10 @@ public:
         // differs from the one known for its node id.
         const bool checks = witness_->in->plan.checks_directories || witness_->in->plan.heals;
         witness_->in->net.attach(
-            witness_->id,
-            {witness_.get(), &on_message, incarnation, capabilities_, &on_extension_message,
-             &on_connection_refused, checks ? &accepts_incarnation : nullptr,
-             &on_incarnation_rejected, &on_progress, &rejection_details, &take_details});
+            witness_->id, {witness_.get(), &on_message, incarnation, capabilities_,
+                           &on_extension_message, &on_connection_refused,
+                           checks ? &accepts_incarnation : nullptr, &on_incarnation_rejected,
+                           &on_progress, &rejection_details, &take_details, &claim, &take_claim});
     }
     void use_evidence(raftkit::detail::directory_evidence& shared) noexcept {
         witness_->evidence = &shared;
@@ -236,6 +236,17 @@ private:
     }
     static void take_details(void* who, u64 details) {
         static_cast<sim_witness*>(who)->refusals.back().peer_details = details;
+    }
+    static u64 claim(void* who, node_id peer, bool misdirected) {
+        const auto* by = static_cast<sim_witness*>(who);
+        // The unrelated cluster has its own network and correct addresses, so it has not dialled.
+        if (by->evidence == nullptr || (misdirected && by->in->own_network)) return 0;
+        return by->evidence->claim_against(peer, *by->known.find(peer));
+    }
+    static void take_claim(void* who, u64 claim) {
+        auto* by = static_cast<sim_witness*>(who);
+        const peer_refused& last = by->refusals.back();
+        if (by->evidence != nullptr) by->evidence->on_claim(last.peer, last.peer_details, claim);
     }
 
     witness_handle witness_;

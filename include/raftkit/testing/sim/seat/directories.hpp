@@ -55,17 +55,6 @@ inline void sim_seat::mount_old_disk() {
     start();
 }
 
-// Returns true, and stops the node for good, if `why` legitimately reports that another data
-// directory has taken this node's place. That is legitimate only if the node id has been used with
-// more than one data directory.
-inline bool sim_seat::stops_as_superseded(error why) {
-    if (why.code != errc::foreign || !(directory_.renewed || directory_.remounted)) return false;
-    if (in_->log.in_words()) in_->say(id_, std::string("stops: ") + why.where);
-    lost_ = true;
-    kill(death::process, for_good);
-    return true;
-}
-
 }  // namespace testing
 
 RAFTKIT_NAMESPACE_END

@@ -153,7 +153,6 @@ inline bool sim_seat::must_repair() const noexcept {
 
 inline void sim_seat::refused(error why) {
     if (excused(why)) return gives_up();
-    if (stops_as_superseded(why)) return;
     // Which file: of the damage that was found, or the call that failed.
     const bool told = why.code == errc::corrupt || why.code == errc::io;
     const std::string file =
@@ -179,7 +178,6 @@ inline void sim_seat::closed() {
 inline void sim_seat::stopped(error why) {
     if (closing_ && (!why || why.code == errc::stopped)) return closed();
     if (excused(why)) return gives_up();
-    if (stops_as_superseded(why)) return;
     const bool owed = must_repair();
     if (damaged_ && (why.code == errc::corrupt || why.code == errc::io) && !owed) {
         lost_ = true;

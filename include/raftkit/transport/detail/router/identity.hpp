@@ -22,8 +22,8 @@ inline group_peer* router_state::admit(routed_group& group, node_id from,
         reject(group, peer, refusal_reason::other_incarnation, tag);
     } else if (tag.receiver != 0 && !same_directory(tag.receiver, group.self.incarnation)) {
         // The frame is meant for another data directory. The node must not conclude that it is
-        // rejected, because the frame may be old and a rejection can stop a node for good (rule
-        // M8). The announcement makes the sender decide by its current configuration.
+        // rejected, because the frame may be old and a rejection can make a founder give up (rule
+        // M7). The announcement makes the sender decide by its current configuration.
         mark_unreachable(group, peer);
         if (may_reject(peer, tag.sender)) announce(group, peer);
     } else {
@@ -62,6 +62,10 @@ inline void router_state::reject(routed_group& group, group_peer& peer, refusal_
                             : self.incarnation;
     send_frame(peer.id, hosting::route::control, {self.group, self.cluster, details, tag.sender},
                refusal{reason});
+    hosts_.at(peer.id).who.has_conflict |= !other_cluster;
+    if (!answered || group.evidence == nullptr) return;
+    if (const u64 claim = group.evidence->claim_against(peer.id, peer.expected))
+        send_notice(group, peer.id, tag.sender, {details, claim});
 }
 
 // Returns the dialled address of a host, if the connected process has answered there.
@@ -75,6 +79,8 @@ inline std::optional<std::string_view> router_state::answering_address(
 
 inline void router_state::use_evidence(routed_group& group, directory_evidence& shared) noexcept {
     group.evidence = &shared;
+    if (group.is_adopted && shared.lineage_rank != 0)
+        recovered_.insert_or_assign(group.self.group, true);
     for (group_peer& peer : group.peers) record_location(group, peer);
 }
 
@@ -92,6 +98,7 @@ inline void router_state::on_refusal(routed_group& group, node_id from, const fr
     if (tag.receiver != group.self.incarnation) return;
     if (other_cluster == (tag.cluster == group.self.cluster)) return;
     if (group_peer* const peer = group.find(from)) mark_unreachable(group, *peer);
+    hosts_.at(from).who.has_conflict |= !other_cluster;
     const char* place = unknown_rejection_text;
     if (other_cluster) place = router_errors.rejected_cluster;
     if (reason == refusal_reason::other_incarnation) place = rejection_text(reason, true);

@@ -52,6 +52,10 @@ inline void router_state::adopt(u64 id) noexcept {
     if (group == nullptr || std::exchange(group->is_adopted, true)) return;
     hold.unlock();
     groups_.insert_or_assign(id, group);
+    if (group->evidence != nullptr && group->evidence->lineage_rank != 0) {
+        recovered_.insert_or_assign(id, true);
+        next_lineages_at_ = now_;
+    }
     if (const owned<configuration> members = std::move(group->early_members))
         set_members(*group, *members);
 }
@@ -132,6 +136,8 @@ inline void router_state::on_connection(node_id id, u64 process) noexcept {
     const bool restarted = std::exchange(host.process, process) != process;
     if (!std::exchange(host.connected, true)) {
         host.alive_at = now_;
+        host.who = {now_};
+        if (deployment_ != nullptr) send_heartbeats(id, host);  // A batch describes this host.
         ++counters_.connected_peers;
         report_host(id, true, {});
     }

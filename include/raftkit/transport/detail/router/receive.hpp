@@ -55,8 +55,10 @@ inline bool router_state::on_frame(const hosting::received_frame& raw) noexcept 
     if (host == nullptr || !host->connected || (!on_bulk_lane && raw.process != host->process))
         return true;
     if (!on_bulk_lane) host->is_at_address = raw.is_at_address;
-    if (const auto* batch = std::get_if<heartbeat_batch>(&frame.body))
+    if (const auto* batch = std::get_if<heartbeat_batch>(&frame.body)) {
+        if (!batch->is_reply) on_host_described(raw.peer, *host, frame.tag);
         return on_batch(raw.peer, *host, *batch);
+    }
     if (routed_group* const group = find_group(frame.tag.group)) {
         deliver(*group, raw, frame);
     } else {
@@ -68,6 +70,7 @@ inline bool router_state::on_frame(const hosting::received_frame& raw) noexcept 
 // Answers a frame for a group that is not open. Only a leader's message makes the group wanted,
 // because a founding member that was opened with `join` could not vote for a candidate.
 inline void router_state::on_unroutable(node_id from, const tagged_frame& frame) noexcept {
+    if (std::holds_alternative<rival_notice>(frame.body)) return;
     ++counters_.frames_unroutable;
     if (std::holds_alternative<group_absent>(frame.body) ||
         std::holds_alternative<refusal>(frame.body))
@@ -76,9 +79,8 @@ inline void router_state::on_unroutable(node_id from, const tagged_frame& frame)
     send_frame(from, hosting::route::control, {tag.group, tag.cluster, 0, tag.sender},
                group_absent{});
     const auto* mail = std::get_if<message>(&frame.body);
-    const bool from_leader = mail != nullptr && (std::holds_alternative<append_request>(*mail) ||
-                                                 std::holds_alternative<snapshot_offer>(*mail));
-    if (from_leader && observer_.group_wanted != nullptr)
+    if (mail != nullptr && is_from_leader(*mail) && observer_.group_wanted != nullptr &&
+        admits_new_group(from, tag.group))
         observer_.group_wanted(observer_.context, tag.group, tag.cluster, from);
 }
 
@@ -98,6 +100,8 @@ inline void router_state::deliver(routed_group& group, const hosting::received_f
     };
     const overloaded handlers{
         [&](const message& body) {
+            if (frame.tag.cluster != group.self.cluster && is_from_leader(body))
+                on_other_leader(group, from, frame.tag);
             enqueue_if_admitted(envelope{from, incarnation, body});
         },
         [&](const bulk_message& body) {
@@ -114,6 +118,7 @@ inline void router_state::deliver(routed_group& group, const hosting::received_f
         [&](const group_absent& /*absent*/) {
             if (group_peer* const peer = group.find(from)) mark_unreachable(group, *peer);
         },
+        [&](const rival_notice& notice) { on_notice(group, from, frame.tag, notice); },
         ignoring<heartbeat_batch>{}};
     dispatch(frame.body, handlers);
 }

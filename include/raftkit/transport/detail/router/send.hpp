@@ -58,6 +58,7 @@ inline instant router_state::advance(instant now) noexcept {
             if (host.connected) send_heartbeats(id, host);
         }
     }
+    announce_lineages();
     call_link(&link_table::flush);
     bool has_work = is_paused_ && inputs_.bytes() <= options_.queued_bytes_max;
     for (auto& [id, host] : hosts_) {

@@ -108,6 +108,16 @@ struct heartbeat_entry {
     bool rejected = false;  // A "no" has been queued since the group's last poll.
 };
 
+// What the connected process of another host has revealed about its deployment.
+struct host_identity {
+    static constexpr u64 knows_rivals = 1, has_dialled = 2;  // The flags.
+
+    instant connected_at{}, report_at{};
+    u64 deployment = 0, flags = 0;
+    bool is_known = false;      // A batch has arrived.
+    bool has_conflict = false;  // A group on either host has rejected the other's directory.
+};
+
 // The state that the router keeps for another host.
 struct peer_host {
     group_table<heartbeat_entry>& heartbeats_of(core::heartbeat_state::kind role) noexcept {
@@ -118,6 +128,8 @@ struct peer_host {
     u64 process = 0;             // The id of the process that is connected, or was connected last.
     u64 listed_by = 0;           // The number of groups whose configuration has this host.
     bool is_at_address = false;  // The connected process has answered at the host's address.
+    host_identity who;
+
     bool congested = false;
     // During a congestion, a group may use its turn up to this many unsent bytes. 0 if not set yet.
     u64 turn_bytes_max = 0;
@@ -185,6 +197,10 @@ public:
     void distrust(routed_group& group, node_id id) noexcept;
     void set_incarnation(routed_group& group, u64 incarnation) noexcept;
     void announce_to_all(routed_group& group) noexcept;
+
+    // ---- rivals.hpp
+    void use_deployment(deployment& shared) noexcept { deployment_ = &shared; }
+    void set_cluster(u64 id, u64 cluster) noexcept;
 
     // ---- send.hpp
     template <class Body>
@@ -267,6 +283,18 @@ private:
                          const group_announcement& theirs) noexcept;
     void repeat_owed_announcements(node_id id, peer_host& host) noexcept;
 
+    // ---- rivals.hpp
+    frame_tag describe_self_to(node_id id) const noexcept;
+    void on_host_described(node_id id, peer_host& host, const frame_tag& tag) noexcept;
+    kinship kinship_of(node_id id) const noexcept;
+    bool admits_new_group(node_id from, u64 group) noexcept;
+    void send_notice(const routed_group& group, node_id to, u64 receiver,
+                     const rival_notice& notice) noexcept;
+    void on_notice(routed_group& group, node_id from, const frame_tag& tag,
+                   const rival_notice& notice) noexcept;
+    void on_other_leader(routed_group& group, node_id from, const frame_tag& tag) noexcept;
+    void announce_lineages() noexcept;
+
     // ---- send.hpp
     template <class Body>
     bool send_frame(node_id to, hosting::route way, const frame_tag& tag,
@@ -308,6 +336,9 @@ private:
     flat_map<node_id, peer_host> hosts_;
     flat_map<node_id, host_address> addresses_;
     std::vector<hosting::address_conflict> conflicts_;  // At most one for each host.
+    deployment* deployment_ = nullptr;  // Without one, the router behaves like that of 0.4.
+    group_table<bool> recovered_;       // The groups that may have a lineage to announce.
+    instant next_lineages_at_, group_admitted_at_;
     input_queues inputs_;
     heartbeat_writer batch_;
 };

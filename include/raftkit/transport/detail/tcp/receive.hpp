@@ -130,9 +130,12 @@ void tcp_state<Stream>::handle_rejection(tcp_connection& from, refusal_reason re
     events_.add_rejection(
         {from.peer, reason, true,
          peer_error(errc::foreign, place, from.peer, address_of(from.peer, from))});
-    (void)from.take_frames(frame_body_max, [this](const wire_frame& next) {
-        if (const auto* details = std::get_if<hello>(&next))
-            events_.last_rejection().peer_details = details->incarnation;
+    (void)from.take_frames(frame_body_max, [&](const wire_frame& next) {
+        const auto* details = std::get_if<hello>(&next);
+        if (details == nullptr) return;
+        events_.last_rejection().peer_details = details->incarnation;
+        if (evidence_ != nullptr && !from.dialled())
+            evidence_->on_claim(from.peer, details->incarnation, details->cluster);
     });
     const u64 theirs = rejection_details::unpack(events_.last_rejection().peer_details).history;
     const u64 own = evidence_ != nullptr ? evidence_->history : 0;

@@ -33,14 +33,22 @@ struct group_announcement {
 };
 /// Notifies a peer that the group is not open on the sending host.
 struct group_absent {};
-/// The heartbeats of idle groups, encoded as in heartbeat_batch.hpp. The tag is all zeros.
+/// The heartbeats of idle groups, encoded as in heartbeat_batch.hpp. The tag describes the
+/// sending host (router/rivals.hpp). Versions 0.3 and 0.4 send zeros there, and ignore it.
 struct heartbeat_batch {
     bool is_reply = false;
     bytes_view items;
 };
 
+/// A replica's claim against the receiver's directory, or the rank of its lineage. Only a host
+/// whose batches have the flag `knows_rivals` may receive this frame.
+struct rival_notice {
+    u64 details = 0, claim = 0;  ///< As in directory_evidence::on_claim().
+    u64 rank = 0;
+};
+
 /// The frame kinds that only version 3 has. They follow those of `note_kind`.
-enum class host_frame_kind : u8 { absent = 18, heartbeats };
+enum class host_frame_kind : u8 { absent = 18, heartbeats, rival };
 
 template <>
 struct message_schema<group_absent> : with_kind<host_frame_kind::absent> {
@@ -51,11 +59,16 @@ struct message_schema<heartbeat_batch> : with_kind<host_frame_kind::heartbeats> 
     static void fields(auto& m, auto list) { list(m.is_reply, m.items); }
 };
 
+template <>
+struct message_schema<rival_notice> : with_kind<host_frame_kind::rival> {
+    static void fields(auto& m, auto list) { list(m.details, m.claim, m.rank); }
+};
+
 /// A decoded frame of version 3. It borrows its bytes from the frame.
 struct tagged_frame {
     frame_tag tag;
     std::variant<message, bulk_message, core::note, group_announcement, refusal, group_absent,
-                 heartbeat_batch>
+                 heartbeat_batch, rival_notice>
         body;
 };
 
@@ -63,7 +76,7 @@ inline void write_tag(frame_writer& writer, const frame_tag& tag) noexcept {
     for (const u64 field : {tag.group, tag.cluster, tag.sender, tag.receiver}) writer(field);
 }
 
-/// Encodes a Raft message, a bulk message, a `refusal`, a `group_absent` or a `heartbeat_batch`.
+/// Encodes a Raft message, a bulk message, a `refusal`, or a frame of `host_frame_kind`.
 /// Returns false if memory is exhausted.
 template <class Body>
 bool encode_tagged(const frame_tag& tag, const Body& body, encoded_frame& into) noexcept {
@@ -161,6 +174,8 @@ inline bool decode_tagged(const frame_head& head, block& owner, u32 offset,
     if (has_kind<core::note>(kind)) return read_extension_message(rest, at, into);
     if (kind == kind_of<heartbeat_batch>)
         return read_fields(rest, at, owner, body.emplace<heartbeat_batch>());
+    if (kind == kind_of<rival_notice>)
+        return read_fields(rest, at, owner, body.emplace<rival_notice>());
     if (kind == kind_of<group_absent>)
         return read_fields(rest, at, owner, body.emplace<group_absent>());
     return kind == kind_of<refusal> && read_fields(rest, at, owner, body.emplace<refusal>());

@@ -1,0 +1,100 @@
+#pragma once
+// Decides what a node or a host does about a rival: another cluster that claims its place, another
+// lineage of its group, or another deployment (rules M8, H5 and H6 in node/README.md).
+//
+// Invariant: a proof is stored and never forgotten, and a guess never does lasting harm. These
+// functions are pure, and tests/models/rivals_test.cpp checks them exhaustively.
+
+#include <algorithm>
+#include <compare>
+#include <vector>
+
+#include <raftkit/core/detail/history.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// A guess keeps a node from serving until this long after it was last repeated.
+inline constexpr duration refusal_time = seconds(5);
+
+// ---- a voter claims that this node's id belongs to another directory (M8)
+
+/// A voter that has had no contact with a directory since it started assumes that the last contact
+/// was this long before its start.
+inline constexpr duration unknown_silence = minutes(24 * 60);
+
+/// Returns whether a directory of this `age` can have replaced one that a voter has not heard from
+/// for `silence`. The voter may have needed two election timeouts to notice the loss.
+constexpr bool may_be_successor(duration age, duration silence, duration timeout) noexcept {
+    return age - refusal_time - timeout * 2 <= silence;
+}
+
+// ---- the deployment of a host (H6)
+
+/// The identity of a host, which its scheduler, its router and its groups share. Event loop only.
+struct deployment {
+    u64 id = 0;         ///< 0 until the host leads a group, or learns an id from another host.
+    u64 stored_in = 0;  ///< The group whose peer book holds `id`, or 0.
+    bool has_groups = false;     ///< The host stores a replica.
+    std::vector<u64> allowed{};  ///< The other deployments that the operator has allowed.
+
+    /// Returns a new id. It begins with the hour, so a new host does not rename an old deployment.
+    static constexpr u64 new_id(i64 unix_ns, u64 history) noexcept {
+        const auto hours = static_cast<u64>(unix_ns / minutes(60).ns);
+        return hours % (1U << 20) << 28 | hash_with(1, history) >> 36 | 1;
+    }
+    /// Returns whether this host takes the id `theirs` from a host with which it shares a history.
+    bool yields_to(u64 theirs) const noexcept { return theirs != 0 && (id == 0 || theirs < id); }
+    void adopt(u64 theirs) noexcept {
+        id = theirs;
+        stored_in = 0;
+    }
+};
+
+/// How well a host knows that another one belongs to its deployment.
+enum class kinship : u8 { none, guessed, proven };
+
+/// `is_configured` means that each host has reached the other at the address that it was given, and
+/// that no group has rejected the other's directory. One wrong address cannot produce this.
+inline kinship kinship_with(const deployment& own, u64 theirs, bool is_configured) noexcept {
+    if (theirs != 0 && theirs == own.id) return kinship::proven;
+    const bool is_allowed = std::ranges::count(own.allowed, theirs) != 0;
+    return is_configured || is_allowed ? kinship::guessed : kinship::none;
+}
+
+/// Returns whether a host may open a new group for a leader on another host.
+inline bool may_open_for(const deployment& own, kinship leader) noexcept {
+    return own.id == 0 || leader != kinship::none;
+}
+
+// ---- another lineage of a hosted group (H5)
+
+/// The replicas that descend from one recovery or restore of a group. The greater one prevails.
+struct lineage {
+    /// The Unix time of the recovery in milliseconds, but more than the rank of the recovered
+    /// replica. A group that was never recovered has the rank 0.
+    u64 rank = 0;
+    u64 cluster = 0;
+    friend constexpr auto operator<=>(const lineage&, const lineage&) = default;
+};
+
+enum class lineage_step : u8 {
+    ignore,
+    store_rank,    ///< The replica has joined this lineage, and learns its rank.
+    join,          ///< The replica is empty, and takes the cluster id of the other lineage.
+    refuse,        ///< The replica serves nothing for `refusal_time`.
+    mark_outdated  ///< The replica serves nothing until an operator intervenes.
+};
+
+/// Returns what a replica does when another host reports its lineage of the same group.
+constexpr lineage_step compare_lineages(lineage own, bool is_empty, lineage theirs,
+                                        kinship host) noexcept {
+    if (theirs.rank == 0 || theirs <= own) return lineage_step::ignore;
+    if (theirs.cluster == own.cluster) return lineage_step::store_rank;
+    if (host == kinship::none) return lineage_step::ignore;
+    if (is_empty) return lineage_step::join;
+    return host == kinship::proven ? lineage_step::mark_outdated : lineage_step::refuse;
+}
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
