@@ -249,7 +249,8 @@ constexpr option_row first_start_rows[] = {
          return "expected automatic or on-request, " + not_this(t);
      }},
     {"resume-superseded", "yes|no",
-     "open a data directory that another cluster with the same id has stopped. Stop that cluster "
+     "use a replica or a data directory that another cluster has marked as outdated. Stop that "
+     "cluster "
      "first, and give this option for one start only (default: no)",
      [](options& o, const std::string& t) { return take_yes_or_no(t, o.resume_superseded); }},
 };

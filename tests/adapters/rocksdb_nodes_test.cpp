@@ -149,3 +149,24 @@ TEST_CASE("a lost database is restored from a compressed bucket, also to an earl
     must(restore_to(earlier, archive, {.index = before_d}));
     CHECK(waiting_jobs(earlier.machine()) == "abc");
 }
+
+TEST_CASE("a replica rejects the database of another group, unless its record is missing") {
+    hosts cluster(1);
+    cluster.start_all();
+    const auto start = [&](u64 group, const std::string& state) {
+        const auto options = group_options(group).members({1}).with(compaction::to_snapshot{});
+        return cluster[1].open<service>(options, open_state(cluster.directory(1) + state));
+    };
+    for (const u64 group : {1U, 2U}) {
+        replicated<service> queue = must(start(group, "/queue-" + std::to_string(group)));
+        push(queue, 'a');
+    }
+    const error why = start(1, "/queue-2").why();
+    CHECK(why.code == errc::foreign);
+    CHECK(to_string(why).find("queue-2/db.owner") != std::string::npos);
+
+    REQUIRE(std::filesystem::remove(cluster.directory(1) + "/queue-2/db.owner"));
+    CHECK(start(2, "/queue-2"));
+    CHECK(start(1, "/queue-2").why().code == errc::foreign);
+    CHECK(start(1, "/queue-1"));
+}

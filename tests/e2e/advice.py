@@ -250,9 +250,9 @@ def test_superseded_founder():
         assert retry(transient.IDEMPOTENT, founder.ask, "SET", "second", "v") == "OK"
         for node in cluster.nodes[1:]:
             node.start()
-        assert founder.process.wait(DEADLINE) == 3
         logged(founder, "on that cluster's leader, then add it again with a new directory and the cluster id.*"
                         "has writes that you need, run inspect recover to make a new cluster from it")
+        assert founder.stop() == 0
         second.nodes[0].data = founder.data
         recover(second.nodes[0])
         assert second.leader().ask("GET", "second") == b"v"

@@ -170,6 +170,25 @@ def test_recover_then_restore():
         hosts.put(KEY[LOST], "without the restored host")
 
 
+def test_restored_on_every_host():
+    """only the last restore serves, the other groups keep running, and the advice of raftctl status ends the conflict"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        hosts.kill()
+        for node in one, three, two:
+            last = change("restore-group", node.data, hosts.backup, "--yes")["cluster"]
+        for node in hosts.nodes:
+            node.start()
+        wait_until(lambda: raftctl("status", at=hosts.nodes).stdout.count("rejoin-group DIR " + last) == 2)
+        wait_until(lambda: len({host["deployment"] for host in json.loads(
+            raftctl("--json", "status", at=hosts.nodes).stdout)["nodes"]}) == 1, "one deployment id")
+        assert raftctl("status", at=hosts.nodes).returncode == 1
+        hosts.put(KEY[1], "latest")
+        for node in one, three:
+            node.stop()
+        hosts.grow(last, b"saved")
+
+
 def test_interrupted():
     """a restore that is killed before any file operation leaves the old or the new replica, and can be repeated"""
     if not FAULTS:

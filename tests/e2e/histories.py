@@ -3,10 +3,11 @@
 import re
 
 import transient
-from identity import ELECTION, grow, wipe
+from identity import ELECTION, grow, wait_for_refusal, wipe
+from raftctl import FAILED, raftctl
 from readiness import wait_until_ready
 from sharding import KEY, Sharded
-from support import DEADLINE, Cluster, Node, info, retry, run, tests_of, wait_until
+from support import Cluster, Node, free_port, info, retry, run, tests_of, wait_until
 
 BOTH_HISTORIES = r"has the history ([0-9a-f]{12}), and this node has (?!\1)[0-9a-f]{12}"
 
@@ -51,20 +52,45 @@ def test_leftover_host():
         assert cluster.ask("SET", KEY[1], "rebuilt") == "OK"
 
 
-def test_resume_superseded():
-    """a founder that its former peers have stopped runs again after one start with --resume-superseded"""
+def test_refusal_ends():
+    """raftctl explains why a founder refuses to serve, and the founder serves again once the other cluster has gone"""
     with Cluster(1, election=ELECTION) as cluster:
         founder = cluster.nodes[0]
-        grow(cluster, 2)
+        grow(cluster, 3)
         wipe(founder)
-        founder.start(wait=False)
-        assert founder.process.wait(DEADLINE) == 3
-        assert "--resume-superseded yes" in founder.log_text()
-        cluster.nodes[1].kill()
-        founder.words = lambda *more, words=founder.words(): words + list(more)
-        for options in (["--resume-superseded", "yes"], []):
-            wait_until_ready(founder.start(*options))
-            assert founder.stop() == 0
+        wait_for_refusal(founder.start())
+        assert "expects a different data directory" in raftctl([founder], "status", status=FAILED)["error"]
+        for node in cluster.nodes[1:]:
+            node.kill()
+        wait_until_ready(founder)
+
+
+def test_mixed_endpoints():
+    """raftctl status fails for unrelated leaders with equal cluster ids, and names their histories"""
+    with Cluster(1) as one, Cluster(1) as other:
+        nodes = [one.leader(), other.leader()]
+        result = raftctl(nodes, "status", status=FAILED)
+        for node, shown in zip(nodes, result["nodes"]):
+            history = node.raft()["history_id"]
+            assert shown["groups"][0]["history"] == history and history in result["error"]
+
+
+def test_set_address():
+    """the leader reaches a moved member that cannot dial it, once raftctl has changed the member's address"""
+    with Cluster(1, election=ELECTION) as cluster:
+        grow(cluster, 3)
+        moved, cluster_id = cluster.nodes[2], info(cluster.nodes[0], "cluster")["cluster_id"]
+        moved.kill()
+        moved.peer, nowhere = free_port(), free_port()
+        moved.address_of = lambda other: "127.0.0.%d:%d" % ((1, moved.peer) if other is moved else (other.id, nowhere))
+        moved.start("--join", cluster_id)
+        for _ in range(2):
+            raftctl(cluster.nodes, "set-address", 3, moved.address_of(moved))
+        assert raftctl(cluster.nodes, "members")["groups"][0]["members"][2]["address"] == moved.address_of(moved)
+        raftctl(cluster.nodes, "transfer", 1)  # The options of node 2 list the old address.
+        wait_until_ready(moved)
+        assert "not a member" in raftctl(cluster.nodes, "set-address", 9, "127.0.0.1:9", status=FAILED)["error"]
+        raftctl(cluster.nodes, "set-address", 3, "nonsense", status=FAILED)
 
 
 if __name__ == "__main__":

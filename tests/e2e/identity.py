@@ -6,7 +6,7 @@ import shutil
 
 import transient
 from readiness import get, wait_until_ready
-from support import (DEADLINE, TIMED, Cluster, Error, Node, info, retry, retry_until_rejected, run, take_in, tests_of,
+from support import (TIMED, Cluster, Error, Node, info, retry, retry_until_rejected, run, take_in, tests_of,
                      wait_until)
 
 ELECTION = TIMED
@@ -33,6 +33,12 @@ def wait_for_instruction(node):
     wait_until(lambda: "RAFT FOUND" in get(node, "/readyz")[1], what="node %d to ask for the instruction" % node.id)
 
 
+def wait_for_refusal(node):
+    wait_until(lambda: "claims its place" in get(node, "/status.json")[1], what="node %d to refuse" % node.id)
+    assert get(node, "/readyz")[0] == 503
+    wait_until(lambda: "two separate clusters have the same id" in node.log_text(), what="the reason in the log")
+
+
 def replace_by_hand(cluster, node):
     wipe(node)
     assert retry(transient.REMOVAL, cluster.ask_leader, "RAFT", "REMOVE", node.id) == "OK"
@@ -41,21 +47,21 @@ def replace_by_hand(cluster, node):
 
 
 def test_superseded_founder():
-    """a wiped founder of a cluster of one stops when a member contacts it, and does not start again"""
+    """a wiped founder of a cluster of one refuses to serve when a member contacts it, also after a restart"""
     with Cluster(1, election=ELECTION) as cluster:
         cluster.write(5)
         founder = cluster.nodes[0]
         grow(cluster, 3)
         wipe(founder)
         for _ in range(2):
-            founder.start(wait=False)
-            assert founder.process.wait(DEADLINE) == 3
+            wait_for_refusal(founder.start())
+            founder.kill()
         assert len(re.findall("two separate clusters have the same id", founder.log_text())) >= 2
         assert cluster.leader().ask("GET", "k0") == b"v0" + b"x" * 20
 
 
 def test_second_cluster_with_other_options():
-    """a wiped founder stops even if it was restarted with --join before a member contacted it"""
+    """a wiped founder refuses to serve even if it was restarted with --join before a member contacted it"""
     with Cluster(1, election=ELECTION) as cluster:
         founder = cluster.leader()
         cluster_id = info(founder, "cluster")["cluster_id"]
@@ -69,12 +75,12 @@ def test_second_cluster_with_other_options():
         del founder.words  # Its options now list all three nodes.
         for node in cluster.nodes:
             node.start("--join", cluster_id)
-        assert founder.process.wait(DEADLINE) == 3
+        wait_for_refusal(founder)
         assert "two separate clusters have the same id" in founder.log_text()
 
 
 def test_second_cluster_with_a_raised_level():
-    """two wiped founders stop even if they have changed their configuration and were restarted"""
+    """two wiped founders refuse to serve even if they have changed their configuration and were restarted"""
     with Cluster(2, election=ELECTION) as cluster:
         cluster_id = info(cluster.leader(), "cluster")["cluster_id"]
         grow(cluster, 5)  # The added members must be a quorum, or they might be leftovers.
@@ -92,11 +98,11 @@ def test_second_cluster_with_a_raised_level():
             assert node.stop() == 0
         for node in founders:
             node.start()
-        wait_until_ready(*founders)  # Founders without a leader might be leftovers too.
+        wait_until_ready(*founders)
         for node in added:
             node.start("--join", cluster_id)
         for node in founders:
-            assert node.process.wait(DEADLINE) == 3
+            wait_for_refusal(node)
 
 
 def test_second_cluster_adds_the_real_members():
@@ -116,7 +122,7 @@ def test_second_cluster_adds_the_real_members():
             assert founder.ask("RAFT", "ADD", node.id, "127.0.0.1:%d" % node.peer) == "OK"
         for node in cluster.nodes[1:]:
             node.start("--join", cluster_id)
-        assert founder.process.wait(DEADLINE) == 3
+        wait_for_refusal(founder)
         assert cluster.leader().ask("DBSIZE") == 5
 
 

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include <atomic>
+#include <cstdlib>
 
 #include <raftkit/groups_custom.hpp>
 #include <raftkit/storage/memory_storage.hpp>
@@ -59,6 +60,44 @@ TEST_CASE(
         REQUIRE(eventually([&] { return set.host().groups().empty(); }));
         CHECK_FALSE(set.find(7));
     });
+}
+
+struct rejection_observer {
+    void on(const rejected& event) noexcept {
+        const std::string text = to_string(event.why), label = "of the deployment ";
+        const std::size_t at = text.find(label);
+        if (at == std::string::npos) return;
+        named = std::strtoull(text.c_str() + at + label.size(), nullptr, 16);
+        ++count;
+    }
+    std::atomic<u64> named{0};
+    std::atomic<int> count{0};
+};
+
+TEST_CASE("a host with its own group joins another deployment's group only with a permission") {
+    hosts site(2);
+    site.start(1);
+    replicas<> group = site.create(7, {1});
+    group.add("staging");
+    rejection_observer observer;
+    host_options options = site.options(2).observe(observer);
+    std::erase_if(options.addresses, [](const auto& each) { return each.first == node_id{1}; });
+    for (int starts = 0; starts < 2; ++starts) {
+        word_set set;
+        observer.count = 0;
+        must(set.start(options));
+        must(set.open(group_options(8).members({2})));
+        REQUIRE(eventually([&] { return set.find(8)->status().ready(); }));
+        group.on_leader(
+            [&](auto& at) { return at.add_learner({2}, site.address(2), hang_timeout); });
+        REQUIRE(eventually([&] { return observer.count != 0; }));
+        CHECK_FALSE(set.find(7));
+    }
+    SUBCASE("both hosts have each other's addresses") { options = site.options(2); }
+    SUBCASE("the options allow the deployment") { options.allowed_deployments = {observer.named}; }
+    word_set set;
+    must(set.start(options));
+    CHECK(eventually([&] { return set.find(7) && set.find(7)->status().ready(); }));
 }
 
 struct discarding_opener : hosting::default_opener<words> {

@@ -1,4 +1,4 @@
-// Checks rules H1 to H4 and M8 of node/README.md with two clusters whose cluster ids and node ids
+// Checks rules H1 to H4 and M7 of node/README.md with two clusters whose cluster ids and node ids
 // are equal. README.md describes the models.
 
 #include <doctest/doctest.h>
@@ -18,10 +18,8 @@ using detail::peer_listing;
 namespace {
 
 constexpr const char* never_mix = "a directory holds the entries of one history";
-constexpr const char* only_wiped_stop = "only a wiped founder is stopped";
 constexpr const char* only_wiped_give_up = "only a wiped founder has reason to give up";
 constexpr const char* members_accepted = "a member accepts its leader";
-constexpr const char* never_stopped = "no founder is stopped";
 constexpr const char* own_founders = "a founder registers only its own cluster";
 
 constexpr u8 none = 9;
@@ -32,7 +30,6 @@ enum class flaw : u8 {
     unchecked,
     records_empty,
     ids_only,
-    any_address,
     any_founder,
     adopts_late,
     never_trusts
@@ -47,14 +44,12 @@ struct running_model {
         peer_listing listing = peer_listing::absent;  // Of the other node id.
         u8 known = none;
         u8 reached_at = none;  // The address at which `known` has answered.
-        u8 stopped = 0;
     };
     struct state {
         std::array<directory, 5> all;
         u8 wiped = 0, mixed = 0;
     };
     flaw has = flaw::no;
-    bool expects_no_stop = false;
 
     static std::vector<state> starts() {
         state first{};
@@ -79,7 +74,6 @@ struct running_model {
         evidence.on_reached(expected, std::to_string(voter.reached_at));
         const peer_book book{true, {{evidence.location_of(expected), expected}}};
         evidence.book = &book;
-        evidence.is_voter = evidence.had_leader = true;
         const u64 details = evidence.details_for(expected, std::to_string(address));
         return detail::rejection_details::unpack(details);
     }
@@ -88,7 +82,6 @@ struct running_model {
     void steps(const state& now, auto&& visit) const {
         for (u8 address = 0; address < 2; ++address) {
             const u8 founder = address == 0 && now.wiped != 0 ? u8{2} : address;
-            if (now.all[founder].stopped != 0) continue;
             for (u8 joiner = 3; joiner < 5; ++joiner)
                 contacts(now, address, founder, joiner, visit);
         }
@@ -128,15 +121,10 @@ struct running_model {
         // An older release discards the id, and the next upgrade may derive another one.
         step("downgrade ", other.entries_of != none, [&] { other.history = u8(10 + joiner); });
         step("reach ", other.known == founder, [&] { other.reached_at = address; });
-        step("reject ", other.known != none && other.known != founder, [&] {
-            leader.stopped = has == flaw::any_address || rejection_by(other, address).replaced;
-        });
     }
 
     const char* broken(const state& now) const {
         if (now.mixed != 0) return never_mix;
-        if (now.all[0].stopped != 0 || now.all[1].stopped != 0) return only_wiped_stop;
-        if (expects_no_stop && now.all[2].stopped != 0) return never_stopped;
         for (const directory& voter : {now.all[3], now.all[4]}) {
             // The founder at address 1 is never wiped.
             if (voter.known != none && voter.known != 1 && rejection_by(voter, 1).confirmed)
@@ -245,9 +233,46 @@ struct trusted_model {
     }
 };
 
+// A founder without entries has the id 1, and has missed that its cofounder adopted the id 2 of a
+// trusted founder. A later leader has the id 2, and an unrelated leader the id 3. The cofounder is
+// directory 0, and directory 1 is the unrelated node with the cofounder's node id.
+struct cofounder_model {
+    struct state {
+        u8 own = 1, cofounder = 1;
+        std::array<u8, 2> reported{};  // By directory.
+    };
+    flaw has = flaw::no;
+
+    static std::vector<state> starts() { return {state{}}; }
+    bool adopts(const state& now, u8 leader) const {
+        const auto vouches = [&](u8 sender) {
+            const u8 known = has == flaw::any_founder ? sender : u8{0};
+            return detail::vouches_for(leader, now.reported[sender], incarnation_of(sender),
+                                       incarnation_of(known));
+        };
+        return has != flaw::never_trusts && (vouches(0) || vouches(1));
+    }
+    void steps(const state& now, auto&& visit) const {
+        const auto step = [&](const char* name, const state& next) {
+            visit(next, [&] { return std::string(name); });
+        };
+        step("the cofounder adopts", {now.own, 2, now.reported});
+        step("the cofounder reports", {now.own, now.cofounder, {now.cofounder, now.reported[1]}});
+        step("its namesake reports", {now.own, now.cofounder, {now.reported[0], 3}});
+        for (u8 leader = 2; leader <= 3; ++leader) {
+            if (adopts(now, leader))
+                step("the founder adopts", {leader, now.cofounder, now.reported});
+        }
+    }
+    const char* broken(const state& now) const {
+        if (now.own == 3) return never_mix;
+        return now.reported[0] == 2 && !adopts(now, 2) ? members_accepted : nullptr;
+    }
+};
+
 }  // namespace
 
-TEST_CASE("clusters with equal ids never mix or stop each other, whichever addresses are wrong") {
+TEST_CASE("clusters with equal ids never mix, whichever addresses are wrong") {
     models::must_hold(running_model{}, 5000);
 }
 
@@ -273,9 +298,10 @@ TEST_CASE("H2: a trusted founder that rejected unmet voters could not join its o
     models::must_break(trusted_model{flaw::never_trusts}, members_accepted);
 }
 
-TEST_CASE("M8: a former peer stops a wiped founder, and without the address any cluster could") {
-    models::must_break(running_model{flaw::no, true}, never_stopped);
-    models::must_break(running_model{flaw::any_address}, only_wiped_stop);
+TEST_CASE("H3: a founder without entries follows an unknown leader only on a cofounder's word") {
+    models::must_hold(cofounder_model{}, 10);
+    models::must_break(cofounder_model{flaw::any_founder}, never_mix);
+    models::must_break(cofounder_model{flaw::never_trusts}, members_accepted);
 }
 
 TEST_CASE("H4: one wrong address does not join two clusters that are founded at the same time") {

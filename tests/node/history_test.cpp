@@ -318,6 +318,17 @@ TEST_CASE("a node stops for another cluster only if a member's directory was rec
     CHECK(
         to_string(one.at(1).heard.stop_cause).find("host 2 with the cluster id 0000000000000abc") !=
         std::string::npos);
+
+    REQUIRE(one.start(1));
+    one.run(seconds(10));
+    CHECK(one.status(1).rival == node_id{2});
+    CHECK(static_cast<u32>(one.status(1).rival_cluster) == 0xabc);
+    CHECK(!one.status(1).leader);
+    for (const bool resumes : {true, false}) {
+        one.at(1).options.resume_superseded = resumes;
+        REQUIRE(one.start(1));
+        CHECK(one.run_until([&] { return one.status(1).ready(); }));
+    }
 }
 
 TEST_CASE("running clusters stay apart although each trusts a founder that it has never met") {
@@ -393,7 +404,9 @@ TEST_CASE("a wiped founder that has registered its peers stays empty until it is
     CHECK(one.status(3).history == one.status(1).history);
 }
 
-TEST_CASE("a voter of an unrelated cluster neither stops the founders nor deposes their leader") {
+TEST_CASE(
+    "a leaderless voter of an unrelated cluster neither stops the founders nor deposes their "
+    "leader") {
     site staging(100), production(200);
     staging.found(1);
     staging.add_voter(4);
@@ -404,7 +417,6 @@ TEST_CASE("a voter of an unrelated cluster neither stops the founders nor depose
     production.take_disk(staging, 4);
     const term_t term = production.status(1).term;
     REQUIRE(!production.assign(4, member_role::learner));
-    production.at(4).heard.evidence->had_leader = true;  // Staging's leader is not simulated here.
     production.run(seconds(30));
     for (u64 id = 1; id <= 3; ++id) {
         CHECK(!production.at(id).heard.was_stopped);
@@ -413,7 +425,7 @@ TEST_CASE("a voter of an unrelated cluster neither stops the founders nor depose
     }
 }
 
-TEST_CASE("restarted former peers stop a wiped founder, and resume_superseded reverses the stop") {
+TEST_CASE("a wiped founder refuses to serve only while former peers with a leader dial it") {
     site one(100, 1);
     one.found(1);
     one.add_voter(2);
@@ -423,42 +435,114 @@ TEST_CASE("restarted former peers stop a wiped founder, and resume_superseded re
     one.wipe(1);
     one.elect();
     REQUIRE(!one.set(7, 7));
+    for (u64 id = 2; id <= 3; ++id) one.at(id).heard.dialled_address = "a new address";
     REQUIRE(one.start(2));
     one.run(seconds(10));  // A single voter might be the leftover of an abandoned cluster.
-    REQUIRE(!one.at(1).heard.was_stopped);
-    CHECK(one.status(1).foreign_peer == node_id{2});
+    REQUIRE(one.status(1).ready());
     REQUIRE(one.start(3));
-    REQUIRE(one.run_until([&] { return one.at(1).heard.was_stopped; }));
+    REQUIRE(one.run_until([&] { return bool(one.status(1).rival); }));
+    one.run(seconds(20));
     one.crash(2);
     one.crash(3);
+    asked<operation> stale;
+    one.node(1).read_stale(stale);
+    one.run(seconds(4));
+    CHECK(stale.how.code == errc::not_leader);
+    CHECK(!one.status(1).leader);
+    one.run(milliseconds(1200));
+    CHECK(one.status(1).ready());
+    CHECK(one.values(1).at(7) == 7);
+    one.run(minutes(1));
+    CHECK(one.status(1).foreign_peer);
+}
+
+TEST_CASE(
+    "a founder ignores a claim if it is older than the voter's last contact, also after a "
+    "restart") {
+    static const instant* clock = nullptr;
+    site one(100, 1);
+    clock = &one.now;
+    one.prepare = [](auto& node) {
+        node.use_clocks({.unix_ns = []() noexcept { return (*clock + minutes(60)).ns; }});
+    };
+    one.found(1);
+    one.run(seconds(60));
+    SUBCASE("running") {}
+    SUBCASE("restarted") { REQUIRE(one.start(1)); }
+    one.elect();
+    const auto refuses_after = [&](u64 silence_ms) {
+        one.at(1).heard.evidence->on_claim({2}, detail::rejection_details{7}.pack(), silence_ms);
+        one.run(seconds(1));
+        return bool(one.status(1).rival);
+    };
+    CHECK(!refuses_after(40'000));
+    CHECK(refuses_after(65'000));
+    one.discard_history(1);
+    REQUIRE(one.start(1));
+    one.elect();
+    CHECK(!refuses_after(~u64{0}));
+}
+
+TEST_CASE("a voter's claim says how long ago it lost the member") {
+    site one(100, 1);
+    one.found(1);
+    for (u64 id = 2; id <= 4; ++id) one.add_voter(id);
+    const u64 lost = one.status(4).incarnation;
+    one.run(seconds(60));
+    one.crash(4);
+    one.run(seconds(10));
+    const auto silence_ms = [&] { return one.at(2).heard.evidence->claim_against({4}, lost); };
+    CHECK(silence_ms() >= 9'000);
+    CHECK(silence_ms() <= 11'000);
+    REQUIRE(one.start(2));
+    CHECK(silence_ms() == 0);
+    one.run(seconds(1));
+    CHECK(silence_ms() >= 86'400'000);
+}
+
+TEST_CASE(
+    "the claim of a voter of 0.4 does no lasting harm, and its mark needs resume_superseded") {
+    site one(100, 1);
+    one.found(1);
+    peer_refused rejection{{4}, refusal_reason::other_incarnation, true};
+    rejection.peer_details = detail::rejection_details{.history = 7, .replaced = true}.pack();
+    one.at(1).heard.refusals.push_back(rejection);
+    one.run(seconds(1));
+    CHECK(one.status(1).rival == node_id{4});
+    CHECK(one.run_until([&] { return one.status(1).ready(); }));
+
+    one.crash(1);
+    auto& book = one.at(1).disk.peers.incarnations;
+    book.emplace(book.begin(), node_id{1}, 4);
     CHECK(one.start(1).why().code == errc::foreign);
     for (const bool resumes : {true, false}) {
         one.at(1).options.resume_superseded = resumes;
         REQUIRE(one.start(1));
         one.elect();
         CHECK(!one.set(8, 8));
-        CHECK(one.values(1).at(7) == 7);
     }
 }
 
-TEST_CASE("a leftover founder at a member's address is only rejected while it has no leader") {
-    site trial(100), rebuilt(200);
-    trial.found(1);
-    rebuilt.found(2);
-    rebuilt.add_voter(4);
-    rebuilt.take_disk(trial, 1);
-    peer_refused rejection{{4}, refusal_reason::other_incarnation, true};
-    rejection.peer_details =
-        detail::rejection_details{.history = rebuilt.status(4).history, .replaced = true}.pack();
-    rebuilt.run(seconds(1));
-    rebuilt.at(1).heard.refusals.push_back(rejection);
-    rebuilt.run(seconds(10));
-    CHECK(!rebuilt.at(1).heard.was_stopped);
-    CHECK(rebuilt.has_reported(1, rebuilt.status(4).history));
-
-    for (u64 id = 3; id <= 4; ++id) rebuilt.crash(id);
-    rebuilt.take_disk(trial, 2);  // The leftovers are now a quorum, and could serve clients.
-    CHECK(rebuilt.run_until([&] { return rebuilt.at(1).heard.was_stopped; }));
+TEST_CASE("a wiped founder that a leader has added again does not help to found a second cluster") {
+    site one(100, 2);
+    one.found(1);
+    one.add_voter(3);
+    for (u64 id = 1; id <= 2; ++id) REQUIRE(!one.assign(id, member_role::none));
+    for (u64 id = 1; id <= 2; ++id) one.crash(id);
+    REQUIRE(!one.assign(1, member_role::learner));
+    // Node 1 learns the leader's history, but gets no answer to an introduction.
+    one.at(3).heard.carry_message = [&](const envelope& mail) {
+        if (one.status(1).history == 0 && !std::holds_alternative<introduce>(mail.body))
+            one.node(3).transport().inproc_transport::send(mail);
+    };
+    one.wipe(1);
+    one.run(seconds(2));
+    REQUIRE(one.status(1).history == one.status(3).history);
+    SUBCASE("running") {}
+    SUBCASE("restarted") { REQUIRE(one.start(1)); }
+    one.wipe(2);
+    one.run(seconds(10));
+    CHECK(!one.status(2).joined);
 }
 
 TEST_CASE("a would-be founder that has dialled a running cluster by mistake does not give up") {

@@ -193,6 +193,10 @@ struct recording_transport : inproc_transport {
         if (to->evidence != nullptr)
             other->refusals.back().peer_details =
                 to->evidence->details_for(bound->second, to->dialled_address);
+        if (to->evidence != nullptr && other->evidence != nullptr && to->dialled_address) {
+            other->evidence->on_claim(to->self.self, other->refusals.back().peer_details,
+                                      to->evidence->claim_against(peer, bound->second));
+        }
         hub->wake(to->self.self);
         return false;
     }

@@ -296,8 +296,7 @@ private:
     bool is_history_of_cofounder(u64 history) noexcept {
         if (state_.core->has_entries()) return false;
         for (const contact& each : contacts_) {
-            const u64 known = own_.directory_of(each.peer);
-            if (each.history == history && known != 0 && same_directory(known, each.incarnation))
+            if (vouches_for(history, each.history, each.incarnation, own_.directory_of(each.peer)))
                 return true;
         }
         return false;
