@@ -17,6 +17,7 @@
 #include <cstdio>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -127,6 +128,7 @@ private:
     // A server keeps sending heartbeats if its node hangs or is cut off from the other members.
     // After this time without a reply, the route therefore checks whether another member leads.
     static constexpr duration stall_timeout = seconds(1);
+    static constexpr duration redial_period = seconds(4);  // Longer than a usual election.
     static constexpr error timed_out{errc::timed_out, 0, remote_errors.timed_out};
 
     struct route {
@@ -142,6 +144,7 @@ private:
         u64 target = 1, rotation = 1;  // The server in use, and the last one tried without a hint.
         bool has_leader = false, is_locating = false;
         instant search_at{};  // When to send the next `locate`, or to give up on the last one.
+        instant searching_since = never;
         std::optional<client::caller> back_off;
         node_id unreachable;
         error obstacle;  // The best explanation for a call that expires before it is sent.
@@ -163,12 +166,25 @@ private:
             retarget(path, about({errc::timed_out, 0, remote_errors.silent}, slow.address));
         }
         if (now_ < path.search_at) return path.search_at;
+        path.searching_since = earliest(path.searching_since, now_);
+        if (now_ >= std::max(path.searching_since, redialled_at_) + redial_period) redial();
         known_server& server = servers_.at_or_after(path.target);
         append(servers_.connect(server).output(), locate{group, path.unreachable});
         path.target = server.id;
         path.is_locating = true;
         return path.search_at = now_ + locate_timeout;
     }
+    // A connection may lead to another cluster, at an address that is correct again by now.
+    void redial() {
+        redialled_at_ = now_;
+        std::set<u64> in_use;
+        for (auto& [group, path] : routes_) {
+            if (path.has_leader) in_use.insert(path.target);
+            for_each_call(path, [&](u64, const client_call& call) { in_use.insert(call.server); });
+        }
+        servers_.disconnect_except(in_use);
+    }
+
     // Chooses the next server and the pause, after the target has failed with `why`. A step to
     // another server counts as a redirect, so the pause grows only once per round of all servers.
     void retarget(route& path, error why) {
@@ -254,6 +270,8 @@ private:
         path.has_leader = true;
         path.is_locating = false;
         path.search_at = {};
+        path.searching_since = never;
+        servers_.confirm(server);
         path.unreachable = {};
         if (path.obstacle.code != errc::busy) path.obstacle = {};
         path.until = leader.until;
@@ -431,7 +449,7 @@ private:
     prng random_;
     u64 calls_left_;
     bool follows_new_history_;
-    instant now_{}, next_tick_{};
+    instant now_{}, next_tick_{}, redialled_at_{};
 };
 
 }  // namespace detail::command_protocol

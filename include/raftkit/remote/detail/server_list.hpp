@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -78,10 +79,7 @@ public:
         const auto named = source.listed.find(node.value);
         if (!node || named == source.listed.end()) return of_node(node);
         const std::string& address = named->second;
-        known_server* found = find_if([&](const known_server& each) {
-            const auto own = each.listed.find(node.value);
-            return each.node == node && own != each.listed.end() && own->second == address;
-        });
+        known_server* found = announcing(node, address);
         if (found != nullptr) return found;
         if (may_be_address(address)) add(address, node);
         found = find_if([&](const known_server& each) { return each.address == address; });
@@ -125,6 +123,17 @@ public:
         server.listed.clear();
     }
 
+    /// Records that `leader` belongs to the client's cluster.
+    void confirm(const known_server& leader) { confirmed_ = leader.listed; }
+
+    /// Closes the established connections to all servers but those in `in_use`.
+    void disconnect_except(const std::set<u64>& in_use) {
+        for (auto& [id, each] : all_) {
+            if (each.is_ready && !in_use.contains(id))
+                connect(each).close({errc::io, 0, remote_errors.disconnected});
+        }
+    }
+
     /// Call it once per `tick_period`. Silence is counted in ticks, so that a pause of the client's
     /// own process is not blamed on the servers.
     void tick() {
@@ -145,6 +154,13 @@ public:
     }
 
 private:
+    // Returns a connected server that announces itself as the member `node` at `address`, or null.
+    known_server* announcing(node_id node, const std::string& address) {
+        return find_if([&](const known_server& each) {
+            const auto own = each.listed.find(node.value);
+            return each.node == node && own != each.listed.end() && own->second == address;
+        });
+    }
     bool is_connected_to(node_id node) {
         const known_server* const best = of_node(node);
         return best != nullptr && best->is_ready;
@@ -157,6 +173,10 @@ private:
     }
     bool is_obsolete(const known_server& server) {
         if (server.is_seed || server.connection_id != 0) return false;
+        // The directories of another cluster must not displace the members of the client's own.
+        const auto own = confirmed_.find(server.node.value);
+        if (own != confirmed_.end() && own->second == server.address)
+            return announcing(server.node, server.address) != nullptr;
         if (is_connected_to(server.node)) return true;
         // A server that lists only itself may have restarted and not yet heard from the others.
         return find_if([](const known_server& each) { return each.listed.size() > 1; }) &&
@@ -183,6 +203,7 @@ private:
     const hello greeting_;
     const remote::client_options options_;
     std::map<u64, known_server> all_;
+    address_map confirmed_;  // The directory of the last leader that a route has accepted.
     u64 last_id_ = 0, ticks_ = 0;
 };
 
