@@ -82,7 +82,9 @@ struct deployment_model {
             state next = now;
             if ((shares || own.id == 0 || has == defect::any_id) && own.yields_to(now.id[other]))
                 next.id[self] = now.id[other];
-            if (may_open_for(own, kinship_with(own, now.id[other], has == defect::one_address)))
+            if (may_open_for(own, kinship_with(own, now.id[other],
+                                               has == defect::one_address ? kinship::related
+                                                                          : kinship::none)))
                 next.groups[self] |= now.groups[other];
             visit(next, name);
         }
@@ -93,7 +95,7 @@ struct deployment_model {
 };
 
 // The operator recovers a group up to three times, on the hosts 0 to 2, which may restart. Host 3
-// belongs to another deployment, and may seem related because of its addresses.
+// seems related, but has an unrelated group with the same number.
 struct lineage_model {
     struct replica {
         u8 rank = 0, outdated = 0, has_met_higher = 0;
@@ -106,12 +108,12 @@ struct lineage_model {
 
     static std::vector<state> starts() { return {state{}}; }
     state after_report(state now, std::size_t self, std::size_t from) const {
-        const bool is_guess = self == 3 && has != defect::stores_guess;
+        const u64 origin = 5, history = self == 3 && has != defect::stores_guess ? 6 : origin;
         replica& own = now.all[self];
         const u8 theirs = now.all[from].rank;
-        const lineage_step step =
-            compare_lineages({own.rank, 9U - own.rank}, false, {theirs, 9U - theirs},
-                             is_guess ? kinship::guessed : kinship::proven);
+        const lineage_step step = compare_lineages(
+            {own.rank, 9U - own.rank, own.rank != 0 ? origin : 0}, history + u64{10} * own.rank,
+            {theirs, 9U - theirs, origin}, kinship::related);
         if (step == lineage_step::mark_outdated) own.outdated = 1;
         if (self != 3 && theirs > own.rank) own.has_met_higher = 1;
         return now;
@@ -156,6 +158,18 @@ TEST_CASE("H5: only the last recovery serves, and an unrelated host stores nothi
     models::must_hold(lineage_model{}, 50);
     models::must_break(lineage_model{defect::forgets}, one_lineage);
     models::must_break(lineage_model{defect::stores_guess}, no_lasting_harm);
+}
+
+TEST_CASE(
+    "H5: a restore without a replica is only a guess, and an empty replica needs a related host") {
+    using enum lineage_step;
+    const lineage original{0, 1}, restored{5, 2}, recovered{6, 3, 7};
+    CHECK(compare_lineages(original, 7, restored, kinship::doubtful) == refuse);
+    CHECK(compare_lineages(original, 7, restored, kinship::none) == ignore);
+    CHECK(compare_lineages(restored, 8, recovered, kinship::related) == refuse);
+    CHECK(compare_lineages(original, 0, recovered, kinship::related) == join);
+    CHECK(compare_lineages(original, 0, recovered, kinship::doubtful) == ignore);
+    CHECK(compare_lineages({0, 3}, 9, recovered, kinship::none) == store_rank);
 }
 
 }  // namespace rival_models

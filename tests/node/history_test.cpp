@@ -477,10 +477,30 @@ TEST_CASE(
     };
     CHECK(!refuses_after(40'000));
     CHECK(refuses_after(65'000));
+    CHECK(!one.status(1).caught_up_after_start);
+    REQUIRE(one.start(1));
+    one.elect();
+    CHECK(refuses_after(1));  // The same cluster has made a valid claim before.
     one.discard_history(1);
     REQUIRE(one.start(1));
     one.elect();
     CHECK(!refuses_after(~u64{0}));
+}
+
+TEST_CASE("wiped founders that have joined a recovered group do not found it again") {
+    site one(100, 2);
+    REQUIRE(one.start(1));
+    const u64 recovered = one.status(1).cluster + 1;
+    for (int reports = 0; reports < 2; ++reports) {
+        one.run(seconds(1));
+        one.at(1).heard.evidence->add(
+            {detail::rival_report::kind::lineage, {4}, recovered, 9, detail::kinship::related});
+    }
+    one.run(seconds(1));
+    CHECK(one.status(1).cluster == recovered);
+    for (u64 id = 1; id <= 2; ++id) REQUIRE(one.start(id));
+    one.run(seconds(10));
+    CHECK(!one.status(1).joined);
 }
 
 TEST_CASE("a voter's claim says how long ago it lost the member") {

@@ -115,6 +115,7 @@ TEST_CASE("a client names both histories if only another cluster answers, unless
         site.twin = &twin;
         auto& user = site.add_user({"node1:1"}, {.follows_new_history = follows});
         site.write(user);
+        site.run(seconds(1));  // The client learns the addresses of the other members.
         const u64 history = site.status(1).history;
         site.aliases["node1:1"] = "twin1:1";
         for (u64 id = 1; id <= 3; ++id) site.kill(id);
@@ -126,7 +127,7 @@ TEST_CASE("a client names both histories if only another cluster answers, unless
         for (const u64 each : {history, twin.status(1).history})
             CHECK(to_string(why).c_str() ==
                   Contains((std::ostringstream() << std::hex << each).str().c_str()));
-        for (u64 id = 1; id <= 3; ++id) site.restart(id);
+        for (u64 id = 2; id <= 3; ++id) site.restart(id);
         CHECK(site.write(user).reply == 2);
     }
 }

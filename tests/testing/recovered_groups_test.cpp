@@ -96,11 +96,8 @@ private:
         await("the founding", all_,
               [&](node_id id) { return status(id).ready() && status(id).level > 1; });
         hosts_.run_for(seconds(3));
-        // The hosts have no deployment id yet if only an older host has led.
-        has_proof_ = deployment(current_[0]) != 0;
         await("one deployment id", current_,
               [&](node_id id) { return deployment(id) == deployment(current_[0]); });
-        hosts_.run_for(seconds(2));  // An idle group stores the id at its next poll.
         group().stop_clients();
         group().state().found_second_cluster({1});
     }
@@ -139,11 +136,14 @@ private:
         }
         hosts_.run_for(seconds(8));
         check_losers_do_not_serve("beside the last recovery");
+        for (const node_id id : losers_) {
+            if (status(id).rival && status(id).rival_cluster != cluster_)
+                fail("I-24 host " + words(id) + " names an outdated successor");
+        }
         if (!status(winner_).ready()) fail("I-24 the last recovery does not serve");
     }
 
     void restart_losers() {
-        if (!has_proof_) return;
         kill(winner_);
         for (const node_id id : losers_) kill(id, {});
         check_losers_do_not_serve("after a restart");
@@ -199,7 +199,6 @@ private:
     std::vector<node_id> all_, current_, losers_;
     node_id winner_;
     u64 cluster_ = 0;
-    bool has_proof_ = false;
 };
 
 TEST_CASE("a group that is recovered on several hosts keeps one lineage, and heals afterwards") {

@@ -80,6 +80,7 @@ struct node_status : core::status {
     u64 group = 1;
     /// True once this node has applied everything that it can have applied before it was opened.
     /// Until then, a stale read can return an older state than this node has returned before.
+    /// It is false while the node has a `rival`.
     bool caught_up_after_start = false;
     /// What holds up this node's pending work, or `ok` (docs/reference/status.md).
     node_health::state health = node_health::state::ok;

@@ -24,9 +24,13 @@ inline constexpr node_id lineage_key{~u64{3}};
 inline constexpr node_id successor_key{~u64{4}};
 /// The lower half of the cluster id that this replica had before it joined a recovered group.
 inline constexpr node_id first_cluster_key{~u64{5}};
+/// The value of lineage::origin.
+inline constexpr node_id origin_key{~u64{6}};
+/// The history id of the last cluster whose claim this founder has accepted.
+inline constexpr node_id claimant_key{~u64{7}};
 
 /// Returns whether `key` is one of the keys above. Any other annotation is a member's location.
-constexpr bool is_permanent_key(node_id key) noexcept { return key >= first_cluster_key; }
+constexpr bool is_permanent_key(node_id key) noexcept { return key >= claimant_key; }
 
 constexpr u64 to_annotation(u64 value) noexcept { return value << 16 | annotation_mark; }
 /// Returns the value under `key`, or 0.

@@ -59,6 +59,7 @@ struct rival_report {
     u64 id = 0;
     u64 value = 0;  ///< For a claim, the result of the sender's claim_against().
     kinship host = kinship::none;
+    u64 origin = 0;  ///< As in `lineage`.
 };
 
 class directory_evidence {

@@ -6,7 +6,7 @@
 // functions are pure, and tests/models/rivals_test.cpp checks them exhaustively.
 
 #include <algorithm>
-#include <compare>
+#include <utility>
 #include <vector>
 
 #include <raftkit/core/detail/history.hpp>
@@ -51,31 +51,40 @@ struct deployment {
     }
 };
 
-/// How well a host knows that another one belongs to its deployment.
-enum class kinship : u8 { none, guessed, proven };
+/// Whether another host seems to belong to this host's deployment.
+enum class kinship : u8 {
+    none,
+    doubtful,  ///< The addresses suggest it, but a group has rejected the other's directory.
+    related
+};
 
-/// `is_configured` means that each host has reached the other at the address that it was given, and
-/// that no group has rejected the other's directory. One wrong address cannot produce this.
-inline kinship kinship_with(const deployment& own, u64 theirs, bool is_configured) noexcept {
-    if (theirs != 0 && theirs == own.id) return kinship::proven;
-    const bool is_allowed = std::ranges::count(own.allowed, theirs) != 0;
-    return is_configured || is_allowed ? kinship::guessed : kinship::none;
+/// `by_address` is `none` unless each host has reached the other at the address that it was given,
+/// which one wrong address cannot cause.
+inline kinship kinship_with(const deployment& own, u64 theirs, kinship by_address) noexcept {
+    const bool is_known = theirs == own.id || std::ranges::count(own.allowed, theirs) != 0;
+    return theirs != 0 && is_known ? kinship::related : by_address;
 }
 
 /// Returns whether a host may open a new group for a leader on another host.
 inline bool may_open_for(const deployment& own, kinship leader) noexcept {
-    return own.id == 0 || leader != kinship::none;
+    return own.id == 0 || leader == kinship::related;
 }
 
 // ---- another lineage of a hosted group (H5)
 
-/// The replicas that descend from one recovery or restore of a group. The greater one prevails.
+/// The replicas that descend from one recovery or restore of a group.
 struct lineage {
     /// The Unix time of the recovery in milliseconds, but more than the rank of the recovered
     /// replica. A group that was never recovered has the rank 0.
     u64 rank = 0;
     u64 cluster = 0;
-    friend constexpr auto operator<=>(const lineage&, const lineage&) = default;
+    /// The history id that the group had before its first recovery. It is 0 if the group was never
+    /// recovered, or was restored on a host without a replica.
+    u64 origin = 0;
+
+    constexpr bool prevails_over(const lineage& other) const noexcept {
+        return rank != 0 && std::pair(rank, cluster) > std::pair(other.rank, other.cluster);
+    }
 };
 
 enum class lineage_step : u8 {
@@ -86,14 +95,18 @@ enum class lineage_step : u8 {
     mark_outdated  ///< The replica serves nothing until an operator intervenes.
 };
 
-/// Returns what a replica does when another host reports its lineage of the same group.
-constexpr lineage_step compare_lineages(lineage own, bool is_empty, lineage theirs,
+/// Returns what a replica does when another host reports its lineage of the group with the same
+/// number. `history` is the replica's history id, or 0 if it is empty.
+constexpr lineage_step compare_lineages(lineage own, u64 history, lineage theirs,
                                         kinship host) noexcept {
-    if (theirs.rank == 0 || theirs <= own) return lineage_step::ignore;
-    if (theirs.cluster == own.cluster) return lineage_step::store_rank;
-    if (host == kinship::none) return lineage_step::ignore;
-    if (is_empty) return lineage_step::join;
-    return host == kinship::proven ? lineage_step::mark_outdated : lineage_step::refuse;
+    using enum lineage_step;
+    if (!theirs.prevails_over(own)) return ignore;
+    if (theirs.cluster == own.cluster) return store_rank;
+    if (host == kinship::none) return ignore;
+    if (history == 0) return host == kinship::related ? join : ignore;
+    if (theirs.origin == 0) return refuse;
+    if (theirs.origin == history || theirs.origin == own.origin) return mark_outdated;
+    return own.rank != 0 && own.origin == 0 ? refuse : ignore;
 }
 
 }  // namespace detail

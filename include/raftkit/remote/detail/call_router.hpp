@@ -62,7 +62,10 @@ public:
         if (calls_left_ == 0) call.invalid = {errc::busy, 0, remote_errors.too_many_calls};
         if (call.invalid) return call.finish(call, call.invalid, {});
         --calls_left_;
-        route& path = routes_[call.group];
+        const auto [place, is_new] = routes_.try_emplace(call.group);
+        route& path = place->second;
+        // The history of this group is unknown, but a leader of another one is in the right cluster.
+        if (is_new) path.target = path.rotation = last_leader_;
         path.calls.push_back(&call);
         path.expiry = earliest(path.expiry, call.deadline);
     }
@@ -272,6 +275,7 @@ private:
         path.search_at = {};
         path.searching_since = never;
         servers_.confirm(server);
+        last_leader_ = server.id;
         path.unreachable = {};
         if (path.obstacle.code != errc::busy) path.obstacle = {};
         path.until = leader.until;
@@ -447,7 +451,7 @@ private:
     server_list<Network> servers_;
     std::map<u64, route> routes_;  // By group.
     prng random_;
-    u64 calls_left_;
+    u64 calls_left_, last_leader_ = 1;
     bool follows_new_history_;
     instant now_{}, next_tick_{}, redialled_at_{};
 };

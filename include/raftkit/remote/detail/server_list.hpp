@@ -113,6 +113,7 @@ public:
             !typed::binary::decode(members.addresses.bytes(), server.listed))
             return malformed;
         server.node = members.self;
+        if (server.connection_id == confirmed_connection_) confirm(server);
         add_listed(server);
         return {};
     }
@@ -124,7 +125,10 @@ public:
     }
 
     /// Records that `leader` belongs to the client's cluster.
-    void confirm(const known_server& leader) { confirmed_ = leader.listed; }
+    void confirm(const known_server& leader) {
+        confirmed_connection_ = leader.connection_id;
+        if (!leader.listed.empty()) confirmed_ = leader.listed;
+    }
 
     /// Closes the established connections to all servers but those in `in_use`.
     void disconnect_except(const std::set<u64>& in_use) {
@@ -204,7 +208,7 @@ private:
     const remote::client_options options_;
     std::map<u64, known_server> all_;
     address_map confirmed_;  // The directory of the last leader that a route has accepted.
-    u64 last_id_ = 0, ticks_ = 0;
+    u64 last_id_ = 0, ticks_ = 0, confirmed_connection_ = 0;
 };
 
 }  // namespace detail::command_protocol

@@ -180,12 +180,12 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
     encoded_frame made;
     encode(refusal{reason}, made);
     const bool has_details = reason == refusal_reason::other_incarnation && evidence_ != nullptr;
+    hello details;
     if (has_details) {
         // The details follow in the same write. Older releases stop reading after the refusal.
         (void)from.send(made, true);
         std::optional<std::string_view> address;
         if (from.dialled()) address = from.dialled_address();
-        hello details;
         details.incarnation = evidence_->details_for(peer_for(who).incarnation, address);
         if (address && who == from.peer)
             details.cluster = evidence_->claim_against(who, peer_for(who).incarnation);
@@ -197,6 +197,10 @@ void tcp_state<Stream>::reject(tcp_connection& from, node_id who, refusal_reason
     // The peer closes the connection, after it has sent its history id if that differs. Until then,
     // the connection has the limits of an unidentified one.
     detach(from, connection_phase::greeting);
+    if (details.cluster != 0) {  // A claim expires unless it is repeated.
+        instant& retry_at = peer_for(who).control.retry_at;
+        retry_at = earliest(retry_at, monotonic_now() + seconds(1));
+    }
     from.peer = {};
     from.rejected_peer = who;
 }

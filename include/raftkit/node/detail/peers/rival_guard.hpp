@@ -3,7 +3,7 @@
 // node/README.md). core/detail/rivals.hpp makes the decisions, and this object stores their inputs
 // and carries them out.
 //
-// Invariant: only a proof changes the directory of a replica that has data. The node stops only
+// Invariant: only a proof keeps a node from serving once its rival is silent. The node stops only
 // after that proof is durable. Event loop only, and only after the core has started.
 
 #include <algorithm>
@@ -51,7 +51,7 @@ public:
             store_deployment(host->deployment);
         if (own_.evidence.reports.empty() && !state_.has_rival) return;
         for (const rival_report& each : std::exchange(own_.evidence.reports, {})) {
-            if (is_outdated() || state_.closing) break;
+            if (state_.closing) break;
             if (each.what != rival_report::kind::claim) {
                 on_other_lineage(each);
             } else if (may_have_replaced(each.from)) {
@@ -101,6 +101,7 @@ private:
         return {errc::foreign, 0, storage_errors.claimed, rival_.value};
     }
     void refuse(node_id rival, u64 successor, instant until) noexcept {
+        if (until < refuse_until_) return;
         rival_ = rival;
         successor_ = successor;
         refuse_until_ = until;
@@ -124,10 +125,10 @@ private:
         const duration age = founded_at_ != never ? state_.now - founded_at_ : stored_age();
         const auto silence = milliseconds(static_cast<i64>(std::min(claim.value, u64{1} << 42)));
         // A voter that restarts forgets its last contact, so an accepted claim stays valid.
-        if (claim.id != claiming_history_ &&
+        if (to_annotation(claim.id) != book().find(claimant_key) &&
             !may_be_successor(age, silence, state_.options.election_timeout_max))
             return;
-        claiming_history_ = claim.id;
+        if (!state_.has_rival) store(claimant_key, claim.id);
         refuse(claim.from, 0, state_.now + refusal_time);
     }
 
@@ -143,17 +144,18 @@ private:
 
     void on_other_lineage(const rival_report& report) noexcept {
         if (!same_cluster_name(report.id, state_.self.cluster)) return;
-        const bool is_empty = own_.id() == 0 && !state_.core->status().last;
         if (report.what == rival_report::kind::leader) {
             // A group that 0.4 has recovered, or that was recovered with its host, has no rank.
             const bool heals = state_.options.first_start == start_rule::returns;
-            if (is_empty && heals && rank_ == 0 && !book().newcomer) join({0, report.id});
+            const bool had_list = !book().newcomer || book().find(first_cluster_key) != 0;
+            if (heals && had_list && rank_ == 0) join({0, report.id});
             return;
         }
-        const lineage theirs{report.value, report.id};
-        switch (compare_lineages({rank_, state_.self.cluster}, is_empty, theirs, report.host)) {
+        const lineage own{rank_, state_.self.cluster, annotation_in(book(), origin_key)};
+        const lineage theirs{report.value, report.id, report.origin};
+        switch (compare_lineages(own, own_.id(), theirs, report.host)) {
             case lineage_step::ignore: return;
-            case lineage_step::store_rank: return store_rank(theirs.rank);
+            case lineage_step::store_rank: return store_rank(theirs);
             case lineage_step::join: return join(theirs);
             case lineage_step::refuse:
                 return refuse(report.from, theirs.cluster, state_.now + refusal_time);
@@ -161,16 +163,24 @@ private:
         }
     }
 
-    void store_rank(u64 rank) noexcept {
-        own_.evidence.lineage_rank = rank_ = rank;
-        store(lineage_key, rank);
+    void store_rank(lineage joined) noexcept {
+        if (is_outdated()) return;
+        own_.evidence.lineage_rank = rank_ = joined.rank;
+        store(lineage_key, joined.rank);
+        store(origin_key, joined.origin);
     }
 
     // The scheduler passes the new cluster id to the log and the router after this poll. The first
     // id must be durable by then, because the snapshot store keeps using it. The rank is stored
     // only after the next report, so that a crash cannot leave it with the old cluster id.
     void join(lineage next) noexcept {
-        if (book().find(first_cluster_key) == 0) store(first_cluster_key, state_.self.cluster);
+        const bool was_chosen_by_operator = book().find(lineage_key) == to_annotation(0);
+        if (own_.id() != 0 || state_.core->status().last || was_chosen_by_operator) return;
+        if (book().find(first_cluster_key) == 0) {
+            // Wiped founders would otherwise found an empty copy under the new cluster id.
+            if (!state_.core->forget_first_list()) return;
+            store(first_cluster_key, state_.self.cluster);
+        }
         if (!state_.core->peer_book_is_durable()) return;
         state_.self.cluster = next.cluster;
         if (next.rank != 0) rank_ = next.rank - 1;
@@ -188,7 +198,6 @@ private:
     Notify notify_;
     u64 rank_ = 0;
     instant founded_at_ = never;  // Unknown unless the cluster was new when this process started.
-    u64 claiming_history_ = ~u64{0};
     node_id rival_;
     u64 successor_ = 0;  // The cluster id of the rival's lineage, or 0 after a claim.
     instant refuse_until_ = core::long_ago, report_at_ = core::long_ago;

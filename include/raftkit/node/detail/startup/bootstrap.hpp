@@ -110,9 +110,10 @@ public:
         const bool has_configuration =
             after_import_ || (parts_.options.bootstrap.has_value() &&
                               !core::asks_to_return(parts_.self.incarnation));
+        const bool has_joined =
+            start.peers.find(history_key) != 0 || start.peers.find(first_cluster_key) != 0;
         const bool newcomer =
-            !has_configuration ||
-            (start.peers.newcomer && (repaired || start.peers.find(history_key) != 0));
+            !has_configuration || (start.peers.newcomer && (repaired || has_joined));
         const bool stores_configuration = after_import_ || !newcomer;
         parts_.founded_here = stores_configuration && !repaired;
         base_write.reset = &start.base;

@@ -4,9 +4,9 @@
 //
 //   u32 crc (of all that follows) | u32 version | u64 group | u64 history | u64 incarnation
 //
-// Invariant: a state always matches the data directory that last opened it, whatever its history id
-// has become since. A crash, a recovery or a downgrade therefore never separates the two. A missing
-// or unreadable record is accepted and replaced.
+// Invariant: a state always matches the data directory that wrote its record, whatever that
+// directory's history id has become since. A crash or a recovery therefore never separates the two.
+// A missing or unreadable record is accepted and replaced.
 
 #include <array>
 #include <optional>

@@ -46,9 +46,9 @@ inline kinship router_state::kinship_of(node_id id) const noexcept {
     const host_address* const address = addresses_.find(id);
     const bool is_mutual = address != nullptr && address->pinned && host.is_at_address &&
                            (host.who.flags & host_identity::has_dialled) != 0;
-    const bool is_undisputed =
-        !host.who.has_conflict && now_ >= host.who.connected_at + acquaintance_time;
-    return kinship_with(*deployment_, host.who.deployment, is_mutual && is_undisputed);
+    kinship by_address = host.who.has_conflict ? kinship::doubtful : kinship::related;
+    if (!is_mutual || now_ < host.who.connected_at + acquaintance_time) by_address = kinship::none;
+    return kinship_with(*deployment_, host.who.deployment, by_address);
 }
 
 // Returns whether this host may open `group` for its leader `from`, and reports it otherwise.
@@ -96,8 +96,8 @@ inline void router_state::on_notice(routed_group& group, node_id from, const fra
         group.evidence->on_claim(from, notice.details, notice.claim);
     if (notice.rank > (is_own_cluster ? group.evidence->lineage_rank : 0)) {
         recovered_.insert_or_assign(tag.group, true);
-        group.evidence->add(
-            {rival_report::kind::lineage, from, tag.cluster, notice.rank, kinship_of(from)});
+        group.evidence->add({rival_report::kind::lineage, from, tag.cluster, notice.rank,
+                             kinship_of(from), notice.origin});
     }
     if (!group.evidence->reports.empty()) group.port.wake();
 }
@@ -106,7 +106,7 @@ inline void router_state::on_notice(routed_group& group, node_id from, const fra
 inline void router_state::on_other_leader(routed_group& group, node_id from,
                                           const frame_tag& tag) noexcept {
     const bool is_empty = group.evidence != nullptr && group.evidence->history == 0;
-    if (!is_empty || tag.receiver == 0 || kinship_of(from) == kinship::none) return;
+    if (!is_empty || tag.receiver == 0 || kinship_of(from) != kinship::related) return;
     group.evidence->add({rival_report::kind::leader, from, tag.cluster});
     group.port.wake();
 }
@@ -119,8 +119,9 @@ inline void router_state::announce_lineages() noexcept {
         const routed_group* const group = find_group(id);
         const directory_evidence* const own = group != nullptr ? group->evidence : nullptr;
         if (own == nullptr || own->lineage_rank == 0 || own->founding) return;
+        const rival_notice notice{0, 0, own->lineage_rank, annotation_in(*own->book, origin_key)};
         for (const auto& [to, host] : hosts_) {
-            if (host.connected) send_notice(*group, to, 0, {.rank = own->lineage_rank});
+            if (host.connected) send_notice(*group, to, 0, notice);
         }
     });
 }

@@ -44,7 +44,7 @@ struct heartbeat_batch {
 /// whose batches have the flag `knows_rivals` may receive this frame.
 struct rival_notice {
     u64 details = 0, claim = 0;  ///< As in directory_evidence::on_claim().
-    u64 rank = 0;
+    u64 rank = 0, origin = 0;    ///< As in `lineage`.
 };
 
 /// The frame kinds that only version 3 has. They follow those of `note_kind`.
@@ -61,7 +61,7 @@ struct message_schema<heartbeat_batch> : with_kind<host_frame_kind::heartbeats> 
 
 template <>
 struct message_schema<rival_notice> : with_kind<host_frame_kind::rival> {
-    static void fields(auto& m, auto list) { list(m.details, m.claim, m.rank); }
+    static void fields(auto& m, auto list) { list(m.details, m.claim, m.rank, m.origin); }
 };
 
 /// A decoded frame of version 3. It borrows its bytes from the frame.
