@@ -4,15 +4,7 @@
 
 namespace kvd {
 
-raftkit::node_status least_ready_status(server& host) {
-    for (const raft_group* each : host.groups()) {
-        if (const raftkit::node_status now = each->status(); !now.ready()) return now;
-    }
-    return host.group(1).status();
-}
-
-monitoring::readiness_report groups_readiness(server& host) {
-    const raftkit::node_status now = least_ready_status(host);
+monitoring::readiness_report groups_readiness(server& host, const raftkit::node_status& now) {
     if (now.ready()) return {true, name_of(now.readiness), ""};
     return {false, name_of(now.readiness),
             "in group " + std::to_string(now.group) + ", " + monitoring::why_not_ready(now) +

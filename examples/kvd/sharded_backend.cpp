@@ -177,7 +177,9 @@ public:
         return text + guard.metrics(
                           "group=\"0\",node=\"" + std::to_string(options_->id.value) + '"', link());
     }
-    monitoring::readiness_report readiness() override { return groups_readiness(*server_); }
+    monitoring::readiness_report readiness() override {
+        return groups_readiness(*server_, raftkit::server_tools::assess_host(loop_));
+    }
     monitoring::overview overview(const serving::channel& asks) override;
     std::vector<std::pair<std::string, std::string>> protection() override {
         return guard.status_fields(link());
@@ -463,7 +465,7 @@ void sharded_backend::check_groups(raftkit::instant now) {
         if (monitoring::needs_operator(status.care))
             warn_once(monitoring::autopilot_text(status, serving::autopilot_flags));
     }
-    const raftkit::node_status least_ready = least_ready_status(*server_);
+    const raftkit::node_status least_ready = raftkit::server_tools::assess_host(loop_);
     if (options_->join == 0 || least_ready.waits_for_count == 0)
         (void)first_start_.look(least_ready);
     report_to_service_manager(least_ready);

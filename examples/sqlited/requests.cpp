@@ -160,6 +160,10 @@ std::string level_or(const request& asked, const char* default_level) {
 // `then`, once this node's state is as new as the level wants it.
 void at_level(session& from, const request& asked, const std::string& level,
               std::function<void(session&)> then) {
+    if (level == "none" && from.host().status().rival) {
+        return from.answer(503, error_json("another cluster claims the place of this node. See its "
+                                           "log, or use another node"));
+    }
     if (level == "none" && from.host().awaits_first_copy()) {
         return from.answer(503, error_json("this node started without data and has not caught up "
                                            "yet. Try again later, or use another node"));

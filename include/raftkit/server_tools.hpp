@@ -8,6 +8,7 @@
 #include <raftkit/io/detail/error_output.hpp>
 #include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/detail/resolver.hpp>
+#include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/detail/requests/confirmed_transfer.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
@@ -97,6 +98,9 @@ using detail::member_edit;
 using detail::member_request;
 /// Returns `invalid_change` unless other nodes can dial the given address over TCP.
 using detail::check_member_address;
+
+/// Returns the status of the least ready replica of a drive::shared_loop. Thread-safe.
+using detail::assess_host;
 
 /// The application's own wording for the steps that add a node to a cluster.
 using detail::join_steps;

@@ -175,6 +175,8 @@ public:
         workshop_->slower_until = in_->time.now() + how_long;
     }
     void hang_disk(duration how_long) { workshop_->hangs_until = in_->time.now() + how_long; }
+    /// Makes each batch of the groups that have an apply thread take `by` longer, until a restart.
+    void delay_apply(duration by) { workshop_->apply_delay = by; }
     /// Fills the disk, or makes one of its next calls fail.
     void disturb(const disk_action& what, duration down_for);
     /// Takes all free space of the disk, including space that is freed later, until end_faults().
