@@ -34,7 +34,7 @@ def wait_for_instruction(node):
 
 
 def wait_for_refusal(node):
-    wait_until(lambda: "claims its place" in get(node, "/status")[1], what="node %d to refuse" % node.id)
+    wait_until(lambda: "claims its place" in get(node, "/overview.json")[1], what="node %d to refuse" % node.id)
     assert get(node, "/readyz")[0] == 503
     wait_until(lambda: "two separate clusters have the same id" in node.log_text(), what="the reason in the log")
 
