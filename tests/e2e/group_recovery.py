@@ -171,7 +171,7 @@ def test_recover_then_restore():
 
 
 def test_restored_on_every_host():
-    """only the last restore serves, the other groups keep running, and the advice of raftctl status ends the conflict"""
+    """only the last restore serves, the other groups keep running, and the advice of raftctl ends the conflict"""
     with Hosts() as hosts:
         one, two, three = hosts.nodes
         hosts.kill()

@@ -27,7 +27,9 @@ inline frame_tag router_state::describe_self_to(node_id id) const noexcept {
 inline void router_state::on_host_described(node_id id, peer_host& host,
                                             const frame_tag& tag) noexcept {
     if (deployment_ == nullptr) return;
-    if (!std::exchange(host.who.is_known, true)) next_lineages_at_ = now_;
+    // A starting replica must learn of a recovery before it can elect a leader.
+    if (now_ < host.who.connected_at + acquaintance_time) next_lineages_at_ = now_;
+    host.who.is_known = true;
     host.who.deployment = tag.cluster << 16 >> 16;
     host.who.flags = tag.sender;
     if (!deployment_->yields_to(host.who.deployment)) return;
@@ -46,9 +48,10 @@ inline kinship router_state::kinship_of(node_id id) const noexcept {
     const host_address* const address = addresses_.find(id);
     const bool is_mutual = address != nullptr && address->pinned && host.is_at_address &&
                            (host.who.flags & host_identity::has_dialled) != 0;
-    kinship by_address = host.who.has_conflict ? kinship::doubtful : kinship::related;
-    if (!is_mutual || now_ < host.who.connected_at + acquaintance_time) by_address = kinship::none;
-    return kinship_with(*deployment_, host.who.deployment, by_address);
+    const bool is_new = now_ < host.who.connected_at + acquaintance_time;
+    const kinship by_address =
+        host.who.has_conflict || is_new ? kinship::doubtful : kinship::related;
+    return kinship_with(*deployment_, host.who.deployment, is_mutual ? by_address : kinship::none);
 }
 
 // Returns whether this host may open `group` for its leader `from`, and reports it otherwise.
