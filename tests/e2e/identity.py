@@ -123,6 +123,7 @@ def test_second_cluster_adds_the_real_members():
         for node in cluster.nodes[1:]:
             node.start("--join", cluster_id)
         wait_for_refusal(founder)
+        founder.kill()
         assert cluster.leader().ask("DBSIZE") == 5
 
 

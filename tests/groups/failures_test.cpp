@@ -138,7 +138,7 @@ TEST_CASE("wiped hosts that repeat members() do not found the group again") {
     group.clear();
 }
 
-TEST_CASE("a wiped host that founded a group alone stops when it meets the real members") {
+TEST_CASE("a wiped host that founded a group alone refuses to serve beside the real members") {
     hosts site(3);
     site.start_all();
     replicas<> group = site.create(1, {1});
@@ -153,10 +153,10 @@ TEST_CASE("a wiped host that founded a group alone stops when it meets the real 
     group.add("real");
 
     group.put(1, site.start(1).open<words>(group_options(1).members({1})));
-    CHECK(eventually([&] { return group[1].status().phase == node_phase::stopped; }));
-    CHECK(group[1].status().stop_cause.code == errc::foreign);
-    const auto reopen = [&] { return site[1].open<words>(group_options(1)); };
-    CHECK(retry_on({errc::busy}, reopen).why().code == errc::foreign);
+    CHECK(eventually([&] { return group[1].status().rival && !group[1].status().ready(); }));
+    site.stop(2);
+    site.stop(3);
+    CHECK(eventually([&] { return group[1].status().ready(); }));
 }
 
 TEST_CASE("a wiped host learns which groups want it, and their leaders take it back") {
