@@ -61,6 +61,7 @@ constexpr encoder_row encoder_rows[] = {
     {"core/record.hpp", 6, same_as_0_1, "a record's header"},
     {"core/run.hpp", 2, same_as_0_1, "records and their stamps"},
     {"core/snapshot_meta.hpp", 14, same_as_0_1, "what names a snapshot, with a list of version 1"},
+    {"node/detail/startup/state_owner.hpp", 6, application_data, "a file that 0.4 does not read"},
     {"node/detail/machines/timer_adapter.hpp", 2, never_written,
      "snapshots have a clock only after a clock entry"},
     {"node/impl/options.hpp", 3, same_as_0_1, "what a cluster's id is the digest of"},

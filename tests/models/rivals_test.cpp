@@ -24,8 +24,8 @@ constexpr const char* last_serves = "the last recovery serves";
 
 enum class defect : u8 { no, stores_guess, ignores_age, no_margin, one_address, any_id, forgets };
 
-// A voter loses a member, and notices that up to one tick later. At any time, a directory is founded
-// at the member's address. It is the wiped member only if the loss came first.
+// A voter loses a member, and notices that up to one tick later. At any time, a directory is
+// founded at the member's address. It is the wiped member only if the loss came first.
 struct claim_model {
     static constexpr u8 not_yet = 99, ticks_max = 7;
     struct state {

@@ -162,7 +162,7 @@ public:
     /// Gives up founding a cluster; from now on the node waits to be added. Returns false, and does
     /// nothing, if the node may vote or is being repaired.
     bool forget_first_list() noexcept;
-    /// Records durably that the cluster of `reported_by` has taken the place of this node's cluster.
+    /// Records durably that the cluster of `reported_by` has replaced this node's cluster.
     /// The node steps down and ignores all messages.
     void mark_superseded(node_id reported_by) noexcept;
     /// Makes the node step down, ignore all messages and start no election, or ends that state.

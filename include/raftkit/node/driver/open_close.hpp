@@ -25,7 +25,7 @@ result<void> driver<Parts>::open() {
     if (const error why = bootstrap_.read_disk()) return why;
     const error superseded = detail::check_superseded(bootstrap_.log().peers, parts_.self.self);
     if (superseded && !parts_.options.resume_superseded) return superseded;
-    if (const error why = owner_record_.check(parts_.machine, bootstrap_.log())) return why;
+    if (const error why = owner_record_.check_owner(parts_.machine, bootstrap_.log())) return why;
     duties_.set_stored_level(bootstrap_.log().highest_level);
     result<std::vector<snapshot_manifest>> listing = bootstrap_.recover();
     if (!listing) return listing.why();

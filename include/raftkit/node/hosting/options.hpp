@@ -72,8 +72,8 @@ struct host_options {
     /// How many groups with node_options::apply_off_loop apply commands at the same time. 0 selects
     /// the number of cores, but at least 2. Further threads stand in for those of slow commands.
     u32 apply_threads = 0;
-    /// The ids of other deployments whose leaders may give this host a new replica. Hosts that share
-    /// a group become one deployment. See docs/operations/hosts.md.
+    /// The ids of other deployments whose leaders may give this host a new replica. Hosts that
+    /// share a group become one deployment. See docs/operations/hosts.md.
     std::vector<u64> allowed_deployments{};
 
     /// Sets the id of this host, which must not be 0. It is the host's member id in every group.

@@ -64,7 +64,7 @@ public:
         --calls_left_;
         const auto [place, is_new] = routes_.try_emplace(call.group);
         route& path = place->second;
-        // The history of this group is unknown, but a leader of another one is in the right cluster.
+        // This group's history is unknown, but another group's leader is in the right cluster.
         if (is_new) path.target = path.rotation = last_leader_;
         path.calls.push_back(&call);
         path.expiry = earliest(path.expiry, call.deadline);

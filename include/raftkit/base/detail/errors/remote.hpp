@@ -63,7 +63,8 @@ inline constexpr struct remote_error_group : error_group {
         "Add the certificate's DNS name to the server's option clients"};
     message other_cluster{"remote: other cluster",
         "[@|the server] belongs to another cluster than the one that this client has used",
-        "Check the addresses. If the cluster was restored, recovered or replaced, create a new client"};
+        "Check the addresses. If the cluster was restored, recovered or replaced, create a new "
+        "client"};
     message no_group{"remote: group not served",
         "no server that the client has reached serves the group",
         "Check the group's id, that its nodes are running, and that their servers have added it"};

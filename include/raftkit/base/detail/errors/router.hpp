@@ -29,8 +29,8 @@ inline constexpr struct router_error_group : error_group {
     message group_recovered{"transport/router.group_recovered",
         "this replica is outdated, because its group was recovered or restored on "
         "[@|another host with a new cluster id]",
-        "Stop this host, and run raftctl rejoin-group with that id, which keeps the old data. If that "
-        "recovery was a mistake, stop the other host, and start this one once with "
+        "Stop this host, and run raftctl rejoin-group with that id, which keeps the old data. "
+        "If that recovery was a mistake, stop the other host, and start this one once with "
         "resume_superseded (--resume-superseded yes)"};
     message other_deployment{"transport/router.other_deployment",
         "this host opens no group for a leader of another deployment[: @]",

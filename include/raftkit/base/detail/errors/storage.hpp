@@ -31,8 +31,9 @@ inline constexpr struct storage_error_group : error_group {
         "make a new cluster from it. To run this node again as it was, stop the other cluster, "
         "then start this node once with resume_superseded (--resume-superseded yes)"};
     message claimed{"node.identity: claimed",
-        "two separate clusters have the same id. Node # is in the other cluster, keeps dialling this "
-        "node, and expects a different data directory here. This node serves nothing until that ends",
+        "two separate clusters have the same id. Node # is in the other cluster, keeps dialling "
+        "this node, and expects a different data directory here. This node serves nothing until "
+        "that ends",
         "Keep every directory. If that cluster is unrelated, correct its address for this member. "
         "If this node has lost its data, remove this member on that cluster's leader, then add it "
         "again with a new directory and the cluster id. Stop this node before the removal. If this "

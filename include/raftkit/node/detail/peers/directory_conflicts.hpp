@@ -57,7 +57,7 @@ public:
     // Returns true if the rejection by `peer` suggests that this node has bootstrapped a second
     // cluster (node/README.md, rule M8). That is so if `peer` is outside the bootstrap
     // configuration and this node's cluster has never recorded the data directory of such a member,
-    // because `peer` must then know this node's id from another cluster. That cluster may be unrelated.
+    // because `peer` must then know this node's id from another cluster, which may be unrelated.
     //
     // A rejection by a peer inside the bootstrap configuration proves nothing. That peer may itself
     // be wiped, and may have met a node that was started on an empty disk by mistake.

@@ -60,7 +60,7 @@ struct state_owner {
 class state_owner_record {
 public:
     /// Returns `foreign` if the state belongs to another cluster or group than the node's `log`.
-    [[gnu::cold]] error check(const auto& machine, const auto& log) {
+    [[gnu::cold]] error check_owner(const auto& machine, const auto& log) {
         if (!detail::capabilities_of(machine).is_durable || log.self.incarnation == 0) return {};
         file_ = detail::owner_file_of(machine);
         if (!file_) return {};
@@ -83,7 +83,7 @@ public:
         return is_foreign_ ? why : error{};
     }
 
-    /// Records a new history id. Both records are valid, so the write is neither synced nor checked.
+    /// Records a new history id. Both records are valid, so the write may fail or be lost.
     void follow(u64 history) noexcept {
         if (file_ && history != 0 && std::exchange(own_.history, history) != history)
             (void)file_->write(*file_, own_.encode(), false);
