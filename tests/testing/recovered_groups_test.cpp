@@ -215,4 +215,8 @@ TEST_CASE("a group that is recovered on several hosts keeps one lineage, and hea
     }
 }
 
+TEST_CASE("a wiped host learns the deployment id from another follower") {
+    for (const u64 seed : {35U, 101U}) CHECK(scenario(seed, false).run().why == "");
+}
+
 }  // namespace recovered_groups_test

@@ -33,11 +33,12 @@ inline void router_state::on_host_described(node_id id, peer_host& host,
     host.who.deployment = tag.cluster << 16 >> 16;
     host.who.flags = tag.sender;
     if (!deployment_->yields_to(host.who.deployment)) return;
-    // A node records only the directories of its own history for its members.
+    // The directories that a node expects or records for its members belong to its history.
     for_each_group_of(id, [&](const routed_group& group, const group_peer& peer) {
         const directory_evidence* const known = group.evidence;
         if (peer.listed && peer.reachable && known != nullptr && !known->founding &&
-            same_directory(known->book->find(id), peer.incarnation))
+            same_directory(peer.expected != 0 ? peer.expected : known->book->find(id),
+                           peer.incarnation))
             deployment_->adopt(host.who.deployment);
     });
 }
