@@ -168,7 +168,7 @@ public:
     /// Makes the node step down, ignore all messages and start no election, or ends that state.
     /// Unlike mark_superseded(), this stores nothing.
     void set_suspended(bool suspended) noexcept;
-    /// Returns how long this leader has not heard from the member `id`, or 0 if it does not lead.
+    /// Returns how long the member `id` has been silent in this term, or 0 unless this node leads.
     duration silence_of(node_id id) const noexcept;
     /// Stores the upper 48 bits of `value` in the peer book (detail/annotations.hpp). Unless `key`
     /// is permanent, the value is a directory, which is kept under one key while it is a member.

@@ -108,7 +108,7 @@ struct heartbeat_entry {
     bool rejected = false;  // A "no" has been queued since the group's last poll.
 };
 
-// What the connected process of another host has revealed about its deployment.
+// The deployment id and the flags that the connected process of another host has sent.
 struct host_identity {
     static constexpr u64 knows_rivals = 1, has_dialled = 2;  // The flags.
 
