@@ -444,6 +444,8 @@ TEST_CASE("a wiped founder refuses to serve only while former peers with a leade
     one.run(seconds(20));
     one.crash(2);
     one.crash(3);
+    SUBCASE("running") {}
+    SUBCASE("restarted") { REQUIRE(one.start(1)); }
     asked<operation> stale;
     one.node(1).read_stale(stale);
     one.run(seconds(4));
@@ -454,6 +456,9 @@ TEST_CASE("a wiped founder refuses to serve only while former peers with a leade
     CHECK(one.values(1).at(7) == 7);
     one.run(minutes(1));
     CHECK(one.status(1).foreign_peer);
+    REQUIRE(one.start(1));
+    one.run(seconds(1));
+    CHECK(one.status(1).ready());
 }
 
 TEST_CASE(

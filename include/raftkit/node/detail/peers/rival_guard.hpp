@@ -35,6 +35,8 @@ public:
         rank_ = annotation_in(book(), lineage_key);
         if (book().find(successor_key) == 0) {
             own_.evidence.lineage_rank = rank_;
+            rival_ = {annotation_in(book(), disputed_by_key)};
+            state_.has_rival = bool(rival_);
             return;
         }
         rival_ = {book().find(state_.self.self)};
@@ -50,6 +52,9 @@ public:
         if (hosting::group_resources* const host = state_.options.resources)
             store_deployment(host->deployment);
         if (own_.evidence.reports.empty() && !state_.has_rival) return;
+        // A founder that was refusing when it stopped gives the voter time to dial it again.
+        if (state_.has_rival && refuse_until_ == core::long_ago)
+            refuse_until_ = state_.now + refusal_time;
         for (const rival_report& each : std::exchange(own_.evidence.reports, {})) {
             if (state_.closing) break;
             if (each.what != rival_report::kind::claim) {
@@ -59,6 +64,7 @@ public:
             }
         }
         state_.has_rival = state_.now < refuse_until_;
+        if (!state_.has_rival && book().find(disputed_by_key) != 0) store(disputed_by_key, 0);
         state_.core->set_suspended(state_.has_rival);
         if (!state_.has_rival || state_.now < report_at_) return;
         report_at_ = state_.now + minutes(1);
@@ -128,7 +134,10 @@ private:
         if (to_annotation(claim.id) != book().find(claimant_key) &&
             !may_be_successor(age, silence, state_.options.election_timeout_max))
             return;
-        if (!state_.has_rival) store(claimant_key, claim.id);
+        if (!state_.has_rival) {
+            store(claimant_key, claim.id);
+            store(disputed_by_key, claim.from.value);
+        }
         refuse(claim.from, 0, state_.now + refusal_time);
     }
 
