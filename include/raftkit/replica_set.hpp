@@ -16,6 +16,7 @@
 
 #include <raftkit/groups.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/node/hosting/detail/replica_steps.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -70,9 +71,9 @@ public:
     /// Opens a group unless it is running. Fails as group_host::open() does.
     result<void> open(const group_options& options) {
         const std::lock_guard changing(change_mutex_);
-        if (const handle known = find(options.id)) {
-            if (known->status().phase != node_phase::stopped) return {};
-        }
+        if (detail::next_replica_step({.is_open = is_running(options.id), .is_wanted = true}) !=
+            detail::replica_step::open)
+            return {};
         close(options.id);
         if constexpr (can_discard) {
             // A crash may have separated the removal of an earlier replica from its discard().
@@ -167,14 +168,22 @@ private:
         }
     }
 
+    bool is_running(u64 group) const {
+        const handle known = find(group);
+        return known && known->status().phase != node_phase::stopped;
+    }
+
     result<void> delete_if_removed(u64 group) {
         std::unique_lock changing(change_mutex_);
         handle replica = find(group);
-        if (!replica || !replica->status().removed) return {};
+        const auto next_step = [&](bool is_open) {
+            return detail::next_replica_step({is_open, replica->status().removed, true});
+        };
+        if (!replica || next_step(true) != detail::replica_step::close) return {};
         close(group);
-        if (std::exchange(replica, nullptr)->status().removed)
-            return delete_closed(group, seconds(10));
-        // A leader has added the replica again while it was closing.
+        const detail::replica_step step = next_step(false);
+        replica = nullptr;
+        if (step == detail::replica_step::erase) return delete_closed(group, seconds(10));
         changing.unlock();
         return open(group_options(group));
     }

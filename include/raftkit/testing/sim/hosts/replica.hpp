@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include <raftkit/node/hosting/detail/replica_steps.hpp>
 #include <raftkit/testing/sim/hosts/host.hpp>
 #include <raftkit/testing/sim/hosts/node.hpp>
 #include <raftkit/testing/sim/observed/member.hpp>
@@ -68,8 +69,12 @@ public:
     /// Takes the next step of hosting::replica_set for a replica that reports its removal: closes
     /// it, and returns true once it has closed and still reports that.
     bool confirm_removal() {
-        if (up() && node_->status().removed) close({}, seconds(1));
-        return !up() && !lost_ && closed_as_removed_;
+        const auto next_step = [this] {
+            return raftkit::detail::next_replica_step(
+                {up(), up() ? node_->status().removed : closed_as_removed_});
+        };
+        if (next_step() == step::close) close({}, seconds(1));
+        return !lost_ && next_step() == step::erase;
     }
 
     /// Blocks the replica's snapshot jobs until resume_jobs().
@@ -87,7 +92,9 @@ public:
         removal_running_ = false;
     }
     void on_wanted(u64 cluster) {
-        if (up() || lost_ || wanted_) return;
+        if (lost_ || wanted_) return;  // A removal or a reopening is already scheduled.
+        if (raftkit::detail::next_replica_step({.is_open = up(), .is_wanted = true}) != step::open)
+            return;
         RAFTKIT_MARK(hosts_group_wanted);
         own_cluster_ = cluster;
         open();
@@ -101,6 +108,8 @@ public:
     instant poll(instant now) noexcept;
 
 private:
+    using step = raftkit::detail::replica_step;
+
     struct renewal {
         bool from_list = false;
         start_rule rule{};
