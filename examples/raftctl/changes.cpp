@@ -48,6 +48,8 @@ exit_status change_member(const arguments& args, u64 id, const std::vector<recor
             role = connection::parse(selected.servers.call_leader(before.group, each)).text("role");
         } catch (failure& why) {
             if (!role.empty()) why.text = "the node was added as a learner, but: " + why.text;
+            if (!role.empty() && std::ranges::any_of(selected.nodes, &node_view::is_host))
+                why.text += ". If that host logs another deployment, see allow-deployment";
             throw;
         }
     }
@@ -93,6 +95,11 @@ exit_status run_set_address(const arguments& args) {
         const bool is_listed =
             view.find(id) != nullptr || std::ranges::count(view.pending_voters, id) != 0;
         if (selected.covers_hosts && !is_listed) continue;
+        // Two members that exchange their addresses share one for a moment.
+        const auto other = std::ranges::find(view.members, address, &member_view::address);
+        if (groups == 0 && other != view.members.end() && other->id != id)
+            warn("node " + std::to_string(other->id) +
+                 " has this address too. Correct one of them");
         try {
             selected.servers.call_leader(group,
                                          record("address").set("id", id).set("address", address));

@@ -46,7 +46,8 @@ group_view parse_group(const record& line) {
             .leadership_obstacle = line.text("leadership_obstacle", "unknown"),
             .snapshot_obstacle = line.text("snapshot_obstacle", "unknown"),
             .rival = line.number("rival"),
-            .rival_cluster = line.number("rival_cluster")};
+            .rival_cluster = line.number("rival_cluster"),
+            .foreign_peer = line.number("foreign_peer")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {

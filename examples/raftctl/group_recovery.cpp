@@ -101,6 +101,9 @@ stopped_replica::stopped_replica(const arguments& given) : args(given) {
     if (args.group == 0 || args.group == ~u64{0})
         throw failure{exit_status::usage, args.command + " needs --group with a group's id"};
     const std::string& directory = args.words[0];
+    if (std::error_code ignored; !std::filesystem::is_directory(directory, ignored))
+        refuse("needs a host's directory, and " + directory +
+               " does not exist. Check the path, or start and stop a new host once");
     if (struct stat status{};
         ::stat((directory + "/log").c_str(), &status) == 0 && status.st_uid != ::geteuid())
         refuse("is stored in files of another user. Run raftctl as the owner of " + directory);
@@ -247,6 +250,8 @@ exit_status run_restore_group(const arguments& args) {
     const std::string of_group = args.words[1] + "/" + std::to_string(args.group);
     std::error_code ignored;
     const std::string path = std::filesystem::exists(of_group, ignored) ? of_group : args.words[1];
+    if (!std::filesystem::is_directory(path, ignored))
+        replica.refuse("has no backup in " + path + ". Name a directory of raftctl backup");
     inspect::snapshot_reader_t reader = value_or_failure(inspect::open_snapshot(path));
     const raftkit::snapshot_manifest& backup = reader.manifest();
     if (backup.codec != 0)

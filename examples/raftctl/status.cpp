@@ -115,6 +115,9 @@ exit_status run_status(const arguments& args) {
         u64 leading = 0, ready = 0;
         for (const auto& [id, view] : node.groups) {
             groups.push_back(describe_replica(view));
+            if (view.foreign_peer != 0 && view.rival == 0)
+                warn(node.endpoint + ": node " + to_string(view.foreign_peer) +
+                     " of another cluster has contacted group " + to_string(id) + ". See the log");
             leading += u64{view.leads};
             ready += u64{view.ready};
             healthy &= view.ready || (summarize && !view.is_open());
