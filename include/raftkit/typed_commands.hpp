@@ -17,6 +17,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <raftkit/base/detail/checked_call.hpp>
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/machines/wrapper.hpp>
@@ -91,9 +92,11 @@ error check_typed_command(byte_span bytes, u32 agreed_version) noexcept {
     const auto measure = [&](const auto& typed, u32 since) {
         needed = std::max(since, version_of_fields<Machine>(typed));
     };
-    if (const error why = decode_command<Machine>(bytes, measure).why()) {
-        // These two causes lie in the value itself. The others indicate a different version.
-        if (is_caused_by(why, serialization_errors.too_deep) ||
+    const auto decode = [&] { return decode_command<Machine>(bytes, measure).why(); };
+    if (const error why = call_checked(decode)) {
+        // These causes lie in the value itself. The others indicate a different version.
+        if (is_caused_by(why, service_errors.threw) ||
+            is_caused_by(why, serialization_errors.too_deep) ||
             is_caused_by(why, serialization_errors.lossy_container))
             return why;
         return {errc::incompatible, 0, service_errors.unknown_command};

@@ -83,12 +83,16 @@ public:
     template <class Query, class Value = std::invoke_result_t<Query, const rocks::transaction&>>
     result<Value> query(Query&& run) {
         if (failure()) return failure();
+        struct failure_reset {
+            ~failure_reset() { of_query = {}; }
+            error& of_query;
+        } const also_after_an_exception{transaction_.failure_};
         if constexpr (std::is_void_v<Value>) {
             run(std::as_const(transaction_));
-            return std::exchange(transaction_.failure_, {});
+            return failure();
         } else {
             Value value = run(std::as_const(transaction_));
-            if (failure()) return std::exchange(transaction_.failure_, {});
+            if (failure()) return failure();
             return value;
         }
     }

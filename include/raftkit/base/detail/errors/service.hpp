@@ -19,6 +19,12 @@ inline constexpr struct service_error_group : error_group {
     message version_not_agreed{"typed: command version not agreed",
         "the command needs command version #, which the cluster has not agreed on, and nothing was "
         "executed", "When every member runs this version of the application, call raise_level()"};
+    message command_not_common{"typed: command unknown to a member",
+        "another member does not know the command with the id #, and nothing was executed",
+        "Upgrade all members first, and give each new command a version in typed::id"};
+    message threw{"application: exception",
+        "the application's query or validation threw an exception[: @]",
+        "Nothing was changed. Correct the request or the application"};
     message agreement_pending{"typed: agreement pending",
         "the cluster is still agreeing on its command version, and nothing was executed",
         "Try again"};

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include <raftkit/base/detail/checked_call.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/detail/handle/call_forms.hpp>
 #include <raftkit/node/detail/membership/request.hpp>
@@ -159,15 +160,18 @@ public:
     }
     bool continues(error& why) noexcept { return attempts.retry_if(is_not_ready(why), why); }
     result<typename read_value<F, Machine>::type> outcome(error why, byte_span) {
-        if constexpr (!read_value<F, Machine>::valid) {
-            return why;
-        } else if constexpr (std::is_void_v<typename read_value<F, Machine>::type>) {
-            if (!why) function_(*machine_);
-            return why;
-        } else {
-            if (why) return why;
-            return typename read_value<F, Machine>::type(function_(*machine_));
-        }
+        using value = typename read_value<F, Machine>::type;
+        if (why) return why;
+        return call_checked([&]() -> result<value> {
+            if constexpr (!read_value<F, Machine>::valid) {
+                return why;
+            } else if constexpr (std::is_void_v<value>) {
+                function_(*machine_);
+                return {};
+            } else {
+                return value(function_(*machine_));
+            }
+        });
     }
 
 private:
