@@ -138,6 +138,29 @@ concept typed_delta_machine = requires { requires Machine::captures_typed_deltas
 template <class Machine>
 concept off_loop_machine = requires { requires Machine::applies_off_loop; };
 
+template <class Machine>
+using wrapped_by = std::remove_cvref_t<decltype(std::declval<const Machine&>().machine())>;
+template <class Machine>
+concept wraps_machine =
+    std::is_class_v<wrapped_by<Machine>> && !std::is_same_v<wrapped_by<Machine>, Machine>;
+
+template <class Machine>
+constexpr u32 digest_version_of() noexcept {
+    if constexpr (requires { std::integral_constant<u32, Machine::digest_version>(); })
+        return Machine::digest_version;
+    else if constexpr (wraps_machine<Machine>)
+        return digest_version_of<wrapped_by<Machine>>();
+    return 0;
+}
+template <class Machine>
+constexpr u64 command_bits_of() noexcept {
+    if constexpr (requires { Machine::command_set::id_bits; })
+        return Machine::command_set::id_bits;
+    else if constexpr (wraps_machine<Machine>)
+        return command_bits_of<wrapped_by<Machine>>();
+    return 0;
+}
+
 /// Describes the optional capabilities of a state machine. The node reads them through
 /// capabilities_of(), and machine_wrapper and machine_proxy pass them on.
 struct machine_capabilities {
@@ -158,6 +181,8 @@ struct machine_capabilities {
     bool captures_typed_deltas;   ///< Deltas need core::trait_typed_deltas.
     bool applies_off_loop;        ///< The node turns on node_options::apply_off_loop.
     bool captures_deltas;         ///< The state machine has capture_delta().
+    u64 command_bits;             ///< typed::commands::id_bits, or 0.
+    u64 digest_kind;  ///< The schema in the upper half, and `digest_version` in the lower.
 };
 template <class Machine>
 inline constexpr machine_capabilities declared_capabilities{
@@ -177,7 +202,9 @@ inline constexpr machine_capabilities declared_capabilities{
     .commits_batches = transactional_machine<Machine>,
     .captures_typed_deltas = typed_delta_machine<Machine>,
     .applies_off_loop = off_loop_machine<Machine>,
-    .captures_deltas = incremental_machine<Machine>};
+    .captures_deltas = incremental_machine<Machine>,
+    .command_bits = command_bits_of<Machine>(),
+    .digest_kind = u64{schema_written_by<Machine>} << 32 | digest_version_of<Machine>()};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
 constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {

@@ -47,6 +47,14 @@ struct about {
     bool dependable = false;
     /// Committed entries wait long for the node's state machine.
     bool has_backlog = false;
+    /// The cluster has not enabled request ids, but all of its members have always supported them.
+    bool always_had_traits = false;
+    /// The node's state differs from that of a majority of the voters.
+    bool has_diverged = false;
+    /// The bit `id % 64` of each typed command that the node knows, or 0 if that is unknown.
+    u64 command_bits = 0;
+    /// The node's latest digest, as in node_status. `digest_at` is 0 if there is none.
+    u64 digest_at = 0, digest = 0, digest_kind = 0;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -140,7 +148,10 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.wants_vote, as_record{2}}, encoded{m.takes_no_lease, as_record{4}},
              encoded{m.wants_traits, as_record{5}}, encoded{m.stalled, as_record{7}},
              encoded{m.accepts_large_notes, as_record{8}}, encoded{m.capturing, as_record{9}},
-             encoded{m.dependable, as_record{10}}, encoded{m.has_backlog, as_record{11}});
+             encoded{m.dependable, as_record{10}}, encoded{m.has_backlog, as_record{11}},
+             encoded{m.always_had_traits, as_record{12}}, encoded{m.has_diverged, as_record{13}},
+             encoded{m.command_bits, as_record{14}}, encoded{m.digest_at, as_record{15}},
+             encoded{m.digest, as_record{16}}, encoded{m.digest_kind, as_record{17}});
     }
 };
 

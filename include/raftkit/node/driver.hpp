@@ -81,7 +81,7 @@ public:
         owner_record_.follow(messages_.histories.own().evidence.history);
         duties_.update_troubles();
         if constexpr (types::peers::has_extensions) {
-            if (parts_.transport_open) peers_.announce(duties_.agreed(), duties_.wants_traits());
+            if (parts_.transport_open) peers_.announce(duties_);
         }
         report_to_host();
         status_.report_commit();

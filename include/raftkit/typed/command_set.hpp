@@ -30,6 +30,8 @@ template <class... Ids>
 struct commands : raftkit::detail::command_list, Ids... {
     /// The newest command version in which one of the commands was introduced.
     static constexpr u32 newest = std::max({u32{0}, Ids::since...});
+    /// Has the bit `id % 64` for each command. Members announce it to each other.
+    static constexpr u64 id_bits = (u64{0} | ... | (u64{1} << Ids::value % 64));
 
     /// Calls `visit(Id{})` for the entry whose id is `wanted`. Returns false if there is none.
     template <class Visit>

@@ -68,8 +68,15 @@ struct note_writer : frame_writer {
         records.put_u16(1);
         records.put_u32(value);  // The value and its padding.
     }
+    void operator()(std::same_as<u64> auto value, as_record record) noexcept {
+        if (value == 0) return;
+        records.put_u16(record.tag);
+        records.put_u16(sizeof value);
+        records.put_u64(value);
+        records.put_u32(0);
+    }
 
-    std::array<std::byte, 72> record_space{};  // Each record of core::about takes 8 bytes.
+    std::array<std::byte, 152> record_space{};  // A record takes 8 bytes, or 16 for a u64.
     byte_writer records{record_space};
     bool has_records = false;
 };
@@ -183,14 +190,22 @@ public:
     }
     void operator()(u8& into, as_record record) noexcept { into = find(record); }
     void operator()(bool& into, as_record record) noexcept { into = find(record) == 1; }
+    void operator()(u64& into, as_record record) noexcept {
+        const std::optional<byte_span> found = value_of(record);
+        into = found && found->size() == sizeof into ? load_le<u64>(found->data()) : 0;
+    }
 
 private:
-    // Returns the first value byte of the last record whose tag is `wanted.tag`, or
-    // `wanted.default_value` if the frame has no such record.
-    u8 find(as_record wanted) noexcept {
+    std::optional<byte_span> value_of(as_record wanted) noexcept {
         if (records_.data == nullptr) (*this)(records_);
         std::optional<byte_span> found;
         if (!find_tagged_record(records_.bytes(), wanted.tag, found)) fail();
+        return found;
+    }
+    // Returns the first value byte of the last record whose tag is `wanted.tag`, or
+    // `wanted.default_value` if the frame has no such record.
+    u8 find(as_record wanted) noexcept {
+        const std::optional<byte_span> found = value_of(wanted);
         if (!found) return wanted.default_value;
         return found->empty() ? u8{0} : load_le<u8>(found->data());
     }

@@ -127,8 +127,9 @@ struct node_state {
     // replies need no conversion.
     const reply_codec* reply_converter = nullptr;
 
-    u32 agreed_commands = 0;  // The command version of the last committed configuration.
-    u32 agreed_traits = 0;    // The traits of the last committed configuration.
+    u64 unknown_command_bits = 0;  // The about::command_bits of this node that a member lacks.
+    u32 agreed_commands = 0;       // The command version of the last committed configuration.
+    u32 agreed_traits = 0;         // The traits of the last committed configuration.
     // True while a new leader may be about to enable its typed commands or its timers. Requests
     // wait meanwhile, instead of failing or seeing a stopped clock. level_keeper sets this flag.
     bool awaits_agreement = false;

@@ -42,6 +42,10 @@ struct duty_list : Duties... {
     void on_configuration_change() noexcept { (Duties::on_configuration_change(), ...); }
     void fail_requests(errc why) noexcept { (Duties::fail_requests(why), ...); }
     void describe(node_status& into) const noexcept { (Duties::describe(into), ...); }
+    void announce(core::about& own) const noexcept { (Duties::announce(own), ...); }
+    void on_announcement(node_id peer, const core::about& announced) noexcept {
+        (Duties::on_announcement(peer, announced), ...);
+    }
 };
 
 /// Takes the place of a `Duty` that the state machine cannot need, so that it is not compiled.

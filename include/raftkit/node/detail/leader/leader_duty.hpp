@@ -30,6 +30,9 @@ public:
     static void fail_requests(errc) noexcept {}
     /// Adds the duty's fields to a status. The core may not have started yet.
     static void describe(node_status&) noexcept {}
+    /// Adds the duty's fields to this node's announcement. The core may not have started yet.
+    static void announce(core::about&) noexcept {}
+    static void on_announcement(node_id, const core::about&) noexcept {}
 
 protected:
     node_state& state_;

@@ -27,20 +27,28 @@ public:
           peers_(context.peers),
           notify_(context.notify) {}
 
-    core::level_changed agreed() const noexcept { return agreed_; }
+    void announce(core::about& own) const noexcept {
+        own.level_min = static_cast<u16>(agreed_.level);
+        own.commands_min = agreed_.commands;
+        own.wants_traits = wants_traits_;
+        own.always_had_traits = knows_founding_ && !met_older_version_ &&
+                                (own_traits() & ~agreed_.traits & core::trait_keyed) != 0;
+    }
 
-    void on_announcement(const core::about& announced) noexcept {
+    void on_announcement(node_id /*peer*/, const core::about& announced) noexcept {
         const u32 missing = own_.traits & ~u32{announced.traits};
         const u32 required = core::trait_keyed | traits_needed_at_start();
         met_older_version_ |= (missing & required) != 0;
         peer_wants_traits_ |= announced.wants_traits;
+        knows_founding_ |= announced.always_had_traits;
+        find_unknown_commands();
     }
+    void on_configuration_change() noexcept { find_unknown_commands(); }
     /// Asks the cluster to enable request ids. Returns true if it will do so without delay.
     bool request_traits() noexcept {
         wants_traits_ = true;
         return raises_on_demand();
     }
-    bool wants_traits() const noexcept { return wants_traits_; }
 
     /// Returns an error if this node's software does not support the feature level, command version
     /// or state machine features that the configuration `members` requires.
@@ -55,6 +63,7 @@ public:
 
     void advance() noexcept {
         if (state_.core->members().index != agreed_at_) update_agreed();
+        if (!knows_founding_ && is_new_cluster()) knows_founding_ = state_.core->status().joined;
         state_.awaits_agreement = agreement_is_imminent();
         if (state_.now < next_check_) return;
         started_at_ = earliest(started_at_, state_.now);
@@ -70,6 +79,7 @@ public:
 
     void on_role_change(const role_change&) noexcept {
         imminent_until_ = state_.now + state_.options.election_timeout_max;
+        find_unknown_commands();
     }
 
     /// Implements raise_level(). Returns index 0 if there is nothing to raise.
@@ -129,7 +139,20 @@ private:
         return (state_.machine_has_timers ? core::trait_timers : 0U) |
                (state_.wants_typed_deltas ? core::trait_typed_deltas : 0U);
     }
-    bool raises_on_demand() const noexcept { return is_new_cluster() && !met_older_version_; }
+    bool raises_on_demand() const noexcept {
+        return (is_new_cluster() || knows_founding_) && !met_older_version_;
+    }
+
+    // A new command that lacks its version would otherwise stop every member that does not know it.
+    void find_unknown_commands() noexcept {
+        state_.unknown_command_bits = 0;
+        if (!state_.core || own_.command_bits == 0) return;
+        for (const member& each : state_.core->members().members) {
+            const core::peer_programs::entry* const known = peers_.find(each.id);
+            if (known != nullptr && known->program.command_bits != 0)
+                state_.unknown_command_bits |= own_.command_bits & ~known->program.command_bits;
+        }
+    }
 
     // Returns true if the state machine's typed commands or timers are not enabled yet, but may
     // soon be, because the cluster is new or the latest configuration is not known to be committed.
@@ -253,6 +276,7 @@ private:
     const core::peer_programs& peers_;
     Notify notify_;
     bool met_older_version_ = false, wants_traits_ = false, peer_wants_traits_ = false;
+    bool knows_founding_ = false;  // This process or a peer saw the founding, with the same traits.
     instant started_at_ = never, new_cluster_until_ = never, next_check_{}, stuck_since_ = never;
     instant imminent_until_;  // A new leader holds requests for an agreement until this time.
     index_t agreed_at_;

@@ -250,7 +250,7 @@ private:
 
     void on_announcement(node_id from, const core::about& announced) noexcept {
         peers_.on_announcement(from, announced);
-        duties_.on_announcement(announced);
+        duties_.on_announcement(from, announced);
         // A leader sends no entries to a node whose state machine does not support the cluster's
         // command version. If this is such a node, it reports the reason to its own observer.
         configuration agreed;

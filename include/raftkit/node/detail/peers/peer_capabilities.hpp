@@ -34,6 +34,7 @@ public:
                           ? core::traits_of_exactly_once
                           : u16{0};
         own_.traits |= core::trait_typed_deltas;
+        own_.command_bits = detail::capabilities_of(machine).command_bits;
         if (state_.machine_has_timers) own_.traits |= core::trait_timers;
         if (state_.is_witness) own_.traits = witness_traits;
         if constexpr (has_extensions) {
@@ -48,7 +49,7 @@ public:
 
     /// Announces this node's capabilities to its peers again if they have changed. A node that
     /// should not lead announces priority 0.
-    void announce(core::level_changed agreed, bool wants_traits) noexcept {
+    void announce(const auto& duties) noexcept {
         RAFTKIT_ASSERT(state_.transport_open);
         const health_verdict verdict = state_.verdict();
         const bool is_fit = verdict.to_lead == node_health::obstacle::none;
@@ -56,10 +57,8 @@ public:
         next.priority = static_cast<u8>(is_fit ? state_.options.priority : 0);
         next.dependable = verdict.is_dependable && next.priority == 0;
         next.has_backlog = state_.troubles.has_backlog;
-        next.level_min = static_cast<u16>(agreed.level);
-        next.commands_min = agreed.commands;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
-        next.wants_traits = wants_traits;
+        duties.announce(next);
         next.stalled = verdict.is_stalled;
         if (std::exchange(own_, next) != next) transport_.announce_program(own_);
     }

@@ -56,6 +56,8 @@ public:
             return state_.complete(submitted, {errc::invalid_option, 0, request_errors.bad_id});
         advance();
         if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});
+        if (const error why = own_id ? check_early(submitted) : error{})
+            return state_.complete(submitted, why);
         const u64 number = open_.end();
         open_request& request = open_.emplace_back();
         request.submitted = &submitted;
@@ -185,6 +187,22 @@ private:
         index_t decided_at;
         buffer reply;
     };
+
+    // A command that is rejected after it has got its number holds up its successors for a retry.
+    error check_early(const proposal& submitted) const noexcept {
+        const byte_span command =
+            submitted.large.valid() ? submitted.large.bytes() : submitted.command;
+        if (command.size() > state_.options.command_bytes_max)
+            return {errc::too_large, 0, core_errors.command_too_large, command.size()};
+        const configuration& members = state_.core->members();
+        const bool is_upgrading =
+            members.commands < peers_.own().commands_max || state_.unknown_command_bits != 0;
+        // The configuration of a new cluster or a lagging follower is about to change.
+        if (!is_upgrading || (members.traits & core::trait_keyed) == 0 ||
+            state_.core->leaders_commit() > state_.core->commit())
+            return {};
+        return proposer_.check_command(command, members.commands);
+    }
 
     static bool has_own_id(const open_request& request) noexcept {
         return request.submitted->what == operation::kind::propose_once;
@@ -344,9 +362,8 @@ private:
             request.forwarded_bytes = static_cast<u32>(bytes);
             // The leader validates typed commands too, but its rejection of a forwarded attempt
             // could be reported only as `outcome_unknown`.
-            if (state_.check_command != nullptr && !id.settles) {
-                const error why = call_expected<command_check_of<typename Types::machine>>(
-                    state_.check_command, command, state_.core->members().commands);
+            if (!id.settles) {
+                const error why = proposer_.check_command(command, state_.core->members().commands);
                 if (why) return fail(request, why);
             }
             request.attempt = ++forwarded_attempts_;

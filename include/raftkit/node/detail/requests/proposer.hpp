@@ -66,6 +66,17 @@ public:
         return {};
     }
 
+    /// Returns an error unless every member can execute `command` at the command version `agreed`.
+    error check_command(byte_span command, u32 agreed) const noexcept {
+        if (state_.check_command == nullptr) return {};
+        const error why =
+            call_expected<command_check_of<Machine>>(state_.check_command, command, agreed);
+        if (why || state_.unknown_command_bits == 0 || !state_.leads()) return why;
+        const u16 id = byte_reader(command).take_u16();
+        if ((state_.unknown_command_bits >> id % 64 & 1) == 0) return {};
+        return {errc::incompatible, 0, service_errors.command_not_common, id};
+    }
+
     /// Returns why `request` cannot replace the cluster's state with `snapshot`, or no error.
     error validate_replacement(const operation& request,
                                const snapshot_manifest& snapshot) noexcept {
@@ -243,10 +254,7 @@ private:
         if (state_.check_command == nullptr && !state_.machine_has_timers && !is_replaying)
             return true;
         if (!state_.leads()) return true;  // The core rejects the command with `not_leader`.
-        error why;
-        if (state_.check_command != nullptr)
-            why = call_expected<command_check_of<Machine>>(state_.check_command, command,
-                                                           state_.agreed_commands);
+        error why = check_command(command, state_.agreed_commands);
         if (why && state_.awaits_agreement)
             why = {errc::not_started, 0, service_errors.agreement_pending};
         if (is_replaying) why = {errc::not_started, 0, node_errors.recovering};
