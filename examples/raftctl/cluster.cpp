@@ -47,7 +47,10 @@ group_view parse_group(const record& line) {
             .snapshot_obstacle = line.text("snapshot_obstacle", "unknown"),
             .rival = line.number("rival"),
             .rival_cluster = line.number("rival_cluster"),
-            .foreign_peer = line.number("foreign_peer")};
+            .foreign_peer = line.number("foreign_peer"),
+            .digest_at = line.number("digest_at"),
+            .digest = line.number("digest"),
+            .digest_kind = line.number("digest_kind")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {

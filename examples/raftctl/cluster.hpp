@@ -38,6 +38,7 @@ struct group_view {
     /// Both are "unknown" for a closed replica, and for a server of version 0.4.
     std::string leadership_obstacle{}, snapshot_obstacle{};
     u64 rival = 0, rival_cluster = 0, foreign_peer = 0;  ///< As in node_status.
+    u64 digest_at = 0, digest = 0, digest_kind = 0;
 
     const member_view* find(u64 id) const {
         const auto found = std::ranges::find(members, id, &member_view::id);

@@ -1,6 +1,7 @@
 // The commands that only read: status and members.
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "commands.hpp"
@@ -20,6 +21,8 @@ json describe_replica(const group_view& view) {
     object.set("readiness", view.readiness).set("health", view.health);
     object.set("leadership_obstacle", view.leadership_obstacle);
     object.set("history", identity_text(view.history));
+    if (view.digest_at != 0)
+        object.set("digest_at", view.digest_at).set("digest", hexadecimal(view.digest));
     if (view.rival != 0) object.set("rival", view.rival);
     if (view.rival_cluster != 0) object.set("rival_cluster", hexadecimal(view.rival_cluster));
     return object.set("snapshot_obstacle", view.snapshot_obstacle);
@@ -27,6 +30,7 @@ json describe_replica(const group_view& view) {
 
 std::string replica_state(const group_view& view) {
     if (view.rival != 0) return view.rival_cluster != 0 ? "outdated" : "disputed";
+    if (view.leadership_obstacle == "diverged") return "diverged";
     if (view.health != "ok") return view.readiness + ", " + view.health;
     const std::string& obstacle = view.leadership_obstacle;
     const bool is_usual = obstacle == "none" || obstacle == "unknown" || obstacle == "witness";
@@ -55,6 +59,29 @@ std::string identity_conflicts(const std::vector<node_view>& nodes) {
     }
     const std::string mixed = find_mixed_clusters(nodes, !text.empty());
     return mixed.empty() ? text : text + "\n" + mixed;
+}
+
+// Returns one line, with a leading newline, for each comparison in which the digests differ.
+std::string digest_conflicts(const std::vector<node_view>& nodes) {
+    using nodes_by_digest = std::map<u64, std::string>;
+    std::map<std::array<u64, 4>, nodes_by_digest> comparisons;
+    for (const node_view& node : nodes) {
+        for (const auto& [id, view] : node.groups) {
+            std::string& ids =
+                comparisons[{id, view.digest_at, view.digest_kind, view.history}][view.digest];
+            ids += (ids.empty() ? "" : ", ") + to_string(node.id);
+        }
+    }
+    std::string text;
+    for (const auto& [key, digests] : comparisons) {
+        if (digests.size() < 2) continue;
+        text += "\nthe states of group " + to_string(key[0]) + " differ at index " +
+                to_string(key[1]) + ":";
+        for (const auto& [digest, ids] : digests)
+            text += " digest " + hexadecimal(digest) + " on node " + ids + ";";
+        text += " see 'Repair a diverged member' in the runbook";
+    }
+    return text;
 }
 
 std::string member_state(const group_view& view, const member_view& member) {
@@ -97,7 +124,7 @@ exit_status run_status(const arguments& args) {
     table hosts{{"ENDPOINT", "HOST", "GROUPS", "LEADING", "READY", "DEPLOYMENT"}};
     table replicas{{"ENDPOINT", "NODE", "GROUP", "CLUSTER", "ROLE", "TERM", "LEADER", "APPLIED",
                     "HISTORY", "STATE"}};
-    const std::string conflicts = identity_conflicts(nodes);
+    const std::string conflicts = identity_conflicts(nodes) + digest_conflicts(nodes);
     std::string errors = conflicts;
     std::vector<json> objects;
     bool healthy = conflicts.empty();

@@ -244,6 +244,7 @@ struct script_parts {
     core_script* core = &script;
     identity self{.self = {1}};
     bool closing = false;
+    u64 digest_kind = 0;
     instant now{seconds(1).ns};
     std::vector<divergence_found> told;
     void notify(const divergence_found& what) { told.push_back(what); }

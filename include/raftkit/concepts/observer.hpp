@@ -181,14 +181,15 @@ enum class transfer_reason : u8 {
     slow_apply,
     slow_network,
     no_space,
-    stuck_entries
+    stuck_entries,
+    diverged
 };
 /// Returns the name of the enumerator, for machine-readable output.
 constexpr const char* name_of(transfer_reason why) noexcept {
     constexpr const char* names[] = {
-        "requested",          "closing",      "witness",      "corrupt_state",
-        "rejected_by_member", "priority",     "slow_capture", "slow_log",
-        "slow_apply",         "slow_network", "no_space",     "stuck_entries"};
+        "requested", "closing",       "witness",  "corrupt_state", "rejected_by_member",
+        "priority",  "slow_capture",  "slow_log", "slow_apply",    "slow_network",
+        "no_space",  "stuck_entries", "diverged"};
     return names[static_cast<u8>(why)];
 }
 /// This leader has begun a transfer of leadership, which can still fail.

@@ -477,6 +477,12 @@ private:
             background_.divergence_check.replaced();
         }
         background_.divergence_check.met(progress.digests);
+        if constexpr (digesting_machine<typename types::machine>) {
+            if (installed && !snapshots_->installer.restoring_at_startup())
+                duties_.on_state_replaced(snapshots_->installer.restore_position().index);
+            duties_.on_state_replaced(progress.replaced);
+            for (const state_digest& each : progress.digests) duties_.on_digest(each);
+        }
         if (progress.first || progress.captured || progress.restoring || installed ||
             progress.commit_failed)
             snapshots_->applier_stepped(progress);

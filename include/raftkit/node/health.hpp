@@ -48,6 +48,7 @@ enum class obstacle : u8 {
     no_space,         ///< The log lacks space.
     recently_failed,  ///< The node has recently given up leadership because it was unhealthy.
     rival,            ///< The node serves nothing, because of node_status::rival.
+    diverged,         ///< The state differs from that of a majority of the voters.
 };
 
 /// Returns the name of the enumerator, for machine-readable output.
@@ -55,7 +56,7 @@ constexpr const char* name_of(obstacle what) noexcept {
     constexpr const char* names[] = {
         "none",     "stopped",  "witness",         "starting", "no_state",
         "no_store", "blocked",  "corrupt_state",   "slow_log", "slow_apply",
-        "backlog",  "no_space", "recently_failed", "rival"};
+        "backlog",  "no_space", "recently_failed", "rival",    "diverged"};
     return names[static_cast<u8>(what)];
 }
 

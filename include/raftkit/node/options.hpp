@@ -66,6 +66,9 @@ struct node_options : core::options, snapshot_options {
     /// command delays no heartbeat. A single node starts one more thread, and the groups of a host
     /// share a pool. Only the value at startup counts. See docs/guides/threading.md.
     bool apply_off_loop = false;
+    /// Keeps this node from serving, leading and supplying snapshots while its digest differs from
+    /// that of a majority of the voters. If false, the node only reports the difference.
+    bool contains_divergence = true;
 
     // invalid_option; `where` names the row.
     result<void> validate() const noexcept;

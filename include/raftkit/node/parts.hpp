@@ -36,6 +36,7 @@ struct node_parts : detail::node_state {
         machine_needs_time = declared.needs_time;
         machine_has_timers = declared.keeps_clock;
         wants_typed_deltas = declared.captures_typed_deltas && saves_deltas();
+        digest_kind = declared.digest_kind;
         check_command = declared.check_command;
         awaits_agreement = machine_has_timers || check_command != nullptr;
         reply_converter = detail::reply_codec_of(machine);

@@ -3,10 +3,14 @@
 //
 //   mark     nothing                                everybody takes the digest of his state here
 //   claim    u64 index | u64 digest | u64 node      what that node had at an earlier mark
+//
+// Unless machine_capabilities::digest_kind is 0, it follows the claim as a u64. Older releases
+// ignore such a claim.
 
 #include <array>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/record.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -42,8 +46,12 @@ inline state_digest decode_claim(byte_span body) noexcept {
 // Apply context. Requires: `machine` has applied all that is before the entry, and nothing else.
 template <class Machine>
 state_digest digest_at(const entry_view& entry, const Machine& machine) noexcept {
-    if (!entry.body.empty()) return decode_claim(entry.body);
-    return {entry.at.index, machine.digest(), {}};
+    if (entry.body.empty()) return {entry.at.index, machine.digest(), {}};
+    const u64 kind = detail::capabilities_of(machine).digest_kind;
+    if (kind == 0) return decode_claim(entry.body);
+    byte_reader in(entry.body);
+    const state_digest claim = decode_claim(in.take_bytes(std::tuple_size_v<digest_claim>));
+    return in.take_u64() == kind && in.at_end() ? claim : state_digest{};
 }
 
 RAFTKIT_NAMESPACE_END

@@ -105,6 +105,8 @@ struct node_status : core::status {
     node_id rival;
     /// If this replica is outdated, the cluster id of the recovered group on `rival`. Otherwise 0.
     u64 rival_cluster = 0;
+    /// The state machine's `schema` and `digest_version`. Digests of different kinds may differ.
+    u64 digest_kind = 0;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.

@@ -30,9 +30,11 @@ inline constexpr node_id origin_key{~u64{6}};
 inline constexpr node_id claimant_key{~u64{7}};
 /// The voter whose claim keeps this founder from serving, or 0 once that refusal has ended.
 inline constexpr node_id disputed_by_key{~u64{8}};
+/// The log index at which this replica's state differed from the majority's, or 0.
+inline constexpr node_id diverged_key{~u64{9}};
 
 /// Returns whether `key` is one of the keys above. Any other annotation is a member's location.
-constexpr bool is_permanent_key(node_id key) noexcept { return key >= disputed_by_key; }
+constexpr bool is_permanent_key(node_id key) noexcept { return key >= diverged_key; }
 
 constexpr u64 to_annotation(u64 value) noexcept { return value << 16 | annotation_mark; }
 /// Returns the value under `key`, or 0.

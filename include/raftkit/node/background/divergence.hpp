@@ -5,10 +5,9 @@
 //
 //   leader      mark, once a `digest_interval`        claim: what it had at the mark
 //   log      ---[mark]--- commands --------------------[claim]--- commands ---
-//   everybody   takes machine.digest()                compares, tells, serves on
+//   everybody   takes machine.digest()                compares and reports
 //
-// A difference says that two states differ, not which one is wrong: `status()` of each member shows
-// its own digest, and the odd one out. For machines with `digest()`; of others nothing is asked.
+// A difference does not show which state is wrong; detail/health/divergence_guard.hpp decides that.
 // Raft context only.
 
 #include <algorithm>
@@ -71,7 +70,11 @@ void divergence<Parts>::advance() noexcept {
         if (parts_.now < deadline()) return;
         if (taken_[0].at > claimed_) {
             const state_digest mine{taken_[0].at, taken_[0].value, parts_.self.self};
-            if (propose(encode_claim(mine))) claimed_ = mine.at;
+            std::array<std::byte, sizeof(digest_claim) + sizeof(u64)> claim{};
+            byte_writer out(claim);
+            out.put_bytes(encode_claim(mine));
+            if (parts_.digest_kind != 0) out.put_u64(parts_.digest_kind);
+            if (propose(out.written())) claimed_ = mine.at;
         } else if (propose({})) {
             marked_ = proposed_;
         }

@@ -177,11 +177,10 @@ RAFTKIT_INLINE void log_lines::on(const damage_found& now) noexcept {
 RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
     log_line(
         level::problems, log_text::key_of('d', now.leader.value),
-        "state diverged index=%llu digest=%llx leader=%llu leader_digest=%llx: this node and the "
-        "leader computed different states from the same log, and either may be wrong. Keep both "
-        "data directories and compare the digests of all members. Remove the member that differs "
-        "from the majority. Once the removal has succeeded, add that member again with a new data "
-        "directory",
+        "state diverged index=%llu digest=%llx leader=%llu leader_digest=%llx: the two nodes "
+        "computed different states from the same log, and either may be wrong. Keep both data "
+        "directories. raftctl status shows the member that differs from the majority. Remove that "
+        "member. Once the removal has succeeded, add it again with a new data directory",
         log_text::n(now.at.value), log_text::n(now.mine), log_text::n(now.leader.value),
         log_text::n(now.theirs));
 }

@@ -339,7 +339,8 @@ inline health_report assess_health(const overview& view) {
     if (const std::string isolated = detail::isolation_text(view); !isolated.empty()) {
         report.add(health::problem, isolated);
     } else if (!now.ready() && now.phase == node_phase::serving) {
-        report.add(health::warning,
+        const bool has_diverged = now.leadership_obstacle == node_health::obstacle::diverged;
+        report.add(has_diverged ? health::problem : health::warning,
                    "This node is not ready: " + std::string(why_not_ready(now)) + ". ");
     }
     if (now.divergences != 0) {

@@ -33,6 +33,8 @@ inline const char* why_behind(node_health::state cause) {
 /// Returns why the node is not ready, as a clause; empty if it is ready.
 inline const char* why_not_ready(const node_status& now) {
     using enum node_readiness::state;
+    if (now.leadership_obstacle == node_health::obstacle::diverged)
+        return "its state has diverged from the majority's; fix the cause and replace this member";
     switch (now.readiness) {
         case ready: return "";
         case starting: return "it is loading its snapshot or replaying its log";

@@ -204,6 +204,12 @@ inline constexpr struct node_error_group : error_group {
         "node # has lost log entries that it had acknowledged, and the leader sends them again",
         "Check whether its disk ignores fsync or was restored from an older copy. Either can lose "
         "committed writes"};
+    message diverged{"node: diverged",
+        "this node's state differs from that of a majority of the voters, so it serves nothing",
+        "Use another member, and see 'Repair a diverged member' in the runbook"};
+    message diverged_target{"transfer: diverged target",
+        "node # cannot lead, because its state differs from that of a majority of the voters",
+        "Choose another voter"};
     message has_rival{"node: has a rival",
         "this node serves no requests, because another cluster claims its place or its group was "
         "recovered elsewhere",

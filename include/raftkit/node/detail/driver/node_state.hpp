@@ -50,11 +50,12 @@ constexpr bool changes_status(operation::kind what) noexcept {
 struct node_state {
     node_id leader() const noexcept { return core ? core->leader() : node_id{}; }
     bool leads() const noexcept { return core && core->leads(); }
-    /// Returns true if a leader is known. If this node leads but is a witness, the result is false,
-    /// because the node is about to transfer leadership. The result is also false on a leader while
-    /// `awaits_agreement` or `awaits_replay` is set.
+    /// Returns true for a witness or a diverged replica, which votes but serves no request.
+    bool only_votes() const noexcept { return is_witness || troubles.has_diverged; }
+    /// Returns true if a leader is known. The result is false on a leader that only votes, which is
+    /// about to transfer leadership, and on one for which `awaits_agreement` or `awaits_replay` is set.
     bool knows_leader() const noexcept {
-        return leads() ? !is_witness && !awaits_agreement && !awaits_replay : bool(leader());
+        return leads() ? !only_votes() && !awaits_agreement && !awaits_replay : bool(leader());
     }
     /// Returns true if `request` should be held until a leader is known, instead of failing now.
     bool should_wait_for_leader(const operation& request) const noexcept {
@@ -122,6 +123,7 @@ struct node_state {
     // Constant properties of the state machine.
     bool is_witness = false, machine_needs_time = false, machine_has_timers = false;
     bool wants_typed_deltas = false;  // The state machine captures them, and the store chains them.
+    u64 digest_kind = 0;
     command_check check_command = nullptr;  // Null unless the state machine is typed.
     // Converts replies to and from the encoding in which they are sent to other nodes. Null if
     // replies need no conversion.

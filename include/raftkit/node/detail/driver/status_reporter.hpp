@@ -96,7 +96,7 @@ public:
         into.log_bytes = state_.log_bytes;
         into.operations = state_.operations;
         if (state_.failure) into.stop_cause = state_.failure;
-        if (state_.is_witness || into.stopped) into.serving_reads = false;
+        if (state_.only_votes() || into.stopped) into.serving_reads = false;
         if (into.stopped) into.role = role_kind::follower;
         if (into.stopped && into.leader == into.self) into.leader = {};
         if (!state_.core || into.joined) return;

@@ -4,7 +4,7 @@
 // and the alerts only present that status.
 //
 //   Question             The answer is no if the replica has stopped, has no state, has a blocked
-//                        event loop, has a rival, or
+//                        event loop, has a rival, has diverged, or
 //   Can it serve?        is starting, has no leader, or has lagged or been stuck for ten seconds.
 //   Should it lead?      is starting, is a witness, or has a trouble in obstacle_to_leading()
 //                        or a backlog.
@@ -30,7 +30,8 @@ struct replica_troubles {
     bool awaits_space = false;     ///< log_space::may_lead() is false.
     bool recently_failed = false;  ///< leader_health has moved leadership away from the replica.
     bool has_corrupt_state = false;
-    bool has_backlog = false;  ///< A committed entry has waited half a timeout to be applied.
+    bool has_backlog = false;   ///< A committed entry has waited half a timeout to be applied.
+    bool has_diverged = false;  ///< The verdict of divergence_guard.
 };
 
 struct replica_facts {
@@ -66,6 +67,7 @@ constexpr node_health::obstacle common_obstacle(const replica_facts& facts) noex
         return stopped;
     if (facts.has_rival) return rival;
     if (facts.phase == node_phase::needs_install) return no_state;
+    if (facts.troubles.has_diverged) return diverged;
     return facts.is_blocked ? blocked : none;
 }
 
@@ -85,9 +87,11 @@ inline health_verdict assess_replica(const replica_facts& facts) noexcept {
     using node_health::obstacle;
     using node_readiness::state;
     const obstacle common = common_obstacle(facts);
-    health_verdict verdict{facts.progress, common, common,
-                           facts.is_closing || facts.troubles.stall != obstacle::none};
-    if (facts.progress == state::ready && (facts.troubles.stays_unhealthy || facts.is_blocked))
+    health_verdict verdict{
+        facts.progress, common, common,
+        facts.is_closing || facts.troubles.has_diverged || facts.troubles.stall != obstacle::none};
+    if (facts.progress == state::ready &&
+        (facts.troubles.stays_unhealthy || facts.is_blocked || common == obstacle::diverged))
         verdict.to_serve = state::catching_up;
     if (common == obstacle::stopped) verdict.to_serve = state::stopped;
     if (common == obstacle::rival) verdict.to_serve = state::no_leader;

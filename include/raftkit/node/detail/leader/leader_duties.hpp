@@ -3,6 +3,7 @@
 
 #include <type_traits>
 
+#include <raftkit/node/detail/health/divergence_guard.hpp>
 #include <raftkit/node/detail/leader/autopilot.hpp>
 #include <raftkit/node/detail/leader/leader_health.hpp>
 #include <raftkit/node/detail/leader/leadership_notifier.hpp>
@@ -59,7 +60,9 @@ using duty_if = std::conditional_t<Needed, Duty, omitted_duty<Duty>>;
 
 template <class Types, class Machine = typename Types::machine>
 using leader_duties =
-    duty_list<duty_if<stateless_machine<Machine> || is_proxy<Machine>, witness_transfer>,
+    duty_list<duty_if<digesting_machine<Machine>, divergence_guard<typename Types::notify>>,
+              duty_if<stateless_machine<Machine> || digesting_machine<Machine> || is_proxy<Machine>,
+                      witness_transfer>,
               replace_state_watchdog<typename Types::snapshots, typename Types::replacer>,
               leader_health<typename Types::admission>, level_keeper<typename Types::notify>,
               autopilot<typename Types::notify>, member_replacement,

@@ -26,7 +26,7 @@ public:
 
     void advance() noexcept {
         monitor_.update();
-        state_.core->delay_campaign(monitor_.has_backlog());
+        state_.core->delay_campaign(monitor_.has_backlog() || state_.troubles.has_diverged);
         const obstacle stall = state_.space.drops_entries() ? obstacle::no_space : monitor_.stall();
         // The announcement outlasts the stall, so that it has no gaps in a series of slow commands.
         if (stall != obstacle::none) {

@@ -15,6 +15,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/core/consensus.hpp>
@@ -23,7 +24,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 enum class fitness : u8 {
-    witness,
+    witness,     ///< The voter has no state, or one that has diverged.
     stalled,     ///< The voter is closing, or its log or its state machine is stuck.
     backlogged,  ///< The voter applies entries, but is behind.
     reluctant,   ///< The voter keeps up, but is starting or has failed recently, for example.
@@ -57,7 +58,7 @@ public:
     fitness fitness_of(node_id peer) const noexcept {
         const core::about* announced = core_->announcement_of(peer);
         if (announced == nullptr) return fitness::unknown;
-        if (announced->traits == witness_traits) return fitness::witness;
+        if (announced->traits == witness_traits || announced->has_diverged) return fitness::witness;
         if (is_stalled(peer)) return fitness::stalled;
         if (announced->has_backlog) return fitness::backlogged;
         if (announced->speaks_max < 2) return fitness::unknown;
@@ -105,6 +106,9 @@ public:
     /// failed also delays its campaigns for a minute. Fails as consensus::transfer_to() does.
     result<void> transfer(reason why, node_id target = {}) noexcept {
         if (!target) target = choose(why).id;
+        const core::about* const announced = core_->announcement_of(target);
+        if (why == reason::requested && core_->leads() && announced && announced->has_diverged)
+            return error{errc::invalid_change, 0, node_errors.diverged_target, target.value};
         const bool hesitates = is_failure(why) || why == reason::closing;
         const result<void> begun =
             hesitates ? core_->hand_over(target) : core_->transfer_to(target);

@@ -1,7 +1,7 @@
 #pragma once
 // Transfers leadership away from a witness. A witness is elected only when no other voter has the
 // latest entries. It leads only until a quorum has those entries, which is the case once it has
-// committed an entry of its own term.
+// committed an entry of its own term. A diverged replica is treated like a witness.
 //
 // The previous leader may be shutting down, so the witness waits for up to one heartbeat interval
 // for another working voter to store all entries.
@@ -18,7 +18,7 @@ public:
     explicit witness_transfer(const auto& context) noexcept : leader_duty(context.state) {}
 
     void advance() noexcept {
-        if (!state_.is_witness) return;
+        if (!state_.only_votes()) return;
         const core::status& now = state_.core->status();
         const bool due = now.serving_reads && !state_.closing;
         const instant latest = state_.now + state_.options.heartbeat_interval;
@@ -29,7 +29,8 @@ public:
             return state_.now >= any_voter_at_ || (voter.health > fitness::backlogged &&
                                                    voter.stored == now.last && !voter.led_last);
         };
-        constexpr auto reason = core::transfer_reason::witness;
+        const auto reason =
+            state_.is_witness ? core::transfer_reason::witness : core::transfer_reason::diverged;
         if (const node_id target = state_.succession.choose(reason, is_acceptable).id)
             (void)state_.succession.transfer(reason, target);
     }

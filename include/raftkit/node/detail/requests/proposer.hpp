@@ -43,10 +43,14 @@ public:
         const bool reads = kind == read || kind == read_stale || kind == read_anywhere;
         if (state_.has_rival && (appends || reads))
             return {errc::not_leader, 0, node_errors.has_rival};
-        if (state_.is_witness && (appends || reads)) {
+        if (state_.only_votes() && (appends || reads)) {
             const node_id other = state_.leads() ? node_id{} : state_.leader();
-            return {errc::not_leader, 0, node_errors.witness, other.value};
+            const char* const where =
+                state_.is_witness ? node_errors.witness.where : node_errors.diverged.where;
+            return {errc::not_leader, 0, where, other.value};
         }
+        if (kind == open_snapshot && state_.troubles.has_diverged)
+            return {errc::corrupt, 0, node_errors.diverged};
         if (state_.operations > state_.options.operations_max && !over_limit_allowed)
             return {errc::busy, 0, node_errors.too_many_operations};
         if (request.cancel_asked.load(std::memory_order_relaxed)) {

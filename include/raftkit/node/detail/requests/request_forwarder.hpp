@@ -76,7 +76,7 @@ public:
         const auto reject = [&](errc why) {
             peers_.send(from, core::pass_tell{request.number, {}, state_.leader(), why, {}});
         };
-        if (!state_.leads() || state_.is_witness) return reject(errc::not_leader);
+        if (!state_.leads() || state_.only_votes()) return reject(errc::not_leader);
         if (!known || state_.core->members().find(from) == nullptr) return reject(errc::not_member);
         any_member::request_key id;
         const byte_span entry = request.entry.bytes();

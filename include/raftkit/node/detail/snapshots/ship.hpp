@@ -44,6 +44,7 @@ public:
     }
 
     void handle_chunk_request(node_id from, const snapshot_want& request) {
+        if (parts_.troubles.has_diverged) return;
         const bool leads = parts_.core->status().role == role_kind::leader;
         if (leads && parts_.core->admits(from, request.term, request.id))
             sender_.handle_request(from, request, kept(), parts_.now, shared_.actions);

@@ -29,6 +29,8 @@ inline void describe_replica(const node_status& now, const configuration* member
     group.set("leadership_obstacle", name_of(now.leadership_obstacle));
     group.set("snapshot_obstacle", name_of(now.snapshot_obstacle));
     if (now.rival) group.set("rival", now.rival.value).set("rival_cluster", now.rival_cluster);
+    group.set("digest_at", now.digest_at.value).set("digest", now.digest);
+    group.set("digest_kind", now.digest_kind);
     if (now.foreign_peer) group.set("foreign_peer", now.foreign_peer.value);
     if (members == nullptr) return void(body += group.encode());
     group.set("configuration", members->index.value);

@@ -96,6 +96,7 @@ inline void open_for_backup(node_ref& node, const admin_request& request) {
     auto save = [=, &node](const result<void>& confirmed) {
         const error why = confirmed.why();
         if (!why) return open_pinned(node, request, deadline, reply);
+        if (std::string_view(why.where) == node_errors.diverged.where) return request.fail(why);
         request.fail(why.code, "no quorum confirmed that this node has all acknowledged writes (" +
                                    std::string(name_of(why.code)) +
                                    "). Try again, or accept missing writes with --stale");

@@ -1,0 +1,121 @@
+#pragma once
+// Decides whether this replica's state has diverged. Members announce the digests that they take at
+// the marks of background/divergence.hpp. Only digests of the same index and kind are compared, and
+// a member that announces none abstains.
+//
+// Invariant: the verdict begins only if a majority of all voters agrees on another digest. It is
+// stored, and ends only if such a majority agrees with this replica, or if the state is replaced.
+
+#include <algorithm>
+
+#include <raftkit/core/detail/annotations.hpp>
+#include <raftkit/node/detail/leader/leader_duty.hpp>
+#include <raftkit/node/state_digest.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+template <class Notify>
+class divergence_guard : public leader_duty {
+public:
+    explicit divergence_guard(const auto& context) noexcept
+        : leader_duty(context.state), notify_(context.notify) {}
+
+    void advance() noexcept {
+        const bool compares = state_.options.digest_interval.ns != 0;
+        state_.troubles.has_diverged =
+            compares && state_.options.contains_divergence && diverged_at();
+    }
+
+    /// Handles a digest entry that the state machine has passed.
+    void on_digest(const state_digest& met) noexcept {
+        if (met.by || state_.is_witness) return;
+        if (met.at) latest_ = met;
+        add({met.at, met.value, state_.self.self});
+    }
+    void on_announcement(node_id peer, const core::about& announced) noexcept {
+        if (announced.digest_kind == state_.digest_kind && peer != state_.self.self)
+            add({{announced.digest_at}, announced.digest, peer});
+    }
+    /// Records that the state at the index `at` has come from another node.
+    void on_state_replaced(index_t at) noexcept {
+        if (at <= replaced_at_) return;
+        replaced_at_ = at;
+        if (diverged_at() && at >= diverged_at()) store_verdict({});
+    }
+
+    void announce(core::about& own) const noexcept {
+        own.has_diverged = state_.troubles.has_diverged;
+        own.digest_at = latest_.at.value;
+        own.digest = latest_.value;
+        own.digest_kind = latest_.at ? state_.digest_kind : 0;
+    }
+    void describe(node_status& into) const noexcept {
+        into.digest_kind = state_.digest_kind;
+        into.divergences += found_as_leader_;
+        if (state_.troubles.has_diverged)
+            into.diverged_at = std::max(into.diverged_at, diverged_at());
+    }
+
+private:
+    // A member that lags by more marks than these digests cover is judged when it has caught up.
+    static constexpr std::size_t digests_max = 2 * peers_max;
+
+    index_t diverged_at() const noexcept {
+        return {annotation_in(state_.core->peers(), diverged_key)};
+    }
+    void store_verdict(index_t at) noexcept {
+        state_.core->annotate(diverged_key, to_annotation(at.value));
+        state_.must_publish_status = true;
+        advance();
+    }
+    const state_digest* find(node_id member, index_t at) const noexcept {
+        for (const state_digest& each : digests_) {
+            if (each.by == member && each.at == at) return &each;
+        }
+        return nullptr;
+    }
+
+    void add(const state_digest& added) noexcept {
+        if (added.at <= judged_at_) return;
+        if (const state_digest* const earlier = find(added.by, added.at)) digests_.erase(earlier);
+        // A long replay must not displace the digests that the peers announced when they connected.
+        if (digests_.size() == digests_max)
+            digests_.erase(std::ranges::min_element(digests_, {}, &state_digest::at));
+        digests_.push_back(added);
+        const state_digest* const own = find(state_.self.self, added.at);
+        if (own == nullptr || own->at <= replaced_at_ || own->at < diverged_at()) return;
+        for (const state_digest& each : digests_) {
+            if (each.at == own->at && has_majority(each)) return compare(*own, each);
+        }
+    }
+
+    bool has_majority(const state_digest& candidate) const noexcept {
+        const auto ballot_of = [&](node_id voter) {
+            const state_digest* const theirs = find(voter, candidate.at);
+            const bool agrees = theirs != nullptr && theirs->value == candidate.value;
+            return agrees ? core::ballot::granted : core::ballot::refused;
+        };
+        const configuration& now = state_.core->members();
+        return !now.members.empty() && core::tally(now, ballot_of) == core::vote_outcome::won;
+    }
+
+    void compare(state_digest own, state_digest majority) noexcept {
+        judged_at_ = own.at;
+        digests_.erase_if([&](const state_digest& each) { return each.at <= own.at; });
+        const bool differs = own.value != majority.value;
+        if (differs != bool(diverged_at())) store_verdict(differs ? own.at : index_t{});
+        if (!differs || !state_.leads()) return;  // A follower reports its leader's claim.
+        ++found_as_leader_;
+        notify_(divergence_found{own.at, own.value, majority.value, majority.by});
+    }
+
+    Notify notify_;
+    lean_vector<state_digest> digests_;  // Of the marks after `judged_at_`.
+    state_digest latest_;
+    index_t judged_at_, replaced_at_;
+    u64 found_as_leader_ = 0;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
