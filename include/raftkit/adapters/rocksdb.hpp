@@ -43,9 +43,11 @@ namespace rocks {
 /// `apply(transaction&, const Command&)`, which may take the log entry as a third argument. For
 /// timers, it adds `next_due(const transaction&)` and `on_due(transaction&, const command&)`. Its
 /// other declarations, such as `serializer`, `commands` and `schema`, have their usual meaning.
+/// With `static constexpr bool keeps_digest = true`, the adapter supplies digest().
 template <class Logic>
 class state_machine : public Logic {
     using store = raftkit::detail::rocksdb_store;
+    static constexpr bool digests_rows = requires { requires Logic::keeps_digest; };
 
 public:
     /// RocksDB can pause writes while it compacts, which on the event loop could cause an election.
@@ -58,7 +60,7 @@ public:
     /// and `io`, `no_space`, `corrupt` or `incompatible` if RocksDB cannot open it.
     static result<state_machine> open(const std::string& directory,
                                       const rocksdb::Options& options = {}, Logic logic = {}) {
-        result<std::unique_ptr<store>> opened = store::open(directory, options);
+        result<std::unique_ptr<store>> opened = store::open(directory, options, digests_rows);
         if (!opened) return opened.why();
         return state_machine(std::move(logic), std::move(*opened));
     }
@@ -115,6 +117,12 @@ public:
     result<void> commit_batch(const transactional::batch& batch) { return store_->commit(batch); }
     result<void> load_records(transactional::record_sink& records) const {
         return store_->load_records(records);
+    }
+    u64 digest() const noexcept
+        requires(digests_rows || digesting_machine<Logic>)
+    {
+        if constexpr (!digests_rows) return as_logic().digest();
+        return store_->digest();
     }
     log_id durable_index() const noexcept { return store_->flushed_position(); }
 

@@ -4,6 +4,7 @@
 // the state as it was after some batch, together with that batch's log position.
 //
 //   'd' key   the application's data
+//   'h'       the optional digest (see rocksdb_digest.hpp)
 //   'p'       the log position: u64 index, u64 term (little-endian)
 //   'j', 'r'  the replicated clock and the deduplication table (see rocksdb_records.hpp)
 

@@ -17,6 +17,7 @@
 
 #include <raftkit/adapters/detail/rocksdb_checkpoint.hpp>
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
+#include <raftkit/adapters/detail/rocksdb_digest.hpp>
 #include <raftkit/adapters/detail/rocksdb_records.hpp>
 #include <raftkit/adapters/rocksdb_transaction.hpp>
 #include <raftkit/checkpoints.hpp>
@@ -36,13 +37,15 @@ public:
     };
 
     static result<std::unique_ptr<rocksdb_store>> open(const std::string& directory,
-                                                       const rocksdb::Options& options) {
+                                                       const rocksdb::Options& options,
+                                                       bool keeps_digest = false) {
         if (const char* const name = unsupported_rocksdb_option(options))
             return about({errc::invalid_option, 0, rocksdb_errors.option}, name);
         std::error_code code;
         const std::filesystem::path root = std::filesystem::absolute(directory, code);
         if (code) return rocksdb_file_error(code, directory);
         std::unique_ptr<rocksdb_store> store(new rocksdb_store(root, options));
+        if (keeps_digest) store->digest_.emplace(store->database_);
         if (const error why = store->prepare_directory(root)) return why;
         if (const error why = store->open_database()) return why;
         return store;
@@ -56,13 +59,16 @@ public:
     rocks::transaction& transaction() noexcept { return transaction_; }
     error failure() const noexcept { return transaction_.failure_; }
     const rocksdb_database& database() const noexcept { return database_; }
+    u64 digest() const noexcept { return digest_ ? digest_->value() : 0; }
 
     error commit(const transactional::batch& batch) {
         rocksdb::WriteBatch writes;
         for (const auto& [name, value] : std::exchange(transaction_.writes_, {})) {
             const auto& key = transaction_.stored_key(name);
             transaction_.succeeded(value ? writes.Put(key, *value) : writes.Delete(key));
+            if (digest_ && !failure()) transaction_.failure_ = digest_->update(key, value);
         }
+        if (digest_ && !failure()) transaction_.failure_ = digest_->store(writes, batch.at().index);
         if (!failure()) transaction_.failure_ = records_.write(batch, writes);
         if (!checkpoint_.expired() && database_.is_memtable_nearly_full()) collect_checkpoint();
         if (!failure()) transaction_.failure_ = database_.write(writes, batch.at());
@@ -146,6 +152,7 @@ private:
     error open_database() {
         if (const error why = database_.open(options_)) return why;
         flushed_ = database_.position();
+        if (const error why = digest_ ? digest_->open() : error{}) return why;
         return records_.open();
     }
 
@@ -182,6 +189,7 @@ private:
     rocksdb_database database_;
     rocks::transaction transaction_{database_};
     rocksdb_records records_{database_};
+    std::optional<rocksdb_digest> digest_;
     std::weak_ptr<rocksdb_checkpoint> checkpoint_;
     log_id flushed_;
 };
