@@ -32,6 +32,7 @@ error reject_unpack(const request& asked) {
 constexpr command_row commands[] = {
     {"show", 1, show,
      "show DIR|FILE           print the identity, log frames and snapshots in detail", show_host},
+    {"entry", 2, show_entry, "entry DIR INDEX         print the content of one log entry"},
     {"list", 1, list,
      "list DIR                list the snapshots, newest first, or the groups of a host",
      list_groups},

@@ -32,15 +32,16 @@ result<snapshot_reader_t> open_directory(const std::string& path);
 std::string store_of(const std::string& place);
 
 // An error: nothing came of it, and why. What was found to be damaged is no error (complain()).
-error summary(const request& asked);   // summary.cpp: the directory alone
-error show(const request& asked);      // log.cpp
-error verify(const request& asked);    // verify.cpp
-error list(const request& asked);      // snapshots.cpp
-error diff(const request& asked);      // compare.cpp
-error extract(const request& asked);   // backup.cpp
-error take_out(const request& asked);  // backup.cpp: export
-error take_in(const request& asked);   // backup.cpp: import
-error recover(const request& asked);   // recover.cpp
+error summary(const request& asked);     // summary.cpp: the directory alone
+error show(const request& asked);        // log.cpp
+error show_entry(const request& asked);  // log.cpp
+error verify(const request& asked);      // verify.cpp
+error list(const request& asked);        // snapshots.cpp
+error diff(const request& asked);        // compare.cpp
+error extract(const request& asked);     // backup.cpp
+error take_out(const request& asked);    // backup.cpp: export
+error take_in(const request& asked);     // backup.cpp: import
+error recover(const request& asked);     // recover.cpp
 
 // Adds the learners of --learner to `members`, and validates the result.
 error add_learners(configuration& members, const request& asked);  // recover.cpp

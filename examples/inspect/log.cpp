@@ -1,5 +1,6 @@
 // show: who a data directory belongs to, its log frame by frame, its snapshots.
 
+#include <raftkit/port/request_key.hpp>
 #include <raftkit/server_tools.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/shared/offline.hpp>
@@ -53,7 +54,7 @@ void print_frame(const wal_disk::frame_header& frame, u64 offset) {
 }
 
 // What its valid frames end with; nothing if it has no valid header.
-std::optional<index_t> last_in(posix_files& files, const std::string& path) {
+std::optional<index_t> last_in(posix_files& files, const std::string& path, const auto& on_frame) {
     auto file = files.open(path, {});
     const auto size = file ? files.size(*file) : result<u64>(file.why());
     if (!size) return std::nullopt;
@@ -66,6 +67,7 @@ std::optional<index_t> last_in(posix_files& files, const std::string& path) {
     for (;;) {
         const auto seen = wal_disk::read_frame(window, *header, at);
         if (!seen || seen->verdict != wal_disk::frame_verdict::valid) return last;
+        on_frame(seen->body(), seen->header.records);
         last = seen->header.last.index;
         at.offset += seen->header.sectors_bytes();
         at.number = seen->header.number;
@@ -175,7 +177,49 @@ void print_shelf(posix_files& files, const std::string& store) {
     }
 }
 
+void print_content(const entry_view& entry) {
+    byte_span body = entry.body;
+    if (any_member::request_key id;
+        entry.kind == entry_kind::command && server_tools::read_command_frame(body, id)) {
+        body = server_tools::command_after_header(body);
+        if (!id.session.empty())
+            std::printf("session: %s\nrequest: %llu\n", printable(id.session).c_str(),
+                        n(id.number));
+    }
+    if (entry.kind == entry_kind::command && body.size() >= sizeof(u16))
+        std::printf("id, if the command is typed: %llu\n", n(load_le<u16>(body.data())));
+    std::printf("content: %s\n", printable(as_text(body)).c_str());
+}
+
 }  // namespace
+
+error show_entry(const request& asked) {
+    const std::string place = asked.words[0] + "/";
+    posix_files files;
+    const auto names = files.list(asked.words[0]);
+    if (!names) return names.why();
+    std::vector<std::byte> found;  // A later record of the same index replaces an earlier one.
+    const auto search = [&](byte_span rest, u32 count) {
+        for (; count > 0 && check_record(rest) == record_check::good; --count) {
+            const record_header header = load_record_header(rest.data());
+            const byte_span whole = rest.first(record_bytes(header.payload_bytes));
+            if (is_entry(header.kind) && std::to_string(header.at.index.value) == asked.words[1])
+                found.assign(whole.begin(), whole.end());
+            rest = rest.subspan(whole.size());
+        }
+    };
+    for (const std::string& name : *names) {
+        if (wal_disk::parse_file_name(name).kind == wal_disk::file_kind::segment)
+            (void)last_in(files, place + name, search);
+    }
+    if (found.empty())
+        return refuse("the log in " + asked.words[0] + " has no entry " +
+                      printable(asked.words[1]) +
+                      ". inspect without a command shows its first and last index");
+    print_records(found, 1);
+    print_content(view_record(found.data()));
+    return {};
+}
 
 bool is_of_log(const std::string& name) {
     return name == "node.identity" ||
@@ -186,7 +230,9 @@ index_t last_entry(posix_files& files, const std::string& directory) {
     auto names = files.list(directory);
     while (names && !names->empty()) {
         if (wal_disk::parse_file_name(names->back()).kind == wal_disk::file_kind::segment) {
-            if (const auto last = last_in(files, directory + "/" + names->back())) return *last;
+            if (const auto last =
+                    last_in(files, directory + "/" + names->back(), [](byte_span, u32) {}))
+                return *last;
         }
         names->pop_back();
     }

@@ -14,6 +14,7 @@
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/open_options.hpp>
+#include <raftkit/port/request_key.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -66,6 +67,11 @@ using detail::history_key;
 using detail::recovered_incarnation;
 /// `history_in(value)` returns the history id in the `peer_book` entry for `history_key`.
 using detail::history_in;
+
+/// `read_command_frame(entry, key)` returns whether a command in the log starts with the header of
+/// exactly_once, and `command_after_header(entry)` then returns the application's bytes.
+using raftkit::detail::command_after_header;
+using raftkit::detail::read_command_frame;
 
 /// An argument of prepare_node() that selects the component that open() uses by default.
 using detail::default_component;

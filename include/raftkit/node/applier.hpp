@@ -20,10 +20,12 @@
 
 #include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/delta_states.hpp>
+#include <raftkit/node/detail/apply/replay_marker.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/state_digest.hpp>
 #include <raftkit/node/waiting_reads.hpp>
@@ -80,6 +82,10 @@ public:
     /// Skips the entries up to `stored`, which the state already contains, unless the state is
     /// restored or replaced first. Snapshots wait meanwhile. Call it before the first step.
     void skip_up_to(index_t stored) noexcept { stored_ = stored; }
+    /// Lets `marker` follow the replay. Call it before the first step.
+    void mark_replay(detail::owned<detail::replay_marker> marker) noexcept {
+        marker_ = std::move(marker);
+    }
     // The operations of the range that is added next: position `index - first` of `count`.
     // `digests`: entries that ask for one are looked for.
     operation** range(const run_view& entries, bool with_operations, bool digests = false);
@@ -210,13 +216,13 @@ private:
     template <operation::finish_fn Expected>
     void run(const item& next, clock_fn clock) noexcept;
     template <operation::finish_fn Expected>
-    void apply(const item& next) noexcept;
+    void apply(const item& next, clock_fn clock) noexcept;
     bool is_watched() const noexcept { return listeners_ != nullptr && listeners_->has_watches(); }
     void await_replies(const item& next) noexcept {
         replies_.await_only(next.entries.first, {taken_.operations.data() + taken_.next_operation,
                                                  next.with_operations ? next.entries.count : 0});
     }
-    error apply_watched(const item& next) noexcept;
+    error apply_watched(const item& next, clock_fn clock) noexcept;
     error apply_entries(const item& next) noexcept;
     error skip_stored(run_view& entries);
     void update_timer() noexcept;
@@ -233,6 +239,7 @@ private:
     waiting_reads reads_;
     reply_sink replies_;
     log_feed<Machine> log_;
+    detail::owned<detail::replay_marker> marker_;  // Null once the replay has ended.
     index_t applied_, stored_;
     u32 restored_traits_ = 0;  // The traits of the snapshot that is being restored.
     bool awaits_state_ = false;
@@ -255,6 +262,7 @@ operation** applier<Machine>::range(const run_view& entries, bool with_operation
 template <class Machine>
 template <operation::finish_fn Expected>
 bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
+    if (marker_ && !marker_->covers(applied_.next())) marker_.reset();
     take_reads();
     serve_reads();
     if (std::exchange(taken_.sweeps, false)) reads_.sweep(taken_.sweep_at);
@@ -271,6 +279,7 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
         if (next.what == item::what_t::range) progress_.took = progress_.took + (now - before);
         if (now - began >= slice) break;
     }
+    if (marker_) marker_->clear();
     progress_.applied = applied_;
     progress_.replacing = log_.incoming().open() || applied_ < stored_;
     progress_.replaced = log_.incoming().at();
@@ -291,7 +300,7 @@ template <operation::finish_fn Expected>
 void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
     const auto time = [clock] { return clock != nullptr ? clock() : instant{}; };
     switch (next.what) {
-        case item::what_t::range: return apply<Expected>(next);
+        case item::what_t::range: return apply<Expected>(next, clock);
         case item::what_t::capture: {
             const instant began = time();
             capture_now(next);
@@ -328,7 +337,7 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
 
 template <class Machine>
 template <operation::finish_fn Expected>
-void applier<Machine>::apply(const item& next) noexcept {
+void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
     const run_view& entries = next.entries;
     if (!failed_) {
         RAFTKIT_ASSERT(!half_restored_);
@@ -336,7 +345,7 @@ void applier<Machine>::apply(const item& next) noexcept {
         awaits_state_ = false;
         replies_.clear();
         await_replies(next);
-        failed_ = is_watched() ? apply_watched(next) : apply_entries(next);
+        failed_ = is_watched() || marker_ ? apply_watched(next, clock) : apply_entries(next);
         RAFTKIT_ASSERT(replies_.ordered());
         if (failed_) {
             progress_.failed = failed_;
@@ -371,17 +380,23 @@ void applier<Machine>::apply(const item& next) noexcept {
     }
 }
 
-// Applies the largest batches that the watches allow, and reports the entries of each.
+// Applies the largest batches that the watches and the replay marker allow, and reports them.
 template <class Machine>
-error applier<Machine>::apply_watched(const item& next) noexcept {
+error applier<Machine>::apply_watched(const item& next, clock_fn clock) noexcept {
     update_watches();
     item batch = next;
     for (run_view rest = next.entries; !rest.empty();
          rest = rest.slice(batch.entries.end_index(), rest.last())) {
-        const index_t last = stored_ < rest.first ? listeners_->batch_end(rest) : rest.first;
-        batch.entries = rest.slice(rest.first, last);
-        replies_.await_all();
+        batch.entries = rest;
+        if (is_watched()) {
+            batch.entries = rest.slice(
+                rest.first, stored_ < rest.first ? listeners_->batch_end(rest) : rest.first);
+            replies_.await_all();
+        }
+        if (marker_) batch.entries = marker_->mark_next(batch.entries, clock);
         if (const error why = apply_entries(batch)) return why;
+        if (!is_watched()) continue;
+        const index_t last = batch.entries.last();
         if (log_.incoming().at() == rest.first || stored_ == rest.first) {
             // The entry has completed a replace_state(), or is the last one that was skipped.
             listeners_->report_state(rest.first);
@@ -392,7 +407,7 @@ error applier<Machine>::apply_watched(const item& next) noexcept {
         await_replies(next);
         replies_.discard_unawaited();
     }
-    listeners_->remove_cancelled();
+    if (is_watched()) listeners_->remove_cancelled();
     return {};
 }
 

@@ -69,6 +69,9 @@ struct node_options : core::options, snapshot_options {
     /// Keeps this node from serving, leading and supplying snapshots while its digest differs from
     /// that of a majority of the voters. If false, the node only reports the difference.
     bool contains_divergence = true;
+    /// The file that names the entry in progress during the replay at startup, for the next start
+    /// after a crash. If it is empty, open() and hosts choose one in the data directory.
+    std::string replay_marker{};
 
     // invalid_option; `where` names the row.
     result<void> validate() const noexcept;

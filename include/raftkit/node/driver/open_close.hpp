@@ -103,6 +103,10 @@ void driver<Parts>::start_core() noexcept {
     if (stored.index > applied && stored.index <= parts_.core->status().last &&
         parts_.core->term_at(stored.index) == stored.term)
         parts_.queue.skip_up_to(stored.index);
+    if (const std::string& path = options_.initial().replay_marker; !path.empty()) {
+        parts_.queue.mark_replay(detail::make_owned<detail::replay_marker>(
+            path, parts_.core->status().last, shared != nullptr ? 64U : 1024U));
+    }
     parts_.listeners.set_recovered({parts_.core->status().last, parts_.core->status().last_term});
     status_.set_recovered(parts_.core->status().last);
     snapshots_->scheduler.set_initial_applied(applied);

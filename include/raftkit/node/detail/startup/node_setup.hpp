@@ -11,6 +11,7 @@
 
 #include <raftkit/base/detail/errors/options.hpp>
 #include <raftkit/fwd.hpp>
+#include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/node/detail/machines/adapted.hpp>
 #include <raftkit/node/detail/startup/select_components.hpp>
 #include <raftkit/node/detail/startup/with_arguments.hpp>
@@ -35,9 +36,12 @@ struct single_node_parts {
 
 template <class Storage, class Network>
 auto prepare_node(const open_options& options, Storage log, Network network) {
+    node_options own = options.node;
+    if (own.replay_marker.empty() && !options.directory.empty())
+        own.replay_marker = anchored_path<posix_files>(options.directory + "/replay");
     return single_node_parts<decltype(detail::select_storage(log, options)),
                              decltype(detail::select_transport(network, {}))>{
-        options.node, detail::select_storage(log, options),
+        std::move(own), detail::select_storage(log, options),
         detail::select_transport(network, derive_tcp_options(options)), default_store(options)};
 }
 
