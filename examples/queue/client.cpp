@@ -6,7 +6,19 @@
 #include "../tls_directory.hpp"
 #include "requests.hpp"
 
+// Another worker may take the job first, so the command and the query alternate.
+static std::string wait_for_job(raftkit::remote::client<jobs::api>& client,
+                                const std::string& command) {
+    for (;;) {
+        if (auto reply = jobs::execute_line(client, command); reply != "empty") return reply;
+        const auto ready = client.execute(jobs::await_job{}, std::chrono::minutes(10));
+        if (!ready && ready.error().code != raftkit::errc::timed_out)
+            return to_string(ready.error());
+    }
+}
+
 static std::string call(raftkit::remote::client<jobs::api>& client, const std::string& line) {
+    if (line.starts_with("wait ")) return wait_for_job(client, "take" + line.substr(4));
     if (line != "length") return jobs::execute_line(client, line);
     const auto waiting = client.execute(jobs::length{}, jobs::request_timeout);
     return waiting ? std::to_string(*waiting) : to_string(waiting.error());

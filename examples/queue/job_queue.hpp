@@ -25,6 +25,7 @@ struct cursors {
 
 struct job_queue {
     using command_set = api::command_set;
+    static constexpr bool keeps_digest = true;
 
     static cursors load(const transaction& db) {
         return db.get<cursors>("cursors").value_or(cursors{});
@@ -34,6 +35,7 @@ struct job_queue {
         cursors queue = load(db);
         db.put(key("ready/", queue.tail++), request.payload);
         db.put("cursors", queue);
+        raftkit::remote::signal_key(await_job::wait_key());
     }
     // Hides the oldest job from other workers until its timeout expires.
     static std::optional<job> apply(transaction& db, const take& request,
@@ -60,6 +62,10 @@ struct job_queue {
 
     static u64 answer(const transaction& db, const length&) {
         return load(db).tail - load(db).head;
+    }
+    static std::optional<u64> answer(const transaction& db, const await_job&) {
+        const u64 waiting = answer(db, length{});
+        return waiting != 0 ? std::optional(waiting) : std::nullopt;
     }
 
     static raftkit::instant next_due(const transaction& db) { return load(db).due; }

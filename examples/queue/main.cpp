@@ -33,6 +33,7 @@ int main(int argc, char** argv) {
     options.self(std::strtoull(id.c_str(), nullptr, 10)).data_in("queue-" + id);
     for (int i = 2; i < argc; ++i) options.member(static_cast<raftkit::u64>(i - 1), argv[i]);
     if (argc <= 2) options.member(1, "127.0.0.1:7001");
+    options.node.digest_interval = raftkit::seconds(10);
     const examples::tls_directory tls(certificates, "queue", "node-" + id);
 
     stored_queue state = or_exit(stored_queue::open(options.directory + "/state"));

@@ -80,10 +80,6 @@ using typed_snapshots =
                        std::conditional_t<directory_machine<Machine>, directory_adapter<Machine>,
                                           serialized_snapshots<Machine>>>;
 
-inline bool is_caused_by(const error& why, const char* where) noexcept {
-    return why.where != nullptr && std::string_view(why.where) == where;
-}
-
 // The leader's validation of a command before it enters the log. It keeps out every command that
 // some member could not decode, because such a command would stop that member.
 template <class Machine>

@@ -40,7 +40,7 @@ bool consists_of(std::string_view bytes) {
 
 // Omits the query whose purpose is to allocate as much as its client wants.
 struct fuzzed_service : ledger_service {
-    using query_set = remote::queries<typed::id<1, length>>;
+    using query_set = remote::queries<typed::id<1, length>, typed::id<3, position_of>>;
 };
 
 // A leader that completes every operation successfully.
@@ -59,7 +59,7 @@ struct mock_node : node_ref {
     }
     ~mock_node() {
         poll();
-        if (stop_listener != nullptr) stop_listener->finish(*stop_listener, {}, {});
+        for (operation* each : listeners) each->finish(*each, {}, {});
     }
     void poll() {
         using enum operation::kind;
@@ -71,14 +71,14 @@ struct mock_node : node_ref {
                 FUZZ_PROPERTY(id >= 1 && id <= 3 && call.key.session.size() == 16 &&
                               !call.key.settles);
             }
-            each.what == listen ? void(stop_listener = &each) : each.finish(each, {}, {});
+            each.what == listen ? listeners.push_back(&each) : each.finish(each, {}, {});
         }
     }
 
     raftkit::detail::node_calls table{};
     mailbox submitted;
     exactly_once<ledger> state;
-    operation* stop_listener = nullptr;
+    std::vector<operation*> listeners;
 };
 
 void run_server(std::string_view input) {
@@ -104,10 +104,10 @@ void run_client(std::string_view input) {
     struct counted_call : wire::client_call {
         int completions = 0;
     };
-    std::array<counted_call, 3> calls;
+    std::array<counted_call, 4> calls;
     memory_network network;
     wire::call_router<memory_network> router(network, {"node1:1"}, {}, {});
-    calls[2].is_query = true;
+    calls[2].is_query = calls[3].is_query = calls[3].may_wait = true;
     for (counted_call& each : calls) {
         each.finish = [](wire::client_call& self, error, byte_span) noexcept {
             ++static_cast<counted_call&>(self).completions;

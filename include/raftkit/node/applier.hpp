@@ -270,6 +270,8 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     progress_.took = {};
     const instant began = clock != nullptr ? clock() : instant{};
     instant now = began;
+    detail::signal_receiver* const outer_receivers = std::exchange(
+        detail::signal_receivers, listeners_ != nullptr ? listeners_->receivers() : nullptr);
     while (taken_.next_item < taken_.items.size()) {
         const item& next = taken_.items[taken_.next_item++];
         run<Expected>(next, clock);
@@ -279,6 +281,9 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
         if (next.what == item::what_t::range) progress_.took = progress_.took + (now - before);
         if (now - began >= slice) break;
     }
+    if (progress_.committed || progress_.replaced != log_.incoming().at())
+        detail::send_signal(nullptr);
+    detail::signal_receivers = outer_receivers;
     if (marker_) marker_->clear();
     progress_.applied = applied_;
     progress_.replacing = log_.incoming().open() || applied_ < stored_;

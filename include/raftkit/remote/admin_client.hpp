@@ -60,6 +60,13 @@ private:
             tls_ ? set_.dial(endpoint_, tls_) : set_.adopt(*std::move(socket));
         server.deadline = never;
         id_ = server.id();
+        for (const instant limit = monotonic_now() + seconds(30); server.is_resolving();) {
+            (void)set_.wait(limit);
+            if (monotonic_now() >= limit)
+                server.close(detail::about({errc::timed_out, 0, detail::remote_errors.slow_lookup},
+                                           endpoint_));
+        }
+        if (server.is_closed()) return {errc::io, to_string(server.failure())};
         admin_reply reply = exchange(admin_protocol::record("hello"), grace_period, &keep_waiting);
         if (reply.text.starts_with("unknown request"))
             reply.text = "the node runs a raftkit release before 0.4, which has no admin requests";

@@ -81,6 +81,11 @@ public:
     explicit client(raftkit::detail::service_thread<typename client::loop_type> started) noexcept
         : group_client<Service>(*started, 1), thread_(std::move(started)) {}
 
+    /// Returns how often a command was sent without a request id, because its group lacks
+    /// exactly_once or has not enabled request ids yet. Such a command is not retried once its
+    /// outcome is unknown. Thread-safe.
+    u64 sent_without_request_id() const noexcept { return thread_->sent_without_id(); }
+
 private:
     raftkit::detail::service_thread<typename client::loop_type> thread_;
 };

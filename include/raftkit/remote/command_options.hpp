@@ -22,10 +22,11 @@ struct command_options {
     /// The DNS names of the certificates that may connect. If the list is empty, every certificate
     /// of a trusted CA may connect. Requires `tls`.
     std::vector<std::string> clients{};
+    /// Clients also never get the last quarter of the process's file descriptors.
     u32 connections_max = 1024;
     /// The size of the largest encoded command or query, at most 64 MiB.
     u32 request_bytes_max = 4U << 20;
-    /// The limit for the requests in progress, and separately for the connections' buffers.
+    /// The memory that all clients share: half for replies, a quarter for requests in progress, and a quarter for waiting queries.
     u64 buffered_bytes_max = 256U << 20;
 };
 

@@ -49,17 +49,43 @@ class typed_service {
         });
         return why;
     }
-    static error answer(const void* adapted, std::string& bytes) {
+    static error answer(const void* adapted, std::string& bytes, std::optional<std::string>& key) {
         error why{errc::incompatible, 0, remote_errors.unknown_request};
-        (void)decode_command<queries_of<Service>>(as_bytes(bytes), [&](const auto& query, u32) {
+        const auto run = [&]<class Query>(const Query& query, u32) {
             why = validate_request<Service>(query);
             if (why) return;
             const auto reply = remote::answer(machine_at(adapted), query);
             why = reply.why();
-            if (reply) serialize_into<Service>(bytes, *reply, 0);
-        });
+            if (why) return;
+            if constexpr (!waiting_query<Query>) {
+                serialize_into<Service>(bytes, *reply, 0);
+            } else if (reply->has_value()) {
+                serialize_into<Service>(bytes, **reply, 0);
+            } else {
+                key = std::string_view(query.wait_key());
+            }
+        };
+        (void)decode_command<queries_of<Service>>(as_bytes(bytes), run);
         return why;
     }
+    // The application's serializer and wait_key() may throw too.
+    template <auto Function, class... Arguments>
+    static error checked(Arguments... arguments) {
+        return call_checked([&] { return Function(arguments...); });
+    }
+
+    static bool may_wait(byte_span query) {
+        bool waits = false;
+        queries_of<Service>::command_set::find(byte_reader(query).take_u16(), [&]<class Id>(Id) {
+            waits = waiting_query<typename Id::type>;
+        });
+        return waits;
+    }
+    static bool is_too_new(byte_span command, u32 agreed) {
+        return std::cmp_less(agreed, commands_of<application>) &&
+               check_typed_command<application>(command, agreed);
+    }
+
     static instant latest_until([[maybe_unused]] const void* adapted,
                                 [[maybe_unused]] bool if_enabled) {
         if constexpr (keyed_machine<Machine>) {
@@ -74,17 +100,20 @@ class typed_service {
     }
 
 public:
-    static constexpr service_calls calls{&check_command, &answer, &latest_until, request_window()};
+    static constexpr service_calls calls{&checked<&check_command>, &checked<&answer>, &latest_until,
+                                         request_window(),         &may_wait,         &is_too_new};
 };
 
 // Runs a dispatcher on real sockets, as the service of a service_thread.
 class command_port {
 public:
     command_port(service_id offered, const remote::command_options& options)
-        : sockets_({.connections_max = options.connections_max,
+        : sockets_({.connections_max = options.connections_max + connection_set::surplus_max,
                     .input_bytes_max = u64{options.request_bytes_max} + (1U << 20),
                     .buffered_bytes_max = options.buffered_bytes_max}),
-          dispatcher_(sockets_, offered, options) {}
+          dispatcher_(sockets_, offered, options) {
+        dispatcher_.port().clock = &monotonic_now;
+    }
 
     /// Returns the bound address.
     result<std::string> open(const remote::command_options& options) {

@@ -11,12 +11,16 @@
 //
 // See docs/reference/remote.md.
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
+#include <raftkit/base/detail/checked_call.hpp>
 #include <raftkit/base/detail/errors/remote.hpp>
+#include <raftkit/base/detail/warning.hpp>
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/port/detail/key_signals.hpp>
 #include <raftkit/typed/command_set.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -62,10 +66,44 @@ concept validates =
 template <class Service, class Request>
 error validate_request([[maybe_unused]] const Request& request) {
     if constexpr (validates<Service, Request>) {
-        if (!Service::is_valid(request)) return {errc::invalid_option, 0, remote_errors.invalid};
+        const error invalid{errc::invalid_option, 0, remote_errors.invalid};
+        return call_checked([&] { return Service::is_valid(request) ? error{} : invalid; });
     }
     return {};
 }
+
+template <class Query>
+concept waiting_query = requires(Query& query) { query.wait_key(); };
+template <class Query, class Reply = typename declared_reply<Query>::type>
+using answer_to = std::conditional_t<waiting_query<Query>, std::optional<Reply>, Reply>;
+
+RAFTKIT_WARNING(converted_answer,
+                "`answer` returns another type than the query's `reply`, and the conversion may "
+                "change the value; see docs/reference/remote.md");
+
+template <class Reply, class Value>
+result<Reply> to_reply(Value&& value) {
+    using given = std::remove_cvref_t<Value>;
+    if constexpr (requires {
+                      requires std::is_same_v<given, result<typename given::value_type>>;
+                  }) {
+        if (!value) return value.why();
+        return detail::to_reply<Reply>(*std::forward<Value>(value));
+    } else {
+        constexpr bool is_text =
+            std::is_same_v<Reply, std::string> && std::is_convertible_v<Value, std::string_view>;
+        constexpr bool is_widened = std::is_arithmetic_v<Reply> && std::is_arithmetic_v<given> &&
+                                    requires { Reply{std::declval<given>()}; };
+        constexpr bool is_exact =
+            std::is_same_v<Reply, given> || std::is_same_v<Reply, std::optional<given>>;
+        warn_if<converted_answer, Reply(Value), !is_exact && !is_text && !is_widened>();
+        return Reply(std::forward<Value>(value));
+    }
+}
+
+struct empty_query {
+    int operator()(const auto& /*data*/) const { return 0; }
+};
 
 /// Encodes `value` into `bytes`, after `offset` bytes that the caller fills in.
 template <class Service, class Value>
@@ -89,24 +127,38 @@ using queries = typed::commands<Ids...>;
 template <class Request>
 using reply_to = typename raftkit::detail::declared_reply<Request>::type;
 
-/// Returns `machine.answer(query)`. Call it inside a read of the node. The logic of a
-/// rocks::state_machine also receives a transaction, and the call fails if a read of RocksDB fails.
+/// Returns `machine.answer(query)`, or its error or exception. For a query with a `wait_key()`, the
+/// value is a std::optional. Call it inside a read of the node. The logic of a rocks::state_machine
+/// also receives a transaction, and the call fails if a read of RocksDB fails.
 template <class Machine, class Query>
-result<reply_to<Query>> answer(const Machine& machine, const Query& query) {
+result<raftkit::detail::answer_to<Query>> answer(const Machine& machine, const Query& query) {
+    namespace internal = raftkit::detail;
+    using reply = internal::answer_to<Query>;
     static_assert(!std::is_void_v<reply_to<Query>>, "raftkit: a query needs `using reply = ...`");
-    if constexpr (raftkit::detail::keyed_machine<Machine>) {
+    if constexpr (internal::keyed_machine<Machine>) {
         return remote::answer(machine.machine(), query);
     } else if constexpr (requires { machine.answer(query); }) {
-        return reply_to<Query>(machine.answer(query));
+        return internal::call_checked(
+            [&] { return internal::to_reply<reply>(machine.answer(query)); });
+    } else if constexpr (requires { machine.query(internal::empty_query()); }) {
+        // A failed read of the database takes precedence over the exception that it may cause.
+        result<result<reply>> found = machine.query([&](const auto& data) {
+            return internal::call_checked(
+                [&] { return internal::to_reply<reply>(machine.answer(data, query)); });
+        });
+        return found ? *std::move(found) : found.why();
     } else {
         static_assert(
-            requires { machine.state_directory(); },
+            sizeof(Machine) == 0,
             "raftkit: the state machine lacks `answer(const Query&) const` for a type in the "
             "`query_set`; see docs/reference/remote.md");
-        return machine.query(
-            [&](const auto& data) -> reply_to<Query> { return machine.answer(data, query); });
+        return error{errc::incompatible};
     }
 }
+
+/// Makes the queries whose `wait_key()` is `key` run again after this batch of entries. Call it in
+/// `apply` or `on_due`. It has no effect elsewhere, and cannot fail.
+inline void signal_key(std::string_view key) noexcept { raftkit::detail::send_signal(&key); }
 
 }  // namespace remote
 

@@ -21,6 +21,10 @@ constexpr u64 number_in(const error& why) noexcept {
     return is_subject(why.detail) ? 0 : why.detail;
 }
 
+inline bool is_caused_by(const error& why, const char* where) noexcept {
+    return why && why.where != nullptr && std::string_view(why.where) == where;
+}
+
 inline constexpr std::size_t subjects_kept = 64;
 inline constexpr std::size_t subject_bytes_max = 240;  // a longer subject loses its beginning
 

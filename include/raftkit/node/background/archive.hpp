@@ -214,7 +214,8 @@ bool log_archiver<Parts>::advance(const coordinator& saves) noexcept {
     if (stopped_ || busy() || lets_save_ || parts_.now < resume_at_) return false;
     const bool all_there = closing() && from_ > last_;
     if (next_ == step::rest && !all_there) begin_piece();
-    copying_ = copying_ || (next_ != step::open && wants_copy(kept));
+    copying_ =
+        copying_ || (next_ != step::open && !parts_.troubles.has_diverged && wants_copy(kept));
     if (closing() && !copying_ && next_ == step::rest && from_ > last_) {  // it may have risen
         stop();
         return false;

@@ -23,27 +23,12 @@
 
 #include <raftkit/base/ring.hpp>
 #include <raftkit/core/detail/history.hpp>
+#include <raftkit/remote/detail/pending_calls.hpp>
 #include <raftkit/remote/detail/server_list.hpp>
 #include <raftkit/session/caller.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail::command_protocol {
-
-struct client_call {
-    /// Called exactly once. It must not call the router.
-    void (*finish)(client_call&, error, byte_span reply) noexcept = nullptr;
-    u64 group = 0;
-    instant deadline{};
-    std::string body;
-    error invalid;  // If set, the call fails with this error instead of being sent.
-    bool is_query = false;
-
-    // The remaining members belong to the router.
-    bool may_have_executed = false;
-    u64 server = 0;  // The receiver of the attempt in flight, or 0.
-    u64 number = 0;  // The number in the request id, or 0 if the call has none.
-    instant until{};
-};
 
 template <class Network>
 class call_router {
@@ -66,7 +51,7 @@ public:
         route& path = place->second;
         // This group's history is unknown, but another group's leader is in the right cluster.
         if (is_new) path.target = path.rotation = last_leader_;
-        path.calls.push_back(&call);
+        path.calls.push_back(call);
         path.expiry = earliest(path.expiry, call.deadline);
     }
 
@@ -108,7 +93,9 @@ public:
                 path.is_stalled = true;
                 retarget(path, timed_out);
             }
-            if (path.next_unsent != path.calls.end() || (path.is_stalled && path.in_flight != 0)) {
+            if (path.has_leader && path.calls.waiting() != 0) probe(group, path);
+            if (path.next_unsent != path.calls.end() || (path.is_stalled && path.in_flight != 0) ||
+                (!path.has_leader && path.calls.waiting() != 0)) {
                 // Other clients may have advanced the log's time beyond the `until` of this route.
                 if (path.until.ns != 0 && now >= path.until_at + path.window / 4)
                     path.has_leader = false;
@@ -118,6 +105,8 @@ public:
         }
         return due;
     }
+
+    u64 sent_without_id() const noexcept { return sent_without_id_; }
 
     void fail_all(error why) {
         for (auto& each : routes_) fail_all(each.second, why);
@@ -133,11 +122,11 @@ private:
     static constexpr duration stall_timeout = seconds(1);
     static constexpr duration redial_period = seconds(4);  // Longer than a usual election.
     static constexpr error timed_out{errc::timed_out, 0, remote_errors.timed_out};
+    static constexpr error wait_expired{errc::timed_out, 0, remote_errors.wait_expired};
 
     struct route {
-        ring<client_call*> calls{1};  // By tag. A completed call leaves a null.
-        ring<bool> unanswered{1};     // By the number in the request id.
-        u64 next_unsent = 1, in_flight = 0, numbered_in_flight = 0;
+        pending_calls calls;
+        u64 next_unsent = 1, in_flight = 0, numbered_in_flight = 0;  // Without waiting queries.
         instant expiry = never;  // No call has an earlier deadline.
         // The table rejects the successors of a rejected request, so a retry waits for them.
         bool is_draining = false;
@@ -162,11 +151,20 @@ private:
 
     // ---- finding the leader
 
+    // A waiting query gets no reply that would show whether its server still leads.
+    void probe(u64 group, route& path) {
+        if (path.awaited_since != never || now_ < path.until_at + stall_timeout) return;
+        append(servers_.connect(servers_.at_or_after(path.target)).output(), locate{group});
+        path.awaited_since = now_;
+    }
+
     instant search(u64 group, route& path) {
         if (path.is_locating && now_ >= path.search_at) {
             const known_server& slow = servers_.at_or_after(path.target);
             path.unreachable = slow.node;
-            retarget(path, about({errc::timed_out, 0, remote_errors.silent}, slow.address));
+            const auto& cause =
+                servers_.is_resolving(slow) ? remote_errors.slow_lookup : remote_errors.silent;
+            retarget(path, about({errc::timed_out, 0, cause}, slow.address));
         }
         if (now_ < path.search_at) return path.search_at;
         path.searching_since = earliest(path.searching_since, now_);
@@ -183,7 +181,7 @@ private:
         std::set<u64> in_use;
         for (auto& [group, path] : routes_) {
             if (path.has_leader) in_use.insert(path.target);
-            for_each_call(path, [&](u64, const client_call& call) { in_use.insert(call.server); });
+            path.calls.for_each([&](u64, const client_call& call) { in_use.insert(call.server); });
         }
         servers_.disconnect_except(in_use);
     }
@@ -198,7 +196,7 @@ private:
                 ids.push_back({id});
             path.back_off.emplace(std::move(ids), never, true, random_.next());
         }
-        if (why.code != errc::busy) {
+        if (why.code != errc::busy || !servers_.at_or_after(path.target).is_ready) {
             const known_server* next = servers_.redirect_target(
                 servers_.at_or_after(path.target), {why.code == errc::not_leader ? why.detail : 0});
             if (next == nullptr) {
@@ -217,7 +215,7 @@ private:
     // For a few seconds, a refusal outranks a member's answer, which outranks an absent server.
     void record_obstacle(route& path, error why) const {
         const auto rank = [](error each) {
-            if (is_refusal(each)) return 3;
+            if (is_refusal(each) || is_caused_by(each, remote_errors.too_many_clients)) return 3;
             if (each.code == errc::not_member) return 1;
             return each.code == errc::not_leader || each.code == errc::busy ? 2 : 0;
         };
@@ -251,21 +249,24 @@ private:
 
     // An answer counts even if the search has moved on, or else a distant leader is never found.
     void on_located(route& path, known_server& server, const located& leader) {
-        if (path.has_leader || leader.cluster == 0) return;
+        const bool ends_probe = path.target == server.id && path.in_flight == 0;
+        if ((path.has_leader && !ends_probe) || leader.cluster == 0) return;
         if (const error why = check_history(path, server, leader)) return retarget(path, why);
         path.cluster = leader.cluster;
         // A cluster that was restored has forgotten requests, and its log has another time.
         if (leader.history != 0 && leader.history != path.history) {
             if (path.history != 0) path.former_histories.push_back(path.history);
             path.history = leader.history;
-            for_each_call(path, [&](u64 tag, const client_call& call) {
+            path.calls.for_each([&](u64 tag, const client_call& call) {
                 if (call.number != 0) fail(path, tag, {errc::foreign, 0, remote_errors.restored});
             });
         }
-        if (std::exchange(path.is_stalled, false)) {
-            for_each_call(path, [&](u64 tag, const client_call& call) {
-                if (call.server != 0 && call.server != server.id)
-                    on_attempt_failed(path, tag, unknown_after({errc::leader_changed}));
+        const bool was_stalled = std::exchange(path.is_stalled, false);
+        if (was_stalled || (!path.has_leader && path.calls.waiting() != 0)) {
+            path.calls.for_each([&](u64 tag, const client_call& call) {
+                if (call.server != 0 && call.server != server.id && !call.is_running &&
+                    (was_stalled || call.may_wait))
+                    on_attempt_failed(path, tag, unknown_after(path, call, {errc::leader_changed}));
             });
         }
         path.awaited_since = path.in_flight != 0 ? now_ : never;
@@ -277,7 +278,9 @@ private:
         servers_.confirm(server);
         last_leader_ = server.id;
         path.unreachable = {};
-        if (path.obstacle.code != errc::busy) path.obstacle = {};
+        if (path.obstacle.code != errc::busy ||
+            is_caused_by(path.obstacle, remote_errors.too_many_clients))
+            path.obstacle = {};
         path.until = leader.until;
         path.until_at = now_;
         path.window = leader.window;
@@ -287,12 +290,12 @@ private:
 
     instant send_calls(route& path) {
         if (path.is_draining && path.numbered_in_flight != 0) return never;
-        path.is_draining = false;
+        if (std::exchange(path.is_draining, false)) path.calls.close_gaps();
         known_server& server = servers_.at_or_after(path.target);
         auto& link = servers_.connect(server);
         for (u64& tag = path.next_unsent; tag != path.calls.end(); ++tag) {
-            client_call* const call = call_at(path, tag);
-            if (call == nullptr || call->server != 0) continue;
+            client_call* const call = path.calls.find(tag);
+            if (call == nullptr || call->server != 0 || call->deadline <= now_) continue;
             if (path.in_flight >= in_flight_max || link.is_closed()) return never;
             if (link.unsent_bytes() >= unsent_bytes_max) return now_ + milliseconds(1);
             if (call->body.size() <= server.request_bytes_max) {
@@ -305,25 +308,30 @@ private:
         }
         return never;
     }
-    request begin_attempt(route& path, u64 tag, client_call& call) const {
+    request begin_attempt(route& path, u64 tag, client_call& call) {
         if (path.until.ns == 0 && !call.may_have_executed) {
-            release_number(path, call);
+            path.calls.release_number(call);
+            if (!call.is_query) ++sent_without_id_;
         } else if (call.number == 0 && !call.is_query) {
-            call.number = path.unanswered.end();
+            path.calls.assign_number(call);
             call.until = path.until;
-            path.unanswered.push_back(true);
         }
         call.server = path.target;
-        path.awaited_since = earliest(path.awaited_since, now_);
-        ++path.in_flight;
+        call.is_running = false;
+        if (call.may_wait) {
+            path.calls.set_aside(tag);
+        } else {
+            path.awaited_since = earliest(path.awaited_since, now_);
+            ++path.in_flight;
+        }
         path.numbered_in_flight += call.number != 0;
         const duration timeout = std::min(call.deadline - now_, milliseconds(timeout_ms_max));
         const auto timeout_ms = static_cast<u32>((timeout.ns + 999'999) / 1'000'000);
-        return {call.group, tag,        call.number,   path.unanswered.first(),
+        return {call.group, tag,        call.number,   path.calls.first_unanswered(),
                 call.until, timeout_ms, call.is_query, view_of(call.body)};
     }
     static void end_attempt(route& path, client_call& call) noexcept {
-        if (std::exchange(call.server, 0) == 0) return;
+        if (std::exchange(call.server, 0) == 0 || call.may_wait) return;
         --path.in_flight;
         path.numbered_in_flight -= call.number != 0;
     }
@@ -345,10 +353,15 @@ private:
     }
     void on_reply(route& path, const known_server& server, const reply& answer) {
         const bool from_target = path.target == server.id;
-        const client_call* const call = call_at(path, answer.tag);
+        client_call* const call = path.calls.find(answer.tag);
         const bool ends_locate = answer.tag == 0 && from_target && path.is_locating;
         if (!ends_locate && (call == nullptr || call->server != server.id)) return;
-        if (!ends_locate) path.awaited_since = path.in_flight > 1 ? now_ : never;
+        if (!ends_locate && answer.code == errc::busy &&
+            as_text(answer.body.bytes()) == still_running) {
+            call->is_running = true;
+            return;
+        }
+        if (!ends_locate && !call->may_wait) path.awaited_since = path.in_flight > 1 ? now_ : never;
         if (answer.code == errc::ok && !ends_locate) {
             if (from_target && path.has_leader) {
                 path.back_off.reset();
@@ -358,14 +371,25 @@ private:
             }
             return complete(path, answer.tag, {}, answer.body.bytes());
         }
-        const error why{answer.code, 0, intern_text(as_text(answer.body.bytes())), answer.value};
-        if (ends_locate ||
-            (on_attempt_failed(path, answer.tag, why) && from_target && path.has_leader))
+        const error why = error_in(answer);
+        if (ends_locate) return retarget(path, why);
+        // Neither of these two failures calls for a pause or another server.
+        const bool is_harmless = is_caused_by(why, request_errors.previous_pending) ||
+                                 is_caused_by(why, remote_errors.wait_expired);
+        if (on_attempt_failed(path, answer.tag, why) && from_target && path.has_leader &&
+            !is_harmless)
             retarget(path, why);
     }
+    static error error_in(const reply& answer) {
+        const std::string_view text = as_text(answer.body.bytes());
+        const std::size_t end = text.find('\0');
+        const error why{answer.code, 0, intern_text(text.substr(0, end)), answer.value};
+        return end != text.npos ? about(why, text.substr(end + 1)) : why;
+    }
+
     // Completes the call or queues it again. Returns true if the failure is temporary.
     bool on_attempt_failed(route& path, u64 tag, error why) {
-        client_call& call = *path.calls[tag];
+        client_call& call = *path.calls.find(tag);
         end_attempt(path, call);
         const bool is_temporary = !client::caller({{1}}, never, true, 0).answered(why, now_).ended;
         const bool is_unknown = why.code == errc::outcome_unknown;
@@ -374,6 +398,8 @@ private:
             complete(path, tag, why, {});
         } else if (!is_temporary) {
             fail(path, tag, why);
+        } else if (call.may_wait) {
+            path.calls.push_back(path.calls.remove(tag));
         } else {
             call.may_have_executed |= is_unknown && !call.is_query;
             path.next_unsent = std::min(path.next_unsent, tag);
@@ -383,12 +409,14 @@ private:
     }
     void on_closed(known_server& server, error why) {
         servers_.on_closed(server, why);
-        const bool all_refuse =
-            !servers_.find_if([](const known_server& each) { return !is_refusal(each.failure); });
+        const bool all_refuse = !servers_.find_if([](const known_server& each) {
+            return !is_refusal(each.failure) && (!each.is_extra || each.is_ready);
+        });
         for (auto& each : routes_) {
             route& path = each.second;
-            for_each_call(path, [&](u64 tag, const client_call& call) {
-                if (call.server == server.id) on_attempt_failed(path, tag, unknown_after(why));
+            path.calls.for_each([&](u64 tag, const client_call& call) {
+                if (call.server == server.id)
+                    on_attempt_failed(path, tag, unknown_after(path, call, why));
             });
             if (all_refuse) fail_all(path, why);
             if (path.target != server.id || !(path.has_leader || path.is_locating)) continue;
@@ -404,46 +432,39 @@ private:
 
     // ---- completion
 
-    static client_call* call_at(route& path, u64 tag) noexcept {
-        return path.calls.contains(tag) ? path.calls[tag] : nullptr;
-    }
-    static void for_each_call(route& path, const auto& visit) {
-        for (u64 tag = path.calls.first(); tag != path.calls.end(); ++tag) {
-            if (client_call* const call = call_at(path, tag)) visit(tag, *call);
-        }
-    }
     void expire(route& path) {
         path.expiry = never;
-        for_each_call(path, [&](u64 tag, const client_call& call) {
+        path.calls.for_each([&](u64 tag, const client_call& call) {
             if (call.deadline > now_) {
                 path.expiry = earliest(path.expiry, call.deadline);
             } else {
                 const bool is_blocked =
                     call.server == 0 && !call.may_have_executed && path.obstacle;
-                fail(path, tag, is_blocked ? path.obstacle : timed_out);
+                const bool has_waited = call.may_wait && path.has_leader;
+                fail(path, tag, is_blocked ? path.obstacle : has_waited ? wait_expired : timed_out);
             }
         });
+        // Waiting queries expire one after another, and must not cause a scan each.
+        path.expiry =
+            std::max(path.expiry, now_ + microseconds(2) * static_cast<i64>(path.calls.waiting()));
     }
-    static error unknown_after(error cause) noexcept {
-        return {errc::outcome_unknown, 0, remote_errors.no_reply, u64(cause.code)};
+    static error unknown_after(const route& path, const client_call& call, error cause) noexcept {
+        const bool lacks_id = call.number == 0 && path.window.ns != 0;
+        return {errc::outcome_unknown, 0,
+                lacks_id ? remote_errors.no_reply_without_id : remote_errors.no_reply,
+                u64(cause.code)};
     }
     void fail_all(route& path, error why) {
-        for_each_call(path, [&](u64 tag, const client_call&) { fail(path, tag, why); });
+        path.calls.for_each([&](u64 tag, const client_call&) { fail(path, tag, why); });
     }
     void fail(route& path, u64 tag, error why) {
-        const client_call& call = *path.calls[tag];
+        const client_call& call = *path.calls.find(tag);
         const bool in_doubt = call.may_have_executed || (call.server != 0 && !call.is_query);
-        complete(path, tag, in_doubt ? unknown_after(why) : why, {});
-    }
-    static void release_number(route& path, client_call& call) noexcept {
-        if (call.number != 0) path.unanswered[std::exchange(call.number, 0)] = false;
-        while (!path.unanswered.empty() && !path.unanswered.front()) path.unanswered.pop_front();
+        complete(path, tag, in_doubt ? unknown_after(path, call, why) : why, {});
     }
     void complete(route& path, u64 tag, error why, byte_span bytes) {
-        client_call& call = *std::exchange(path.calls[tag], nullptr);
-        while (!path.calls.empty() && path.calls.front() == nullptr) path.calls.pop_front();
-        end_attempt(path, call);
-        release_number(path, call);
+        end_attempt(path, *path.calls.find(tag));
+        client_call& call = path.calls.remove(tag);
         ++calls_left_;
         call.finish(call, why, bytes);
     }
@@ -451,7 +472,7 @@ private:
     server_list<Network> servers_;
     std::map<u64, route> routes_;  // By group.
     prng random_;
-    u64 calls_left_, last_leader_ = 1;
+    u64 calls_left_, last_leader_ = 1, sent_without_id_ = 0;
     bool follows_new_history_;
     instant now_{}, next_tick_{}, redialled_at_{};
 };

@@ -1,6 +1,8 @@
 #pragma once
 // The thread of a remote::client, and the typed calls that the application submits to it.
 
+#include <pthread.h>
+
 #include <atomic>
 #include <coroutine>
 #include <optional>
@@ -29,6 +31,8 @@ public:
 
     /// Thread-safe.
     void submit(client_call& call, duration timeout) {
+        if (forks_ != forks_at_start_)
+            return call.finish(call, {errc::stopped, 0, remote_errors.forked}, {});
         call.deadline = monotonic_now() + timeout;
         if (!submitted_.push(&call)) call.finish(call, destroyed, {});
     }
@@ -43,7 +47,10 @@ public:
             router_.on_change(*each, monotonic_now());
         for (client_call* each : submitted_.take()) router_.submit(*each);
         due_ = router_.advance(monotonic_now());
+        sent_without_id_.store(router_.sent_without_id(), std::memory_order_relaxed);
     }
+    /// Thread-safe.
+    u64 sent_without_id() const noexcept { return sent_without_id_; }
     void wake() const noexcept { sockets_.wake(); }
     void finish() {
         for (client_call* each : submitted_.take(true)) router_.submit(*each);
@@ -53,6 +60,17 @@ public:
 private:
     static constexpr error destroyed{errc::stopped, 0, remote_errors.client_destroyed};
 
+    // Unlike owning_process, this counter costs a pipelined call no system call.
+    static const std::atomic<u32>& fork_count() {
+        static std::atomic<u32> count{0};
+        [[maybe_unused]] static const int once =
+            ::pthread_atfork(nullptr, nullptr, [] { ++count; });
+        return count;
+    }
+
+    const std::atomic<u32>& forks_ = fork_count();
+    const u32 forks_at_start_ = forks_;
+    std::atomic<u64> sent_without_id_{0};
     connection_set sockets_;
     call_router<connection_set> router_;
     handoff_queue<client_call> submitted_;
@@ -76,6 +94,7 @@ struct typed_call : client_call {
                  detail::id_in<Request>(list{}));
         group = receiver;
         is_query = reads;
+        may_wait = reads && waiting_query<Request>;
         invalid = validate_request<Service>(typed);
         finish = [](client_call& self, error why, byte_span bytes) noexcept {
             static_cast<Derived&>(self).deliver(result_of(why, bytes));

@@ -4,6 +4,8 @@
 //
 //   on_change ─▶ served_call ─▶ the node's mailbox ─▶ served_port::completed ─▶ advance ─▶ reply
 //
+// A query may also return as postponed, from its lane or the wait_table, and is submitted again.
+//
 // Invariant: a call that the dispatcher rejects has not been submitted to a node.
 
 #include <algorithm>
@@ -13,6 +15,7 @@
 #include <vector>
 
 #include <raftkit/remote/command_options.hpp>
+#include <raftkit/remote/detail/client_counters.hpp>
 #include <raftkit/remote/detail/served_call.hpp>
 #include <raftkit/remote/service.hpp>
 
@@ -26,30 +29,37 @@ public:
         : network_(network), service_(offered), options_(std::move(options)) {
         port_->key = std::string(offered.name) + (options_.tls ? "+tls" : "+plain");
         port_->address = options_.advertise;
+        port_->replies.limit = options_.buffered_bytes_max / 2;
+        requests_.limit = waits_.limit = options_.buffered_bytes_max / 4;
+        ++clients_of_process.servers;
     }
     ~dispatcher() {
+        port_->waiting.close();
         for (const served_call* each : port_->completed.take(true)) delete each;
+        for (const auto& each : busy_lanes_) each->discard_queued();
+        --clients_of_process.servers;
+        clients_of_process.connections -= clients_.size();
+        clients_of_process.waiting_queries -= waiting_count_;
     }
     served_port& port() const noexcept { return *port_; }
 
     /// Starts to serve the group of `node`. Thread-safe.
     void add(node_ref& node, const service_calls& calls) const {
-        submit_refresh(std::make_shared<served_group>(node, calls, port_));
+        const auto group = std::make_shared<served_group>(node, calls, port_);
+        group_listener::attach(node, group);
+        submit_refresh(group);
     }
 
     /// Handles a connection that wait() has reported.
     void on_change(auto& link, instant now) {
         now_ = now;
-        if (link.is_closed()) {
-            // A full backlog makes the node skip the client's queries and drop its large replies.
-            if (auto gone = clients_.extract(link.id())) gone.mapped()->unsent_bytes = ~u32{0};
-            return;
-        }
+        if (link.is_closed()) return remove_client(link.id());
         if (!clients_.contains(link.id()) && !greet(link)) return;
         const std::shared_ptr<served_client>& sender = clients_[link.id()];
-        sender->unsent_bytes = link.unsent_bytes();
+        count_unsent(*sender, link.unsent_bytes());
         const auto is_full = [&] {
-            return sender->call_bytes >= client_bytes_max ||
+            const u64 own = sender->call_bytes;
+            return (own != 0 && !requests_.admits(own, clients_.size())) ||
                    link.unsent_bytes() >= unsent_bytes_max;
         };
         std::string_view rest = link.input();
@@ -69,11 +79,11 @@ public:
         release_held();
         submit_accepted();
         for (served_call* each : port_->completed.take()) {
-            call_ptr call(each);
-            call->task == purpose::refresh ? on_refreshed(*call) : respond(std::move(call));
+            if (each != nullptr) on_returned(call_ptr(each));
         }
+        begin_turns();
         if (std::exchange(members_changed_, false)) publish_directory();
-        if (clients_.empty() && held_.empty()) return never;
+        if (clients_.empty() && held_.empty() && waiting_count_ == 0) return never;
         if (now >= next_tick_) tick();
         return held_.empty() ? next_tick_ : now + milliseconds(1);
     }
@@ -81,7 +91,6 @@ public:
 private:
     using purpose = served_call::purpose;
     using call_ptr = std::unique_ptr<served_call>;
-    static constexpr u64 client_bytes_max = 32U << 20;
     static constexpr u64 unsent_bytes_max = 1U << 20, call_overhead_bytes = 1024;
     static constexpr std::size_t spare_calls_max = 4096, refreshes_per_tick = 16;
     static constexpr error not_served{errc::not_member, 0, remote_errors.no_group};
@@ -98,8 +107,16 @@ private:
         const auto is_peer = [&](const std::string& name) { return link.has_name(name); };
         if (!options_.clients.empty() && std::ranges::none_of(options_.clients, is_peer))
             code = errc::unauthentic;
-        append(link.output(),
-               welcome{service_.version, options_.request_bytes_max, code, view_of(service_.name)});
+        if (code == errc::ok &&
+            (link.is_surplus() || clients_.size() >= options_.connections_max)) {
+            ++clients_of_process.rejected_connections;
+            code = errc::busy;
+        }
+        // A client of 0.4 would take `busy` for another service, and fail its calls.
+        if (code != errc::busy ||
+            begins_with_marker(link.input().substr(first->head.frame_bytes())))
+            append(link.output(), welcome{service_.version, options_.request_bytes_max, code,
+                                          view_of(service_.name)});
         if (code != errc::ok) {
             link.close_after_sending();
             return false;
@@ -111,7 +128,30 @@ private:
         added.connection_id = link.id();
         store_le(added.session, greeting.session_low);
         store_le(added.session + 8, greeting.session_high);
+        ++port_->clients;
+        ++clients_of_process.connections;
         return true;
+    }
+    static bool begins_with_marker(std::string_view input) {
+        std::string marker;
+        append(marker, extension_marker);
+        return input.starts_with(marker);
+    }
+    void remove_client(u64 id) {
+        const auto gone = clients_.extract(id);
+        if (!gone) return;
+        gone.mapped()->is_gone = true;
+        count_unsent(*gone.mapped(), 0);
+        --port_->clients;
+        --clients_of_process.connections;
+    }
+    // Whole pages are exact enough, and spare most replies the atomic operations.
+    void count_unsent(served_client& sender, u64 bytes) const {
+        bytes = bytes / 4096 * 4096;
+        const u64 change = bytes - std::exchange(sender.unsent_bytes, bytes);
+        if (change == 0) return;
+        sender.reply_bytes += change;
+        port_->replies.used += change;
     }
 
     // Returns false if the frame is invalid.
@@ -120,6 +160,10 @@ private:
         locate search;
         const bool locates = received.read(search);
         if (!locates && (!received.read(asked) || asked.tag == 0)) return false;
+        if (search.group == 0 && search.unreachable == extension_marker.unreachable) {
+            sender->accepts_extensions = true;
+            return true;
+        }
         if (spare_.empty()) spare_.push_back(std::make_unique<served_call>());
         call_ptr call = std::move(spare_.back());
         spare_.pop_back();
@@ -134,11 +178,11 @@ private:
         call->deadline =
             now_ +
             (locates ? locate_hold_max : milliseconds(std::min(asked.timeout_ms, timeout_ms_max)));
-        call->counted_bytes = call_overhead_bytes + asked.body.size;
-        sender->call_bytes += call->counted_bytes;
-        call_bytes_ += call->counted_bytes;
-        call->failure = admit(*call);
-        if (call->failure) {
+        call->counted_bytes = call->rank = 0;
+        call->may_wait = false;
+        call->failure = {};
+        if (const error why = reject_after_gap(*call, admit(*call))) {
+            call->fail(why);
             respond(std::move(call));
         } else {
             (locates ? held_ : accepted_).push_back(std::move(call));
@@ -148,9 +192,8 @@ private:
     error admit(served_call& call) {
         const auto found = groups_.find(call.group_id);
         if (found == groups_.end()) return not_served;
-        if (call_bytes_ > options_.buffered_bytes_max)
-            return {errc::busy, 0, remote_errors.overloaded};
         served_group& group = *(call.group = found->second);
+        if (const error why = reserve_bytes(call)) return why;
         if (call.task != purpose::command) return {};
         if (call.key.number != 0 && group.calls.request_window.ns == 0)
             return {errc::incompatible, 0, remote_errors.no_request_ids};
@@ -160,6 +203,46 @@ private:
             return {errc::not_leader, 0, request_errors.request, group.leader.value};
         return group.calls.check_command(call.command);
     }
+    error reserve_bytes(served_call& call) {
+        const bool waits = call.task == purpose::query && call.group->calls.may_wait(call.command);
+        byte_budget& budget = waits ? waits_ : requests_;
+        u64& own = waits ? call.sender->waiting_bytes : call.sender->call_bytes;
+        if (!budget.admits(own, clients_.size())) {
+            return waits ? error{errc::too_large, 0, remote_errors.too_many_waits}
+                         : error{errc::busy, 0, remote_errors.overloaded};
+        }
+        call.may_wait = waits;
+        call.counted_bytes = call_overhead_bytes + call.bytes.size();
+        own += call.counted_bytes;
+        budget.used += call.counted_bytes;
+        if (waits) ++waiting_count_, ++clients_of_process.waiting_queries;
+        return {};
+    }
+    void release_bytes(const served_call& call) {
+        served_client& sender = *call.sender;
+        (call.may_wait ? sender.waiting_bytes : sender.call_bytes) -= call.counted_bytes;
+        (call.may_wait ? waits_ : requests_).used -= call.counted_bytes;
+        if (call.may_wait) --waiting_count_, --clients_of_process.waiting_queries;
+        if (call.failure || call.bytes.size() <= served_call::small_bytes_max) return;
+        sender.reply_bytes -= call.bytes.size();
+        port_->replies.used -= call.bytes.size();
+    }
+
+    // The deduplication table would reject the successors of a rejected command, but only after
+    // they were logged. A command that the node will probably reject still gets the node's verdict.
+    static error reject_after_gap(const served_call& call, error why) {
+        if (call.task != purpose::command || call.key.number == 0 || why.code == errc::not_member)
+            return why;
+        const served_group& group = *call.group;
+        u64& gap = call.sender->gaps[call.group_id];
+        if (call.key.number <= gap || call.key.answered > gap) gap = 0;
+        const bool is_doomed = why || call.command.size() > group.command_bytes_max ||
+                               group.calls.is_too_new(call.command, group.agreed_commands);
+        if (!is_doomed && gap == 0) return {};
+        gap = call.key.number;
+        return is_doomed ? why : error{errc::busy, 0, request_errors.previous_pending};
+    }
+
     void update_status(served_group& group) {
         if (std::exchange(group.status_at, now_) == now_) return;
         group.leader = {};
@@ -168,6 +251,7 @@ private:
             using node_readiness::state;
             const node_status status = node.status();
             group.leader = status.leader;
+            group.agreed_commands = status.commands;
             group.is_member = !status.removed && status.readiness != state::not_added &&
                               status.readiness != state::not_member;
         });
@@ -197,26 +281,54 @@ private:
                 for (; next != accepted_.end() && (*next)->group.get() == group; ++next) {
                     served_call& call = *next->release();
                     const kind write = call.key.number != 0 ? kind::propose_keyed : kind::propose;
-                    node.submit(call, call.task == purpose::command ? write : kind::read);
+                    const kind read = call.turn != 0 ? kind::read_stale : kind::read;
+                    node.submit(call, call.task == purpose::command ? write : read);
                 }
             });
             if (is_running) continue;
-            (*next)->failure = not_served;
-            respond(std::move(*next++));
+            served_call& rejected = *next++->release();
+            rejected.finish(rejected, not_served, {});
         }
         accepted_.clear();
+    }
+
+    void on_returned(call_ptr call) {
+        if (call->task == purpose::refresh) return on_refreshed(*call);
+        if (!call->is_postponed) return respond(std::move(call));
+        // A rank is the virtual time at which the query would finish if all clients took turns.
+        if (served_client& sender = *call->sender; call->rank == 0) {
+            call->rank = sender.last_rank = std::max(sender.last_rank, virtual_time_) +
+                                            static_cast<u64>(sender.query_ns.load()) + 1000;
+        }
+        query_lane<served_call>& lane = call->group->lane();
+        if (!lane.has_queued()) busy_lanes_.emplace_back(call->group, &lane);
+        lane.enqueue(std::move(call));
+    }
+    void begin_turns() {
+        std::erase_if(busy_lanes_, [this](const auto& lane) {
+            lane->begin_turn(accepted_);
+            if (!accepted_.empty()) virtual_time_ = std::max(virtual_time_, accepted_[0]->rank);
+            submit_accepted();
+            return !lane->has_queued();
+        });
     }
 
     void respond(call_ptr call) {
         served_client& sender = *call->sender;
         if (auto* const link = network_.find(sender.connection_id); link && !link->is_closed()) {
             append_response(link->output(), *call);
-            sender.unsent_bytes.store(link->unsent_bytes(), std::memory_order_relaxed);
+            count_unsent(sender, link->unsent_bytes());
         }
-        if (!call->failure && call->bytes.size() > served_call::small_bytes_max)
-            sender.held_bytes -= call->bytes.size();
-        sender.call_bytes -= call->counted_bytes;
-        call_bytes_ -= call->counted_bytes;
+        release_bytes(*call);
+        if (!call->failure &&
+            call->task == purpose::command) {  // reconfigure() can raise the limit.
+            u64& limit = call->group->command_bytes_max;
+            limit = std::max<u64>(limit, call->command.size());
+        }
+        if (is_caused_by(call->failure, remote_errors.overloaded) ||
+            is_caused_by(call->failure, remote_errors.too_many_waits) ||
+            is_caused_by(call->failure, remote_errors.reply_dropped))
+            ++clients_of_process.rejected_calls;
         if (call->failure.code == errc::not_leader && !addresses_.contains(call->failure.detail))
             refresh(call->group);
         if (spare_.size() < spare_calls_max &&
@@ -225,8 +337,9 @@ private:
     }
     static void append_response(std::string& output, const served_call& call) {
         if (const error& why = call.failure) {
-            append(output,
-                   reply{call.group_id, call.tag, number_in(why), why.code, view_of(why.where)});
+            std::string text = why.where;
+            if (call.sender->accepts_extensions && !call.bytes.empty()) text += '\0' + call.bytes;
+            append(output, reply{call.group_id, call.tag, number_in(why), why.code, view_of(text)});
         } else if (call.task == purpose::locate) {
             const node_status status = status_of(*call.group);
             append(output, located{call.group_id, status.cluster, status.history, call.until,
@@ -247,7 +360,10 @@ private:
         for (const auto& each : clients_) {
             auto& link = *network_.find(each.first);
             if (link.unsent_bytes() == 0) append(link.output(), heartbeat{});
+            count_unsent(*each.second, link.unsent_bytes());
         }
+        report_slow_query();
+        end_obsolete_waits();
         for (std::size_t left = std::min(groups_.size(), refreshes_per_tick); left > 0; --left) {
             auto next = groups_.upper_bound(last_refreshed_);
             if (next == groups_.end()) next = groups_.begin();
@@ -255,6 +371,26 @@ private:
             if (!refresh(next->second)) groups_.erase(next);
         }
     }
+    // The client would otherwise carry the query to the next leader, and block that one too.
+    void report_slow_query() {
+        const served_call* const call = port_->loop_lane.running.load(std::memory_order_acquire);
+        if (std::exchange(running_at_last_tick_, call) != call || call == nullptr) return;
+        auto* const link = network_.find(call->sender->connection_id);
+        if (link != nullptr && call->sender->accepts_extensions)
+            append(link->output(),
+                   reply{call->group_id, call->tag, 0, errc::busy, view_of(still_running)});
+    }
+    void end_obsolete_waits() {
+        port_->waiting.release_if([this](served_call& call) {
+            update_status(*call.group);
+            if (const node_id leader = call.group->leader; leader != self_)
+                call.fail({errc::not_leader, 0, request_errors.request, leader.value});
+            if (call.deadline <= now_ || call.sender->is_gone)
+                call.fail({errc::timed_out, 0, remote_errors.wait_expired});
+            return bool(call.failure);
+        });
+    }
+
     // Returns false if the group has stopped.
     static bool refresh(const std::shared_ptr<served_group>& group) {
         if (group->is_refreshing) return true;
@@ -308,7 +444,10 @@ private:
     std::string directory_frame_;
     node_id self_;
     instant now_{}, next_tick_{};
-    u64 call_bytes_ = 0, last_refreshed_ = 0;
+    std::vector<std::shared_ptr<query_lane<served_call>>> busy_lanes_;
+    const served_call* running_at_last_tick_ = nullptr;
+    byte_budget requests_, waits_;
+    u64 virtual_time_ = 0, waiting_count_ = 0, last_refreshed_ = 0;
     bool members_changed_ = false;
 };
 

@@ -82,6 +82,12 @@ struct reply {
     void fields(auto list) { list(group, tag, value, code, body); }
 };
 
+/// A client sends this directly after `hello` if it accepts the extensions of 0.5: a `welcome` with
+/// `busy`, the subject of an error, and `still_running`. A server of 0.4 finds no such group.
+inline constexpr locate extension_marker{0, {~u64{0}}};
+/// The body of a `busy` reply that does not end its query, which is blocking the server's node.
+inline constexpr std::string_view still_running = "remote: still running";
+
 inline bytes_view view_of(std::string_view text) noexcept {
     return {nullptr, as_bytes(text).data(), static_cast<u32>(text.size())};
 }

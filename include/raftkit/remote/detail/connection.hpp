@@ -54,6 +54,12 @@ public:
     /// Returns why the connection was closed. The code is `unauthentic` if TLS rejected one side.
     error failure() const noexcept { return failure_; }
 
+    /// Returns whether the connection still waits for the lookup of its host's name.
+    bool is_resolving() const noexcept {
+        return phase_ == phase::connecting && candidates_.empty();
+    }
+    /// Returns whether it was accepted although the process is short of file descriptors.
+    bool is_surplus() const noexcept { return is_surplus_; }
     bool is_secured() const noexcept { return stream_ != nullptr; }
     /// Returns whether the peer's verified certificate has exactly the DNS name `name`.
     bool has_name(const std::string& name) const {
@@ -206,6 +212,7 @@ private:
     u64 id_;
     phase phase_ = phase::connecting;
     bool paused_ = false, closing_ = false, is_changed_ = false, is_unflushed_ = false;
+    bool is_surplus_ = false;
     u32 interest_ = 0;
     tcp_socket socket_;
     const stream_calls* tls_ = nullptr;

@@ -2,6 +2,9 @@
 // The listeners and connections of one server or client, with their limits. The owner calls wait()
 // in a loop and handles the connections that it returns. Only wake() is thread-safe.
 
+#include <sys/resource.h>
+
+#include <array>
 #include <list>
 #include <map>
 #include <string>
@@ -22,6 +25,7 @@ struct connection_limits {
     /// A connection is closed if more input arrives while it holds this many unconsumed bytes.
     u64 input_bytes_max = 1U << 20;
     /// While all buffers together exceed this size, the connection that holds most is closed.
+    /// Above a quarter of it, so is the largest one whose peer has read nothing for two seconds.
     u64 buffered_bytes_max = 256U << 20;
     /// The initial deadline of a connection.
     duration greeting_timeout = seconds(5);
@@ -37,6 +41,9 @@ inline bool is_loopback_address(std::string_view address) {
 
 class connection_set {
 public:
+    /// The number of connections that may stay open only to receive their rejection.
+    static constexpr u64 surplus_max = 16;
+
     explicit connection_set(const connection_limits& limits = {}) : limits_(limits) {
         shared_.input_bytes_max = limits.input_bytes_max;
     }
@@ -175,7 +182,21 @@ private:
     void accept_from(listening_socket& source) {
         result<tcp_socket> socket = accept_tcp(source.socket);
         if (!socket) return pause_accepting(true);  // The process has run out of descriptors.
-        if (socket->is_open() && make_space()) adopt(*std::move(socket), source.tls);
+        if (!socket->is_open() || !make_space()) return;
+        connection& added = adopt(*std::move(socket), source.tls);
+        added.is_surplus_ = connections_.size() > surplus_max && is_reserved(added.fd);
+        if (!added.is_surplus_) return;
+        connection* const oldest =
+            find(std::exchange(surplus_[surplus_count_++ % surplus_max], added.id()));
+        if (oldest != nullptr && oldest->deadline != never)
+            oldest->close({errc::busy, 0, remote_errors.over_limit});
+    }
+    // The last quarter of the descriptors is reserved for peers, files and administration. A new
+    // descriptor is always the lowest free one, so its number shows that all lower ones are in use.
+    static bool is_reserved(int descriptor) noexcept {
+        rlimit limit{};
+        return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+               static_cast<rlim_t>(descriptor) >= limit.rlim_cur / 4 * 3;
     }
     void pause_accepting(bool paused) {
         if (std::exchange(accepting_paused_, paused) == paused) return;
@@ -198,7 +219,7 @@ private:
         next_check_ = now + milliseconds(100);
         pause_accepting(false);
         u64 total = 0, most = 0;
-        connection* largest = nullptr;
+        connection *largest = nullptr, *stalled = nullptr;
         for (auto& [id, each] : connections_) {
             if (each.is_closed()) continue;
             each.skip_silent_address(now);
@@ -210,11 +231,15 @@ private:
             if (each.is_secured() && !each.tls_->still_trusted(each.stream_.get())) each.fail({});
             const u64 held = each.input().size() + each.unsent_bytes();
             total += held;
+            if (now >= each.stalled_since_ + seconds(2) &&
+                (stalled == nullptr || each.unsent_bytes() > stalled->unsent_bytes()))
+                stalled = &each;
             if (held <= most) continue;
             most = held;
             largest = &each;
         }
-        if (largest == nullptr || total <= limits_.buffered_bytes_max) return;
+        if (total <= limits_.buffered_bytes_max) largest = stalled;
+        if (largest == nullptr || total <= limits_.buffered_bytes_max / 4) return;
         largest->close({errc::busy, 0, remote_errors.over_limit});
         next_check_ = now;
     }
@@ -227,7 +252,8 @@ private:
     std::list<listening_socket> listeners_;
     std::map<u64, connection> connections_;
     std::vector<connection*> reported_;
-    u64 last_id_ = 0;
+    std::array<u64, surplus_max> surplus_{};
+    u64 last_id_ = 0, surplus_count_ = 0;
     instant next_check_{};
     bool accepting_paused_ = false;
     // Reporting sent output needs no system call, but must not keep the sockets from being polled.

@@ -4,13 +4,19 @@
 // never has to wait for a node.
 
 #include <atomic>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
+#include <raftkit/node/clocks.hpp>
+#include <raftkit/node/options.hpp>
 #include <raftkit/remote/announcement.hpp>
 #include <raftkit/remote/detail/command_protocol.hpp>
 #include <raftkit/remote/detail/handoff_queue.hpp>
 #include <raftkit/remote/detail/node_link.hpp>
+#include <raftkit/remote/detail/server_budget.hpp>
+#include <raftkit/remote/detail/wait_table.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -18,27 +24,41 @@ namespace detail {
 /// The functions that depend on the types of the service and the state machine.
 struct service_calls {
     error (*check_command)(byte_span command);
-    // Replaces the query in `bytes` with its reply.
-    error (*answer)(const void* machine, std::string& bytes);
+    // Replaces the query in `bytes` with its reply, or sets the key for which the query must wait.
+    error (*answer)(const void* machine, std::string& bytes, std::optional<std::string>& wait_key);
     // Returns 0 without exactly_once, or if `if_enabled` is set and request ids are not enabled.
     instant (*latest_until)(const void* machine, bool if_enabled);
     duration request_window;
+    bool (*may_wait)(byte_span query);
+    // Returns whether the command needs a command version above `agreed`.
+    bool (*is_too_new)(byte_span command, u32 agreed);
 };
 
 struct served_call;
 struct served_port {
-    std::string key, address;  // The field of the announcement.
-    handoff_queue<served_call> completed;
+    std::string key, address;              // The field of the announcement.
+    handoff_queue<served_call> completed;  // A null call only wakes the server's thread.
+    wait_table<served_call> waiting{completed};
+    query_lane<served_call> loop_lane;
+    byte_budget replies;
+    std::atomic<u64> clients{0};
+    clock_fn clock = nullptr;  // Without a clock, queries take no time.
 };
 
 struct served_group {
     served_group(node_ref& node, const service_calls& typed, std::shared_ptr<served_port> owner)
         : link(node), replica(node), calls(typed), port(std::move(owner)) {}
 
+    query_lane<served_call>& lane() noexcept { return is_off_loop ? own_lane : port->loop_lane; }
+
     const node_link link;
     node_ref& replica;  // Valid only while the node completes a call.
     const service_calls& calls;
     const std::shared_ptr<served_port> port;
+    query_lane<served_call> own_lane;
+    // The node's thread sets these two before the group is registered.
+    bool is_off_loop = false;
+    u64 command_bytes_max = ~u64{0};
     // The cluster has rejected a request id, as it does during an upgrade to exactly_once.
     std::atomic<bool> rejected_ids{false};
 
@@ -51,15 +71,22 @@ struct served_group {
     command_protocol::address_map members;
     instant status_at = never;
     node_id leader;
+    u32 agreed_commands = 0;
     bool is_member = false;
 };
 
 struct served_client {
-    u64 connection_id = 0, call_bytes = 0;
+    u64 connection_id = 0, call_bytes = 0, waiting_bytes = 0, unsent_bytes = 0;
+    u64 last_rank = 0;
+    bool accepts_extensions = false;
+    // The number of the last rejected command in each group, until the client has reacted to that.
+    std::map<u64, u64> gaps;
     // A node's own sessions have 8 bytes, so a client cannot use one of them.
     std::byte session[16]{};
     // The replies that the connection has not sent, and the large ones that are still in calls.
-    std::atomic<u64> unsent_bytes{0}, held_bytes{0};
+    std::atomic<u64> reply_bytes{0};
+    std::atomic<i64> query_ns{100'000};  // The duration of the last query.
+    std::atomic<bool> is_gone{false};
 };
 
 struct served_call : any_member::write {
@@ -74,38 +101,87 @@ struct served_call : any_member::write {
     std::shared_ptr<served_client> sender;
     purpose task{};
     u64 group_id = 0, tag = 0, counted_bytes = 0;
+    u64 rank = 0, turn = 0;  // A query's place in its lane.
+    bool may_wait = false;
+    bool is_postponed = false;  // The query is confirmed, and must run later.
     node_id unreachable;
-    std::string bytes;  // The request, and later its reply.
+    std::string bytes;  // The request, and later its reply or the subject of its error.
     error failure;
     instant until{};
+
+    void fail(error why) {
+        failure = why;
+        is_postponed = false;
+        (is_subject(why.detail) ? subject_of(why) : std::string()).swap(bytes);
+    }
 
 private:
     static void complete(operation& self, error why, byte_span reply) noexcept {
         auto& call = static_cast<served_call&>(self);
         if (why && std::string_view(why.where) == request_errors.not_enabled.where)
             call.group->rejected_ids = true;
-        if (!why) why = call.task == purpose::refresh ? call.refresh() : call.store_reply(reply);
-        call.failure = why;
-        if (why && call.bytes.size() > small_bytes_max) std::string().swap(call.bytes);
-        if (!call.group->port->completed.push(&call)) delete &call;
+        call.is_postponed = false;
+        std::optional<std::string> wait_key;
+        if (!why) {
+            why = call.task == purpose::refresh ? call.refresh()
+                  : call.task == purpose::query ? call.run_query(wait_key)
+                                                : call.store_reply(reply);
+        }
+        if (why) call.fail(why);
+        const bool ends_turn = std::exchange(call.turn, 0) != 0 && call.group->lane().leave_turn();
+        served_port& port = *call.group->port;
+        if (wait_key && ends_turn) port.completed.push(nullptr);
+        const bool is_taken =
+            wait_key ? port.waiting.add(wait_hash_of(call.group.get(), *wait_key), call)
+                     : port.completed.push(&call);
+        if (!is_taken) delete &call;
     }
 
-    error store_reply(byte_span reply) {
-        using command_protocol::reply_bytes_max;
-        until = group->calls.latest_until(group->replica.machine, group->rejected_ids);
-        const u64 backlog = sender->unsent_bytes + sender->held_bytes;
-        if (task == purpose::query) {
-            if (backlog > backlog_for_queries_max) return {errc::busy, 0, remote_errors.overloaded};
-            if (const error why = group->calls.answer(group->replica.machine, bytes)) return why;
-            if (bytes.size() > reply_bytes_max)
-                return {errc::too_large, 0, remote_errors.reply_too_large};
-        } else if (reply.size() > (backlog > backlog_max ? small_bytes_max : reply_bytes_max)) {
-            return {errc::reply_lost, 0, remote_errors.reply_dropped};
-        } else {
-            bytes = as_text(reply);
-        }
-        if (bytes.size() > small_bytes_max) sender->held_bytes += bytes.size();
+    // A confirmed query stays linearizable however late it runs, because the state only advances.
+    error run_query(std::optional<std::string>& wait_key) {
+        const served_port& port = *group->port;
+        const u64 backlog = sender->reply_bytes;
+        if (sender->is_gone) return {errc::cancelled};
+        if (backlog > backlog_for_queries_max || !port.replies.admits(backlog, port.clients))
+            return {errc::busy, 0, remote_errors.overloaded};
+        query_lane<served_call>& lane = group->lane();
+        is_postponed = !lane.may_run(turn);
+        if (is_postponed) return {};
+        const instant began = port.clock != nullptr ? port.clock() : instant{};
+        lane.running.store(this, std::memory_order_release);
+        const error why = group->calls.answer(group->replica.machine, bytes, wait_key);
+        lane.running.store(nullptr, std::memory_order_release);
+        const duration took = port.clock != nullptr ? port.clock() - began : duration{};
+        lane.spend(took);
+        sender->query_ns.store(took.ns, std::memory_order_relaxed);
+        rank = 0;
+        is_postponed = wait_key.has_value();
+        if (why || is_postponed) return why;
+        if (bytes.size() > command_protocol::reply_bytes_max)
+            return {errc::too_large, 0, remote_errors.reply_too_large};
+        hold_reply();
         return {};
+    }
+
+    // A command has been executed, so its reply may exceed the budget by half before it is dropped.
+    error store_reply(byte_span reply) {
+        const byte_budget& all = group->port->replies;
+        if (reply.size() > small_bytes_max) {
+            const u64 backlog = sender->reply_bytes;
+            if (reply.size() > command_protocol::reply_bytes_max || backlog > backlog_max ||
+                sender->is_gone || (backlog != 0 && all.used > all.limit / 2 * 3))
+                return {errc::reply_lost, 0, remote_errors.reply_dropped};
+        }
+        bytes = as_text(reply);
+        hold_reply();
+        return {};
+    }
+
+    void hold_reply() {
+        until = group->calls.latest_until(group->replica.machine, group->rejected_ids);
+        if (bytes.size() <= small_bytes_max) return;
+        sender->reply_bytes += bytes.size();
+        group->port->replies.used += bytes.size();
     }
 
     // Collects the addresses that the members have announced. The first call announces this one.
@@ -126,6 +202,35 @@ private:
         }
         return {};
     }
+};
+
+/// Passes a node's options or its signals to a served group, and deletes itself when it finishes.
+struct group_listener : listener {
+    static void attach(node_ref& node, const std::shared_ptr<served_group>& group) {
+        auto *const once = new group_listener(group), *const lasting = new group_listener(group);
+        once->on_feed = [](listener& self, event_feed&, const node_options& options) noexcept {
+            served_group& served = *static_cast<group_listener&>(self).group_;
+            served.is_off_loop = options.apply_off_loop;
+            served.command_bytes_max = options.command_bytes_max;
+        };
+        lasting->on_signal = [](signal_receiver& self, const std::string_view* key) noexcept {
+            const served_group* const served = static_cast<group_listener&>(self).group_.get();
+            wait_table<served_call>& table = served->port->waiting;
+            if (table.empty()) return;
+            if (key != nullptr) return table.release(wait_hash_of(served, *key));
+            table.release_if([&](const served_call& each) { return each.group.get() == served; });
+        };
+        node.submit(*once, kind::listen);
+        node.submit(*lasting, kind::listen);
+    }
+
+private:
+    explicit group_listener(std::shared_ptr<served_group> group) : group_(std::move(group)) {
+        finish = [](operation& self, error, byte_span) noexcept {
+            delete &static_cast<group_listener&>(self);
+        };
+    }
+    std::shared_ptr<served_group> group_;
 };
 
 }  // namespace detail

@@ -28,6 +28,7 @@ struct known_server {
     error failure{};  // Why the last connection has closed, unless a new one is ready.
     address_map listed{};
     bool is_foreign = false;  // The connected process leads a group of another history.
+    bool is_extra = false;    // A further connection through a load balancer.
 };
 
 /// Returns whether a retry would fail with `why` too, until an operator changes something.
@@ -76,6 +77,7 @@ public:
     /// Returns the server that `source` means by the member `node`, or null. A server of another
     /// cluster may have the same node id, but announces another address for itself.
     known_server* redirect_target(const known_server& source, node_id node) {
+        if (node && !is_connected_to(node)) dial_through(source);
         const auto named = source.listed.find(node.value);
         if (!node || named == source.listed.end()) return of_node(node);
         const std::string& address = named->second;
@@ -92,6 +94,7 @@ public:
         auto& link = network_.dial(server.address, options_.tls);
         link.deadline = never;
         append(link.output(), greeting_);
+        append(link.output(), extension_marker);
         server.connection_id = link.id();
         server.silence = {};
         return link;
@@ -112,6 +115,12 @@ public:
         if (!received.read(members) || members.addresses.size > 1U << 20 ||
             !typed::binary::decode(members.addresses.bytes(), server.listed))
             return malformed;
+        const auto is_same = [&](const known_server& each) {
+            return &each != &server && each.is_ready && each.node == members.self &&
+                   each.address == server.address;
+        };
+        if (server.is_extra && !server.node && find_if(is_same))
+            return {errc::io, 0, remote_errors.disconnected};
         server.node = members.self;
         if (server.connection_id == confirmed_connection_) confirm(server);
         add_listed(server);
@@ -121,6 +130,7 @@ public:
         server.is_ready = server.is_foreign = false;
         server.connection_id = server.partial_bytes = 0;
         server.failure = why;
+        if (server.is_extra) server.node = {};
         server.listed.clear();
     }
 
@@ -142,7 +152,7 @@ public:
     /// own process is not blamed on the servers.
     void tick() {
         for (auto& [id, each] : all_) {
-            each.silence = each.silence + tick_period;
+            each.silence = is_resolving(each) ? duration{} : each.silence + tick_period;
             if (each.connection_id != 0 && each.silence > options_.silence_timeout)
                 connect(each).close(
                     about({errc::timed_out, 0, remote_errors.silent}, each.address));
@@ -152,12 +162,36 @@ public:
         // With a connection to every server, an idle client follows membership changes, and a
         // failover needs no handshake.
         for (auto& [id, each] : all_) {
+            if (each.is_extra) continue;
             add_listed(each);
             connect(each);
+            for (const auto& member : each.listed) {
+                if (!is_connected_to({member.first})) dial_through(each);
+            }
         }
     }
 
+    bool is_resolving(const known_server& server) const {
+        return server.connection_id != 0 && network_.find(server.connection_id)->is_resolving();
+    }
+
 private:
+    // Unless its server announces it as its own alone, an address may be a load balancer's. Another
+    // connection to it may then reach a missing member, and is kept only if it does.
+    void dial_through(const known_server& source) {
+        u64 owners = 0;
+        for (const auto& [node, address] : source.listed) owners += address == source.address;
+        if (owners == 1 || !source.is_ready) return;
+        known_server* extra = find_if([&](const known_server& each) {
+            return each.is_extra && !each.node && each.address == source.address;
+        });
+        if (extra == nullptr && all_.size() < directory_size_max) {
+            extra = &all_[++last_id_];
+            *extra = {.id = last_id_, .address = source.address, .node = {}, .is_extra = true};
+        }
+        if (extra != nullptr) connect(*extra);
+    }
+
     // Returns a connected server that announces itself as the member `node` at `address`, or null.
     known_server* announcing(node_id node, const std::string& address) {
         return find_if([&](const known_server& each) {
@@ -177,6 +211,11 @@ private:
     }
     bool is_obsolete(const known_server& server) {
         if (server.is_seed || server.connection_id != 0) return false;
+        if (server.is_extra) {
+            return !find_if([&](const known_server& each) {
+                return !each.is_extra && each.address == server.address;
+            });
+        }
         // The directories of another cluster must not displace the members of the client's own.
         const auto own = confirmed_.find(server.node.value);
         if (own != confirmed_.end() && own->second == server.address)
@@ -190,6 +229,7 @@ private:
                });
     }
     error explain_rejection(const known_server& server, const welcome& answer) const {
+        if (answer.code == errc::busy) return {errc::busy, 0, remote_errors.too_many_clients};
         if (answer.code == errc::unauthentic)
             return {errc::unauthentic, 0, remote_errors.not_listed};
         const auto describe = [](const auto& side) {

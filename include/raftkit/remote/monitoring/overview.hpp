@@ -84,6 +84,11 @@ struct overview {
     std::string advice;  ///< Sentences that follow the summary, each ending with ". ".
     /// The limit on the page's rows of groups and of transfers. The JSON form has no limit.
     std::size_t rows_max = ~std::size_t{0};
+    /// The totals of the process's command servers. They are omitted if it has none.
+    struct client_totals {
+        u64 servers = 0, connections = 0, waiting_queries = 0;
+        u64 rejected_connections = 0, rejected_calls = 0;
+    } clients{};
 
     /// Returns the number of `groups` whose leader is `id`.
     u64 groups_led_by(node_id id) const;

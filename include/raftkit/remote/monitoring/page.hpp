@@ -234,6 +234,14 @@ inline std::string snapshots_section(const overview& view) {
     return text + table_end(view, view.transfers.size(), " snapshots");
 }
 
+inline std::string clients_section(const overview::client_totals& now) {
+    if (now.servers == 0) return {};
+    return "<h2>Clients</h2>\n<dl>\n" + definition_item("Connections", number(now.connections)) +
+           definition_item("Waiting queries", number(now.waiting_queries)) +
+           definition_item("Rejected connections", number(now.rejected_connections)) +
+           definition_item("Rejected calls", number(now.rejected_calls)) + "</dl>\n";
+}
+
 inline std::string disk_section(const overview& view) {
     const node_status& now = view.status;
     const u64 newest = now.newest_snapshot.at.index.value;
@@ -312,8 +320,8 @@ inline std::string overview_page(const overview& view, const std::string& nonce)
         text += !view.is_host ? detail::members_section(view)
                               : detail::nodes_section(view) + detail::groups_section(view);
     text += detail::snapshots_section(view) + detail::node_section(view) +
-            detail::disk_section(view) + detail::security_section(view) +
-            detail::warnings_section(view);
+            detail::clients_section(view.clients) + detail::disk_section(view) +
+            detail::security_section(view) + detail::warnings_section(view);
     text += "</main>\n<footer>";
     text +=
         "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Refresh "

@@ -31,6 +31,12 @@ inline constexpr struct remote_error_group : error_group {
         "Check the port, that the server is running, and that both sides or neither use TLS"};
     message silent{"remote: silent",
         "[@|the peer] did not respond in time", "Check the network and the load on that host"};
+    message slow_lookup{"remote: slow lookup",
+        "the lookup of [@|the host's name] did not complete in time",
+        "Check this host's name servers, or use a longer timeout"};
+    message too_many_clients{"remote: too many clients",
+        "[@|the server] has reached its limit on connections",
+        "Share one client in each process, or raise connections_max and the server's ulimit -n"};
     message over_limit{"remote: over a limit",
         "the connection was closed to stay within the limits on connections and buffered bytes",
         "Use fewer connections or smaller messages, or raise the limits"};
@@ -94,10 +100,15 @@ inline constexpr struct remote_error_group : error_group {
     message reply_too_large{"remote: reply too large",
         "the reply to the query exceeds 32 MiB", "Request less data at a time"};
     message reply_dropped{"remote: reply dropped",
-        "the command was executed, but its reply exceeds 32 MiB, or 64 MiB of replies were "
-        "waiting for this client", "Use smaller replies, or keep fewer calls in flight"};
+        "the command was executed, but its reply exceeds 32 MiB, or the server's buffers for "
+        "replies were full", "Use smaller replies, or keep fewer calls in flight"};
     message overloaded{"remote: overloaded",
         "the server's buffers for requests or replies are full", "Keep fewer calls in flight"};
+    message too_many_waits{"remote: too many waiting queries",
+        "the server has no space for another waiting query of this client",
+        "Keep fewer queries waiting, or raise the server's option buffered_bytes_max"};
+    message wait_expired{"remote: wait expired",
+        "the query had no answer before its timeout expired", "Send it again to keep waiting"};
     message too_many_calls{"remote: too many calls",
         "the client has calls_max calls in progress", "Wait for a reply, or raise that option"};
     message timed_out{"remote: timed out",
@@ -107,6 +118,13 @@ inline constexpr struct remote_error_group : error_group {
         "the command was sent, but no result has arrived, so it may or may not be executed",
         "Check the state before you repeat it. With exactly_once, the client retries safely until "
         "the timeout expires"};
+    message no_reply_without_id{"remote: no reply, and no request id",
+        "the command may or may not be executed. It was not retried, because the cluster has not "
+        "enabled request ids yet",
+        "Check the state before you repeat it. Once all members use exactly_once, run raftctl "
+        "level 2"};
+    message forked{"remote: forked",
+        "the client's thread does not exist in this forked child", "Create a new client"};
     message client_destroyed{"remote: client destroyed",
         "the client was destroyed, and the request had no effect",
         "Keep the client until its calls have completed"};

@@ -7,9 +7,11 @@
 // alternately, starting with a gain. The list belongs to the applier during a step, and to the
 // event loop otherwise. The loop may call term_led(), gain() and lose() at any time.
 
+#include <raftkit/base/detail/exchange.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/core/record.hpp>
 #include <raftkit/core/run.hpp>
+#include <raftkit/port/detail/key_signals.hpp>
 #include <raftkit/port/operation.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -23,8 +25,9 @@ class event_feed;
 /// An operation that stays in progress until it is cancelled or the node is destroyed. A watch sets
 /// `on_entry` and `on_skipped`, and a leadership listener sets `on_leadership`. A listener that
 /// sets `on_stop` receives one call of that function instead of `finish`. A listener that sets
-/// `on_feed` receives one call of that function on the event loop, and then finishes.
-struct listener : operation {
+/// `on_feed` receives one call of that function on the event loop, and then finishes. A listener
+/// that sets `on_signal` must not be cancelled.
+struct listener : operation, signal_receiver {
     void (*on_entry)(listener&, const entry_view&, byte_span reply, bool replay,
                      index_t applied) noexcept = nullptr;
     void (*on_skipped)(listener&, index_t first, index_t last, bool replay) noexcept = nullptr;
@@ -52,6 +55,7 @@ public:
         }
         remove_cancelled();
         all_.push_back(&added);
+        if (added.on_signal != nullptr) added.next_receiver = lean_exchange(receivers_, &added);
         has_watches_ |= added.on_entry != nullptr;
         if (term_reported_ && added.on_leadership != nullptr)
             added.on_leadership(added, true, term_reported_);
@@ -67,6 +71,7 @@ public:
     }
 
     bool has_watches() const noexcept { return has_watches_; }
+    signal_receiver* receivers() const noexcept { return receivers_; }
     /// Returns the last of `entries` that may be applied before the watches receive the first. A
     /// batch contains only commands. Requires: `entries` is not empty.
     index_t batch_end(const run_view& entries) const noexcept {
@@ -134,6 +139,7 @@ private:
     }
 
     lean_vector<listener*> all_;
+    signal_receiver* receivers_ = nullptr;
     operation* stop_listeners_ = nullptr;
     bool has_watches_ = false, holds_leadership_ = false;
     log_id recovered_;

@@ -9,6 +9,7 @@
 
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/waker.hpp>
+#include <raftkit/remote/detail/client_counters.hpp>
 #include <raftkit/remote/detail/status/recorder.hpp>
 #include <raftkit/remote/http/port.hpp>
 #include <raftkit/remote/monitoring/page.hpp>
@@ -33,6 +34,28 @@ inline std::string raftctl_advice(const monitoring::overview& page) {
     return std::string("If a node is lost for good, ") +
            (page.is_host ? "move its replicas with 'raftctl drain'. "
                          : "replace it with 'raftctl remove' and 'raftctl add'. ");
+}
+
+inline monitoring::overview::client_totals client_totals() noexcept {
+    const client_counters& now = clients_of_process;
+    return {now.servers, now.connections, now.waiting_queries, now.rejected_connections,
+            now.rejected_calls};
+}
+
+inline std::string client_metrics() {
+    const monitoring::overview::client_totals now = client_totals();
+    const auto metric = [](const std::string& suffix, const char* help, u64 value) {
+        const std::string name = "raftkit_client_" + suffix;
+        return "# HELP " + name + " " + help + "\n# TYPE " + name +
+               (name.ends_with("_total") ? " counter\n" : " gauge\n") + name + " " +
+               std::to_string(value) + "\n";
+    };
+    if (now.servers == 0) return {};
+    return metric("connections", "Connected remote clients.", now.connections) +
+           metric("waiting_queries", "Waiting queries in progress.", now.waiting_queries) +
+           metric("rejected_connections_total", "Connections rejected at a limit.",
+                  now.rejected_connections) +
+           metric("rejected_calls_total", "Calls rejected for lack of memory.", now.rejected_calls);
 }
 
 class status_service {
@@ -94,7 +117,8 @@ private:
             path != "/readyz")
             return {404, "this port serves /overview, /overview.json, /metrics and /readyz\n"};
         if (!is_get_or_head(request)) return wrong_method_response(request);
-        if (path == "/metrics") return monitoring::metrics_response(source.metrics());
+        if (path == "/metrics")
+            return monitoring::metrics_response(source.metrics() + client_metrics());
         if (path == "/readyz")
             return readiness_response(readiness(source.status(), source.is_host));
         monitoring::overview page = describe(source);
@@ -119,6 +143,7 @@ private:
         page.stopped = page.status.stopped;
         page.has_client_addresses = false;
         page.program = name_;
+        page.clients = client_totals();
         page.cluster_name = facts.cluster_name;
         page.uptime = monotonic_now() - started_at_;
         page.unix_ms = unix_ms();
