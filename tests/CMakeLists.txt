@@ -164,6 +164,7 @@ else()
     endif()
     # Nodes with test components and the library serving_beast need header-only mode.
     set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_calls_test.cpp"
+        "${CMAKE_CURRENT_SOURCE_DIR}/remote/server_budget_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/managed_node_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/http_test.cpp")
     list(REMOVE_ITEM files ${header_only})
@@ -261,7 +262,7 @@ raftkit_share_code(raftkit_shared_code ${programs} raftkit_shared_node raftkit_f
 
 set(programs asio_drive boost_asio_drive compiled groups remote tls_open)
 list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
-raftkit_share_code(raftkit_shared_precompiled_code ${programs} raftkit_exit_in_writer remote_texts
+raftkit_share_code(raftkit_shared_precompiled_code ${programs} raftkit_exit_in_writer remote_texts buggy_service
     shards)
 # These two files check what a single header provides.
 set_source_files_properties(compat/headers_of_raftkit_test.cpp compat/headers_of_open_test.cpp

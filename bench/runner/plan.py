@@ -100,6 +100,9 @@ BENCHES = (
           "leader's crash, compared with the cluster's own.",
           (EACH.strip(),), ("--in-flight 16 --seconds 0.05 --kills 1" + ONCE,),
           script="remote_client.py", server="kvd", helpers=("remote_service", "write_load")),
+    Bench("remote_budget", "A command server under bursts of queries, clients that do not read, rejected commands and "
+          "waiting queries.", (EACH.strip(),), ("--percent 1 --seconds 0.05" + ONCE,),
+          script="remote_budget.py", server="kvd", helpers=("remote_service",)),
     Bench("kvd_expiry", "Requests to kvd while a million keys expire at once, beside the same requests before.",
           (EACH.strip(),), ("--keys 2000 --requests 300" + ONCE,),
           script="kvd_expiry.py", server="kvd", tools=("redis-benchmark", "redis-cli"), packages="redis"),

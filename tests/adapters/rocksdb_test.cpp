@@ -317,3 +317,41 @@ TEST_CASE_FIXTURE(disk, "open rejects a directory in use, a foreign database and
     const error why = stored_notebook::open(root, options).why();
     CHECK(to_string(why).find("compaction_style") != std::string::npos);
 }
+
+TEST_CASE("the digest of a RocksDB state depends only on its rows") {
+    using store = raftkit::detail::rocksdb_store;
+    const disk place;
+    prng random(1);
+    std::map<rows, u64> digests;
+    std::map<u64, rows> contents;
+    // Each life ends with a flush or a crash, and some keep no digest, like version 0.4.
+    for (int life = 0; life < 12; ++life) {
+        const bool keeps_digest = life % 3 != 1;
+        const auto state = store::open(place.root + "/state", place.options, keeps_digest).value();
+        for (int batch = 0; batch < 40; ++batch) {
+            for (u64 left = random.below(4); left > 0; --left) {
+                const std::string key(random.below(3), 'a'), value(random.below(2), 'a');
+                random.below(3) == 0 ? state->transaction().erase(key)
+                                     : state->transaction().put(key, value);
+            }
+            const u64 next = state->database().position().index.value + 1;
+            REQUIRE(!state->commit(transactional::batch(position(next))));
+            if (!keeps_digest) continue;
+            rows now;
+            for (const auto& row : state->transaction().scan("", 10)) now[row.key] = row.value;
+            REQUIRE(digests.emplace(now, state->digest()).first->second == state->digest());
+            REQUIRE((contents.emplace(state->digest(), now).first->second == now));
+        }
+        if (life % 4 != 3) REQUIRE(!state->database().flush());
+    }
+    CHECK(digests.size() == 27);
+}
+
+TEST_CASE("a query that throws after a failed read leaves the database usable") {
+    const disk place;
+    stored_notebook state = place.open();
+    REQUIRE(write(state, 1, {"key", "not a number"}));
+    const auto read = [](const rocks::transaction& db) { return db.get<u64>("key").value(); };
+    CHECK_THROWS((void)state.query(read));
+    CHECK(write(state, 2, {"key", "more"}));
+}

@@ -100,6 +100,17 @@ def check_cluster(shell: Shell) -> None:
     shell.call(client, QUERY, AFTER)
 
 
+def check_waiting(shell: Shell) -> None:
+    """The second request can succeed only after a timer has ended the first one's lease."""
+    shell.start(f"{NAME} 1 127.0.0.1:7001 --listen 127.0.0.1:8001 </dev/null")
+    client = f"| {NAME}_client 127.0.0.1:8001"
+    shell.call(client, COMMAND, DONE)
+    request, reply = {"locks": ("wait scanner 1", r"token \d+"), "queue": ("wait 1", r"\d+ resize photo")}[NAME]
+    for _ in range(2):
+        shell.call(client, request, reply)
+    shell.call(client, request + "h", "usage: .*")
+
+
 def check_mistakes(shell: Shell) -> None:
     assert shell.run(f"{NAME}_client", 1).startswith("usage:")
     assert "--tsl" in shell.run(f"{NAME} 1 127.0.0.1:7001 --tsl certs", 1)
@@ -127,7 +138,7 @@ def check_tls(shell: Shell) -> None:
 
 
 def main() -> None:
-    checks: list[Callable[[Shell], None]] = [check_cluster, check_mistakes]
+    checks: list[Callable[[Shell], None]] = [check_cluster, check_waiting, check_mistakes]
     if "tls" in sys.argv[2:] and shutil.which("openssl"):
         checks.append(check_tls)
     else:

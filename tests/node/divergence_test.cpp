@@ -11,7 +11,10 @@ namespace {
 
 constexpr duration interval = milliseconds(200);
 
-void compares(node_options& each) { each.digest_interval = interval; }
+void compares(node_options& each) {
+    each.digest_interval = interval;
+    each.contains_divergence = false;
+}
 
 // What an apply does that depends on more than its command: one replica has another value.
 template <class Cluster>
@@ -72,7 +75,7 @@ TEST_CASE("a replica that applied something else is found at the next digest") {
     CHECK(three.status(third).digest == told.theirs);
     CHECK(here.divergences == 1);
     CHECK(here.diverged_at == mark);
-    CHECK(here.phase == node_phase::serving);
+    CHECK(here.ready());
     CHECK(three.status(third).divergences == 0);
 }
 
@@ -82,8 +85,8 @@ TEST_CASE("a leader that is wrong itself is seen by everybody else") {
     const u64 leader = three.elect();
     goes_astray(three, leader);
     write_until_compared(three);
-    CHECK(found_by(three, leader).empty());
-    CHECK(found_by_all(three) == 2);
+    CHECK(found_by(three, leader).size() == 1);
+    CHECK(found_by_all(three) == 3);
 }
 
 TEST_CASE("a mark whose leader dies is told of by the next one") {

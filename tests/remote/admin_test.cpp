@@ -244,6 +244,28 @@ TEST_CASE("raftctl's backup of a directory snapshot restores after the node's fi
                              hang_timeout)));
 }
 
+TEST_CASE("raftctl allow-deployment lets a host open another deployment's group") {
+    hosts places(2);
+    const auto first = must(serve_admin(places.start(1)));
+    auto group = places.create(7, {1});
+    group.add("staging");
+    host_options options = places.options(2);
+    std::erase_if(options.addresses, [](const auto& each) { return each.first == node_id{1}; });
+    hosting::replica_set<words> set;
+    must(set.start(options));
+    must(set.open(group_options(8).members({2})));
+    must(set.find(8)->execute("production", hang_timeout));
+    const auto second = must(serve_admin(set.host()));
+    must(group[1].add_learner({2}, places.address(2), hang_timeout));
+    const auto at = [&](u64 id) {
+        return "'" RAFTKIT_RAFTCTL "' -e '" + places.directory(id) + "' ";
+    };
+    const std::string command =
+        at(2) + "allow-deployment $(" + at(1) + "status | awk 'NR == 2 { print $NF }')";
+    REQUIRE(std::system(command.c_str()) == 0);
+    CHECK(eventually([&] { return set.find(7) && set.find(7)->status().ready(); }));
+}
+
 TEST_CASE("raftctl writes no backup of hosts that could lack a whole group") {
     hosts places(2);
     places.use_long_election_timeouts();

@@ -73,6 +73,28 @@ TEST_CASE_TEMPLATE("a client calls a node in all three forms", Machine, ledger,
     }
 }
 
+TEST_CASE("queries wait, and exceptions fail only their calls, on and off the event loop") {
+    for (const bool apply_off_loop : {false, true}) {
+        served_ledgers cluster(1, apply_off_loop);
+        std::atomic<u64> woken = 0;
+        const auto caller = cluster.connect();
+        for (u64 value = 1; value <= 1000; ++value) {
+            caller.execute(position_of{value}, hang_timeout, [&woken, value](result<u64> position) {
+                woken += position && *position == value;
+            });
+        }
+        for (u64 value = 1; value < 1000; ++value)
+            caller.execute(push{value}, hang_timeout, [](result<u64>) {});
+        CHECK(eventually([&] { return woken == 999; }));
+        check_error(caller.execute(value_at{"2000"}, hang_timeout).why(), errc::invalid_option,
+                    "vector");
+        const auto throws = [](const auto& state) { return state->state.values.at(2000); };
+        check_error(cluster.nodes[1].read(throws, hang_timeout).why(), errc::invalid_option,
+                    "vector");
+        CHECK(caller.sent_without_request_id() == 0);
+    }
+}
+
 TEST_CASE("a client that was given one member finds the leader and outlives that member") {
     served_ledgers cluster(3);
     must(testing_support::retry_on(testing_support::election_errors, [&] {

@@ -69,6 +69,11 @@ TEST_CASE("a connection that exceeds a limit is closed, and its neighbour is not
         limits.buffered_bytes_max = 1U << 20;
         expected = errc::busy;
     }
+    SUBCASE("unread output while memory is scarce") {
+        output_bytes = 32U << 20;
+        limits.buffered_bytes_max = 64U << 20;
+        expected = errc::busy;
+    }
     connected_sets sets(limits);
     const u64 neighbour = sets.connect().accepted;
     const auto ends = sets.connect();

@@ -43,17 +43,17 @@ void heal(simulated_service& site) {
 // Every reply is a length of the ledger, so the history is linearizable if the replies match the
 // final ledger and never decrease in real time.
 void check_history(simulated_service& site) {
-    std::map<u64, u64> position_of;
+    std::map<u64, u64> positions;
     for (const u64 value : site.executed())
-        REQUIRE(position_of.emplace(value, position_of.size() + 1).second);
+        REQUIRE(positions.emplace(value, positions.size() + 1).second);
     for (const simulated_service::call& each : site.calls) {
         CAPTURE(each.value);
         REQUIRE(each.finished <= each.deadline + site.tick_length);
         if (outcome_of(each.why.code) == outcome::not_done)
-            REQUIRE_FALSE(position_of.contains(each.value));
+            REQUIRE_FALSE(positions.contains(each.value));
         if (each.is_query) REQUIRE(each.why.code != errc::outcome_unknown);
-        if (outcome_of(each.why.code) != outcome::done) continue;
-        if (!each.is_query) REQUIRE(position_of[each.value] == each.reply);
+        if (outcome_of(each.why.code) != outcome::done || each.may_wait) continue;
+        if (!each.is_query) REQUIRE(positions[each.value] == each.reply);
         REQUIRE(std::ranges::none_of(site.calls, [&](const auto& earlier) {
             return earlier.reply + (each.is_query ? 0 : 1) > each.reply &&
                    earlier.finished < each.started;
@@ -66,7 +66,7 @@ void check_history(simulated_service& site) {
 TEST_CASE("remote calls are linearizable and report true outcomes under random faults") {
     const auto seeds = seed_choice::seeds_from(1, 16);
     std::map<outcome, u64> outcomes;
-    u64 recovered = 0;
+    u64 recovered = 0, rejected_in_doubt = 0;
     for (u64 seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
         CAPTURE(seed);
         const bool uses_ids = seed % 2 == 0;
@@ -78,16 +78,21 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
             site.twin = &twin;
         }
         std::vector<const simulated_service::call*> patient_writes;
+        std::map<u64, const simulated_service::call*> waits;  // By the value of a patient write.
         const auto pause = [&](u64 most) {
             return milliseconds(i64(site.random.between(1, most)));
         };
         for (const instant end = site.now + seconds(10); site.now < end;) {
             for (int burst = 0; burst < 5; ++burst) {
                 patient_writes.push_back(&site.begin(patient, false, seconds(20)));
+                if (site.random.below(8) == 0)
+                    site.send(patient, wipe{});  // The server rejects it.
                 site.begin(patient, site.random.below(2) == 0, pause(100));
                 site.begin(hasty, site.random.below(2) == 0, pause(3000));
                 site.run(pause(15));
             }
+            const u64 awaited = patient_writes.back()->value;
+            waits[awaited] = &site.ask(hasty, position_of{awaited}, seconds(19));
             if (site.random.below(2) == 0) inject_fault(site);
             site.run(pause(site.random.below(4) == 0 ? 3000 : 100));
             if (site.random.below(2) == 0) heal(site);
@@ -102,11 +107,18 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
         for (const auto* each : patient_writes) {
             if (uses_ids) REQUIRE(std::exchange(previous, each->reply) < each->reply);
             recovered += each->may_have_executed;
+            if (waits.contains(each->value) && !each->why &&
+                each->finished < each->started + seconds(15))
+                REQUIRE(waits[each->value]->reply == each->reply);
         }
+        for (const auto& each : site.calls)
+            rejected_in_doubt += each.why.code == errc::outcome_unknown &&
+                                 each.why.detail == u64(errc::incompatible);
     }
     if (seeds.count < 16) return;
     CHECK(outcomes.size() == 3);
     CHECK(recovered != 0);
+    CHECK(rejected_in_doubt != 0);
 }
 
 TEST_CASE("a client names both histories if only another cluster answers, unless it may follow") {
@@ -150,6 +162,7 @@ TEST_CASE("a client omits request ids until an upgraded cluster has enabled them
     auto& user = site.add_user();
     CHECK(site.write(user).reply == 1);
     CHECK(site.write(user).until.ns == 0);
+    CHECK(user.router->sent_without_id() == 2);
     site.at(3).heard.announces_version_1 = false;
     site.restart(3);
     site.run(seconds(5));
@@ -288,4 +301,67 @@ TEST_CASE("a server bounds the replies for a client that does not read") {
     CHECK(site.write(site.add_user()).reply == 1);
     CHECK((slow.unsent.size() >> 20) == 8);
     CHECK(slow.is_paused);
+}
+
+TEST_CASE("a client finds each new leader behind one load balancer address") {
+    for (u64 seed = 1; seed <= 8; ++seed) {
+        CAPTURE(seed);
+        simulated_service site(true, seed);
+        site.restart_with({.advertise = seed % 2 == 0 ? "balancer:1" : "internal:1"});
+        auto& user = site.add_user({"balancer:1"});
+        for (u64 round = 0; round < 3; ++round) {
+            CHECK(site.write(user).reply == 2 * round + 1);
+            const u64 old = site.leader();
+            site.servers[old].node_hangs = true;
+            CHECK(site.write(user).reply == 2 * round + 2);
+            heal(site);
+            site.restart(old);
+        }
+        site.run(seconds(30));
+        CHECK(user.network.links.size() <= 4);
+    }
+}
+
+TEST_CASE("a client waits for slow name lookups, and names them if its timeout is shorter") {
+    simulated_service site;
+    site.lookup_time = seconds(5);
+    auto& user = site.add_user({simulated_service::address_of(site.follower())});
+    CHECK(to_string(site.await(site.begin(user, false, seconds(3))).why).c_str() ==
+          Contains("name servers"));
+    CHECK(site.write(user).reply == 1);
+}
+
+TEST_CASE("rejected commands cost the commands behind them no log entries, and keep their order") {
+    simulated_service site;
+    for (u64 id = 1; id <= 3; ++id) site.at(id).options.command_bytes_max = 1024;
+    site.restart_with({});
+    auto& user = site.add_user();
+    site.write(user);
+    const u64 before = site.status(site.leader()).last.value;
+    const instant began = site.now;
+    std::vector<simulated_service::call*> valid, rejected;
+    for (int each = 0; each < 900; ++each) {
+        if (each % 18 == 0) rejected.push_back(&site.send(user, wipe{}));
+        if (each % 18 == 9)
+            rejected.push_back(&site.send(user, produce{1, std::string(2000, 'a')}));
+        valid.push_back(&site.begin(user, false));
+    }
+    for (u64 position = 1; auto* each : valid) REQUIRE(site.await(*each).reply == ++position);
+    for (auto* each : rejected)
+        REQUIRE(outcome_of(site.await(*each).why.code) == outcome::not_done);
+    CHECK(site.status(site.leader()).last.value - before < 920);
+    CHECK(site.now - began < milliseconds(100));
+}
+
+TEST_CASE("an error or an exception fails only its query, with its message") {
+    simulated_service site;
+    auto& user = site.add_user();
+    const auto failure = [&](const char* position) {
+        return to_string(site.await(site.ask(user, value_at{position})).why);
+    };
+    CHECK(failure("1").c_str() == Contains("the ledger is empty"));
+    const u64 value = site.write(user).value;
+    CHECK(failure("2").c_str() == Contains("threw an exception: vector"));
+    CHECK(failure("two").c_str() == Contains("threw an exception: stoi"));
+    CHECK(site.await(site.ask(user, value_at{"1"})).reply == value);
 }

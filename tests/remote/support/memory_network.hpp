@@ -30,7 +30,7 @@ struct memory_network {
         std::string address{}, received{}, unsent{};
         bool is_paused = false, awaits_lookup = false;
         raftkit::error cause{};
-        raftkit::instant deadline{};
+        raftkit::instant deadline{}, dialled_at = raftkit::never;
     };
 
     link& dial(const std::string& address, const raftkit::remote::tls_option& /*tls*/ = {}) {

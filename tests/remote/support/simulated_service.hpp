@@ -1,6 +1,7 @@
 #pragma once
 // The real client logic, command servers and nodes on one thread, in virtual time. The client
 // address of node N is "nodeN:1", or "twinN:1" in an unrelated cluster with the same ids.
+// "balancer:1" leads to a random node, and "internal:1" drops all packets.
 
 #include "node/support/cluster.hpp"
 #include "remote/support/ledger.hpp"
@@ -95,6 +96,20 @@ public:
         sender.router->submit(added);
         return added;
     }
+    // The router reads a call's body only in the next tick, so it can still be replaced.
+    template <class Query>
+    call& ask(user& sender, const Query& query, duration limit = seconds(15)) {
+        call& added = begin(sender, true, limit);
+        store_le(raftkit::detail::serialize_into<ledger>(added.body, query, 2).data(),
+                 raftkit::detail::id_in<Query>(ledger_service::query_set{}));
+        added.may_wait = raftkit::detail::waiting_query<Query>;
+        return added;
+    }
+    call& send(user& sender, const auto& request) {
+        call& added = begin(sender, false);
+        added.body = typed::encode<ledger>(request);
+        return added;
+    }
     call& await(call& pending) {
         REQUIRE(run_until([&] { return pending.finished != never; }));
         return pending;
@@ -113,10 +128,15 @@ public:
         served.machine = &node(id).machine();
         served.owner = this;
         served.id = id;
-        served.dispatcher.emplace(
-            served.network, raftkit::detail::service_id{"ledger"},
-            remote::command_options{.advertise = prefix_ + std::to_string(id) + ":1"});
+        remote::command_options options = server_options;
+        if (options.advertise.empty()) options.advertise = prefix_ + std::to_string(id) + ":1";
+        served.dispatcher.emplace(served.network, raftkit::detail::service_id{"ledger"}, options);
         served.dispatcher->add(served, calls_);
+    }
+    void restart_with(const remote::command_options& options) {
+        server_options = options;
+        for (const auto& each : servers) restart(each.first);
+        elect();
     }
     // The node closes only after it has been isolated, so that its calls are freed.
     void kill(u64 id) {
@@ -133,6 +153,8 @@ public:
     }
 
     prng random;
+    remote::command_options server_options;
+    duration lookup_time{};  // How long each new connection waits for its address.
     std::deque<call> calls;
     std::map<u64, server> servers;
     std::deque<user> users;
@@ -154,6 +176,11 @@ private:
         }
     }
     void transfer(memory_network::link& near) {
+        near.dialled_at = earliest(near.dialled_at, now);
+        near.awaits_lookup = now < near.dialled_at + lookup_time;
+        if (near.awaits_lookup) return;
+        if (near.address == "balancer:1") near.address = address_of(random.between(1, 3));
+        if (near.address == "internal:1") return;
         if (near.other_end == 0 && aliases.contains(near.address))
             near.address = aliases[near.address];
         simulated_service& site = near.address.starts_with(prefix_) ? *this : *twin;

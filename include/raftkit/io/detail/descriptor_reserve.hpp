@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <array>
@@ -66,6 +67,14 @@ private:
 };
 
 inline descriptor_reserve descriptors_for_files;
+
+/// Returns whether the process has used three quarters of its descriptors. `newest` was just opened,
+/// and is therefore the lowest one that was free.
+inline bool is_in_last_quarter(int newest) noexcept {
+    rlimit limit{};
+    return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+           static_cast<rlim_t>(newest) >= limit.rlim_cur / 4 * 3;
+}
 
 }  // namespace detail
 

@@ -1,8 +1,6 @@
 #pragma once
 // The thread of a remote::client, and the typed calls that the application submits to it.
 
-#include <pthread.h>
-
 #include <atomic>
 #include <coroutine>
 #include <optional>
@@ -60,16 +58,8 @@ public:
 private:
     static constexpr error destroyed{errc::stopped, 0, remote_errors.client_destroyed};
 
-    // Unlike owning_process, this counter costs a pipelined call no system call.
-    static const std::atomic<u32>& fork_count() {
-        static std::atomic<u32> count{0};
-        [[maybe_unused]] static const int once =
-            ::pthread_atfork(nullptr, nullptr, [] { ++count; });
-        return count;
-    }
-
-    const std::atomic<u32>& forks_ = fork_count();
-    const u32 forks_at_start_ = forks_;
+    const std::atomic<unsigned>& forks_ = fork_count();
+    const unsigned forks_at_start_ = forks_;
     std::atomic<u64> sent_without_id_{0};
     connection_set sockets_;
     call_router<connection_set> router_;

@@ -2,8 +2,6 @@
 // The listeners and connections of one server or client, with their limits. The owner calls wait()
 // in a loop and handles the connections that it returns. Only wake() is thread-safe.
 
-#include <sys/resource.h>
-
 #include <array>
 #include <list>
 #include <map>
@@ -11,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/io/detail/descriptor_reserve.hpp>
 #include <raftkit/io/detail/resolver.hpp>
 #include <raftkit/io/waker.hpp>
 #include <raftkit/remote/detail/connection.hpp>
@@ -184,19 +183,13 @@ private:
         if (!socket) return pause_accepting(true);  // The process has run out of descriptors.
         if (!socket->is_open() || !make_space()) return;
         connection& added = adopt(*std::move(socket), source.tls);
-        added.is_surplus_ = connections_.size() > surplus_max && is_reserved(added.fd);
+        // The last quarter of the descriptors is reserved for peers, files and administration.
+        added.is_surplus_ = connections_.size() > surplus_max && is_in_last_quarter(added.fd);
         if (!added.is_surplus_) return;
         connection* const oldest =
             find(std::exchange(surplus_[surplus_count_++ % surplus_max], added.id()));
         if (oldest != nullptr && oldest->deadline != never)
             oldest->close({errc::busy, 0, remote_errors.over_limit});
-    }
-    // The last quarter of the descriptors is reserved for peers, files and administration. A new
-    // descriptor is always the lowest free one, so its number shows that all lower ones are in use.
-    static bool is_reserved(int descriptor) noexcept {
-        rlimit limit{};
-        return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
-               static_cast<rlim_t>(descriptor) >= limit.rlim_cur / 4 * 3;
     }
     void pause_accepting(bool paused) {
         if (std::exchange(accepting_paused_, paused) == paused) return;
