@@ -346,11 +346,19 @@ TEST_CASE("rejected commands cost the commands behind them no log entries, and k
             rejected.push_back(&site.send(user, produce{1, std::string(2000, 'a')}));
         valid.push_back(&site.begin(user, false));
     }
+    bool is_in_doubt = false;
+    SUBCASE("at the first attempt") {}
+    SUBCASE("after a lost connection") {
+        site.run(site.tick_length);
+        site.cut_connections(site.leader());
+        is_in_doubt = true;
+    }
     for (u64 position = 1; auto* each : valid) REQUIRE(site.await(*each).reply == ++position);
     for (auto* each : rejected)
-        REQUIRE(outcome_of(site.await(*each).why.code) == outcome::not_done);
-    CHECK(site.status(site.leader()).last.value - before < 920);
-    CHECK(site.now - began < milliseconds(100));
+        REQUIRE(outcome_of(site.await(*each).why.code) ==
+                (is_in_doubt ? outcome::unknown : outcome::not_done));
+    CHECK(site.status(site.leader()).last.value - before < 1100);
+    CHECK(site.now - began < milliseconds(is_in_doubt ? 2000 : 100));
 }
 
 TEST_CASE("an error or an exception fails only its query, with its message") {

@@ -178,7 +178,7 @@ private:
         call->deadline =
             now_ +
             (locates ? locate_hold_max : milliseconds(std::min(asked.timeout_ms, timeout_ms_max)));
-        call->counted_bytes = call->rank = 0;
+        call->counted_bytes = 0;
         call->may_wait = false;
         call->failure = {};
         if (const error why = reject_after_gap(*call, admit(*call))) {
@@ -234,13 +234,16 @@ private:
         if (call.task != purpose::command || call.key.number == 0 || why.code == errc::not_member)
             return why;
         const served_group& group = *call.group;
-        u64& gap = call.sender->gaps[call.group_id];
-        if (call.key.number <= gap || call.key.answered > gap) gap = 0;
+        served_client::last_command& last = call.sender->last_commands[call.group_id];
+        const u64 number = call.key.number;
+        const bool may_follow = last.number == 0 ||
+                                number <= std::max(last.number, call.key.answered) ||
+                                (number == last.number + 1 && !last.was_rejected);
         const bool is_doomed = why || call.command.size() > group.command_bytes_max ||
                                group.calls.is_too_new(call.command, group.agreed_commands);
-        if (!is_doomed && gap == 0) return {};
-        gap = call.key.number;
-        return is_doomed ? why : error{errc::busy, 0, request_errors.previous_pending};
+        last = {number, is_doomed || !may_follow};
+        return is_doomed || may_follow ? why
+                                       : error{errc::busy, 0, request_errors.previous_pending};
     }
 
     void update_status(served_group& group) {
@@ -285,9 +288,7 @@ private:
                     node.submit(call, call.task == purpose::command ? write : read);
                 }
             });
-            if (is_running) continue;
-            served_call& rejected = *next++->release();
-            rejected.finish(rejected, not_served, {});
+            if (!is_running) reject(std::move(*next++), not_served);
         }
         accepted_.clear();
     }
@@ -295,11 +296,6 @@ private:
     void on_returned(call_ptr call) {
         if (call->task == purpose::refresh) return on_refreshed(*call);
         if (!call->is_postponed) return respond(std::move(call));
-        // A rank is the virtual time at which the query would finish if all clients took turns.
-        if (served_client& sender = *call->sender; call->rank == 0) {
-            call->rank = sender.last_rank = std::max(sender.last_rank, virtual_time_) +
-                                            static_cast<u64>(sender.query_ns.load()) + 1000;
-        }
         query_lane<served_call>& lane = call->group->lane();
         if (!lane.has_queued()) busy_lanes_.emplace_back(call->group, &lane);
         lane.enqueue(std::move(call));
@@ -307,10 +303,23 @@ private:
     void begin_turns() {
         std::erase_if(busy_lanes_, [this](const auto& lane) {
             lane->begin_turn(accepted_);
-            if (!accepted_.empty()) virtual_time_ = std::max(virtual_time_, accepted_[0]->rank);
-            submit_accepted();
             return !lane->has_queued();
         });
+        // A follower may hold a read while it restores a snapshot, which would hold up the turn.
+        for (call_ptr& each : accepted_) {
+            if (const error why = check_leads(*each->group)) reject(std::move(each), why);
+        }
+        std::erase(accepted_, nullptr);
+        submit_accepted();
+    }
+    static void reject(call_ptr call, error why) {
+        served_call& released = *call.release();
+        released.finish(released, why, {});
+    }
+    error check_leads(served_group& group) {
+        update_status(group);
+        if (group.leader == self_) return {};
+        return {errc::not_leader, 0, request_errors.request, group.leader.value};
     }
 
     void respond(call_ptr call) {
@@ -362,7 +371,8 @@ private:
             if (link.unsent_bytes() == 0) append(link.output(), heartbeat{});
             count_unsent(*each.second, link.unsent_bytes());
         }
-        report_slow_query();
+        report_slow_query(port_->loop_lane.long_running());
+        for (const auto& each : groups_) report_slow_query(each.second->own_lane.long_running());
         end_obsolete_waits();
         for (std::size_t left = std::min(groups_.size(), refreshes_per_tick); left > 0; --left) {
             auto next = groups_.upper_bound(last_refreshed_);
@@ -372,9 +382,8 @@ private:
         }
     }
     // The client would otherwise carry the query to the next leader, and block that one too.
-    void report_slow_query() {
-        const served_call* const call = port_->loop_lane.running.load(std::memory_order_acquire);
-        if (std::exchange(running_at_last_tick_, call) != call || call == nullptr) return;
+    void report_slow_query(const served_call* call) {
+        if (call == nullptr) return;
         auto* const link = network_.find(call->sender->connection_id);
         if (link != nullptr && call->sender->accepts_extensions)
             append(link->output(),
@@ -382,9 +391,7 @@ private:
     }
     void end_obsolete_waits() {
         port_->waiting.release_if([this](served_call& call) {
-            update_status(*call.group);
-            if (const node_id leader = call.group->leader; leader != self_)
-                call.fail({errc::not_leader, 0, request_errors.request, leader.value});
+            if (const error why = check_leads(*call.group)) call.fail(why);
             if (call.deadline <= now_ || call.sender->is_gone)
                 call.fail({errc::timed_out, 0, remote_errors.wait_expired});
             return bool(call.failure);
@@ -445,9 +452,8 @@ private:
     node_id self_;
     instant now_{}, next_tick_{};
     std::vector<std::shared_ptr<query_lane<served_call>>> busy_lanes_;
-    const served_call* running_at_last_tick_ = nullptr;
     byte_budget requests_, waits_;
-    u64 virtual_time_ = 0, waiting_count_ = 0, last_refreshed_ = 0;
+    u64 waiting_count_ = 0, last_refreshed_ = 0;
     bool members_changed_ = false;
 };
 

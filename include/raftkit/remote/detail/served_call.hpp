@@ -77,15 +77,17 @@ struct served_group {
 
 struct served_client {
     u64 connection_id = 0, call_bytes = 0, waiting_bytes = 0, unsent_bytes = 0;
-    u64 last_rank = 0;
     bool accepts_extensions = false;
-    // The number of the last rejected command in each group, until the client has reacted to that.
-    std::map<u64, u64> gaps;
+    struct last_command {
+        u64 number = 0;
+        bool was_rejected = false;
+    };
+    std::map<u64, last_command> last_commands;  // By group.
     // A node's own sessions have 8 bytes, so a client cannot use one of them.
     std::byte session[16]{};
     // The replies that the connection has not sent, and the large ones that are still in calls.
     std::atomic<u64> reply_bytes{0};
-    std::atomic<i64> query_ns{100'000};  // The duration of the last query.
+    std::atomic<i64> query_ns{0}, all_queries_ns{0};  // The durations of the last and all queries.
     std::atomic<bool> is_gone{false};
 };
 
@@ -101,7 +103,7 @@ struct served_call : any_member::write {
     std::shared_ptr<served_client> sender;
     purpose task{};
     u64 group_id = 0, tag = 0, counted_bytes = 0;
-    u64 rank = 0, turn = 0;  // A query's place in its lane.
+    u64 turn = 0;  // The turn in which a postponed query was submitted again, or 0.
     bool may_wait = false;
     bool is_postponed = false;  // The query is confirmed, and must run later.
     node_id unreachable;
@@ -154,7 +156,7 @@ private:
         const duration took = port.clock != nullptr ? port.clock() - began : duration{};
         lane.spend(took);
         sender->query_ns.store(took.ns, std::memory_order_relaxed);
-        rank = 0;
+        sender->all_queries_ns += took.ns;
         is_postponed = wait_key.has_value();
         if (why || is_postponed) return why;
         if (bytes.size() > command_protocol::reply_bytes_max)
@@ -169,7 +171,8 @@ private:
         if (reply.size() > small_bytes_max) {
             const u64 backlog = sender->reply_bytes;
             if (reply.size() > command_protocol::reply_bytes_max || backlog > backlog_max ||
-                sender->is_gone || (backlog != 0 && all.used > all.limit / 2 * 3))
+                sender->is_gone ||
+                (backlog * group->port->clients > all.limit / 2 && all.used > all.limit / 2 * 3))
                 return {errc::reply_lost, 0, remote_errors.reply_dropped};
         }
         bytes = as_text(reply);

@@ -4,10 +4,10 @@
 // Invariant: one client takes at most half of a byte_budget, plus one message. Between two turns,
 // queries use a thread for at most `query_slice`, plus one call of answer().
 
-#include <algorithm>
 #include <atomic>
 #include <map>
 #include <memory>
+#include <utility>
 
 #include <raftkit/base/instant.hpp>
 
@@ -45,29 +45,55 @@ public:
 
     // ---- on the server's thread
 
+    /// Returns the query that has been running since the previous call, or null.
+    const Call* long_running() noexcept {
+        const Call* const now = running.load(std::memory_order_acquire);
+        return std::exchange(was_running_, now) == now ? now : nullptr;
+    }
     void enqueue(std::unique_ptr<Call> call) {
-        const u64 rank = call->rank;
-        queued_.emplace(rank, std::move(call));
+        const auto [place, is_new] = clients_.try_emplace(call->sender->connection_id);
+        if (is_new) place->second.offset_ns = least_used_ns_ - call->sender->all_queries_ns;
+        const instant deadline = call->deadline;
+        place->second.calls.emplace(deadline, std::move(call));
+        ++queued_;
     }
     /// Appends the next turn's queries to `calls`, unless the node has not finished the last turn.
+    /// The client that has used the least time since it began to queue comes first.
     void begin_turn(auto& calls) {
         constexpr std::size_t turn_size_max = 512;
-        if (in_turn_ != 0) return;
-        const std::size_t count = in_turn_ = std::min(queued_.size(), turn_size_max);
+        if (in_turn_ != 0 || queued_ == 0) return;
+        std::erase_if(clients_, [](const auto& each) { return each.second.calls.empty(); });
+        std::multimap<i64, client_queue*> by_use;
+        for (auto& [id, each] : clients_)
+            by_use.emplace(each.calls.begin()->second->sender->all_queries_ns + each.offset_ns,
+                           &each);
+        least_used_ns_ = by_use.begin()->first;
         ++last_turn_;
-        for (std::size_t each = 0; each < count; ++each)
-            calls.emplace_back(std::move(queued_.extract(queued_.begin()).mapped()))->turn =
-                last_turn_;
+        for (; queued_ != 0 && in_turn_ < turn_size_max; --queued_, ++in_turn_) {
+            auto next = by_use.extract(by_use.begin());
+            auto& queue = next.mapped()->calls;
+            Call& call = *calls.emplace_back(std::move(queue.extract(queue.begin()).mapped()));
+            call.turn = last_turn_;
+            next.key() += call.sender->query_ns;
+            if (!queue.empty()) by_use.insert(std::move(next));
+        }
     }
-    bool has_queued() const noexcept { return !queued_.empty(); }
-    void discard_queued() noexcept { queued_.clear(); }
+    bool has_queued() const noexcept { return queued_ != 0; }
+    void discard_queued() noexcept { clients_.clear(); }
 
 private:
+    struct client_queue {
+        std::multimap<instant, std::unique_ptr<Call>> calls;  // By deadline.
+        i64 offset_ns = 0;  // Makes the total time of the client's queries comparable.
+    };
+
     std::atomic<i64> time_left_ns_{query_slice.ns};
     std::atomic<u64> begun_turn_{0};
     std::atomic<std::size_t> in_turn_{0};
-    std::multimap<u64, std::unique_ptr<Call>> queued_;
-    u64 last_turn_ = 0;
+    std::map<u64, client_queue> clients_;
+    const Call* was_running_ = nullptr;
+    i64 least_used_ns_ = 0;
+    u64 queued_ = 0, last_turn_ = 0;
 };
 
 }  // namespace detail

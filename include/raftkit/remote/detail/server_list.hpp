@@ -29,6 +29,8 @@ struct known_server {
     address_map listed{};
     bool is_foreign = false;  // The connected process leads a group of another history.
     bool is_extra = false;    // A further connection through a load balancer.
+    u32 duplicates = 0;   // How often in a row it has reached a member that was connected already.
+    duration kept_for{};  // A connection whose lookup was slow is not redialled for this long.
 };
 
 /// Returns whether a retry would fail with `why` too, until an operator changes something.
@@ -77,7 +79,7 @@ public:
     /// Returns the server that `source` means by the member `node`, or null. A server of another
     /// cluster may have the same node id, but announces another address for itself.
     known_server* redirect_target(const known_server& source, node_id node) {
-        if (node && !is_connected_to(node)) dial_through(source);
+        if (node && !is_connected_to(node)) dial_through(source, true);
         const auto named = source.listed.find(node.value);
         if (!node || named == source.listed.end()) return of_node(node);
         const std::string& address = named->second;
@@ -119,8 +121,9 @@ public:
             return &each != &server && each.is_ready && each.node == members.self &&
                    each.address == server.address;
         };
-        if (server.is_extra && !server.node && find_if(is_same))
-            return {errc::io, 0, remote_errors.disconnected};
+        const bool is_duplicate = server.is_extra && !server.node && find_if(is_same);
+        server.duplicates = is_duplicate ? server.duplicates + 1 : 0;
+        if (is_duplicate) return {errc::io, 0, remote_errors.disconnected};
         server.node = members.self;
         if (server.connection_id == confirmed_connection_) confirm(server);
         add_listed(server);
@@ -143,7 +146,7 @@ public:
     /// Closes the established connections to all servers but those in `in_use`.
     void disconnect_except(const std::set<u64>& in_use) {
         for (auto& [id, each] : all_) {
-            if (each.is_ready && !in_use.contains(id))
+            if (each.is_ready && each.kept_for.ns == 0 && !in_use.contains(id))
                 connect(each).close({errc::io, 0, remote_errors.disconnected});
         }
     }
@@ -152,6 +155,8 @@ public:
     /// own process is not blamed on the servers.
     void tick() {
         for (auto& [id, each] : all_) {
+            each.kept_for = std::clamp(each.kept_for + tick_period * (is_resolving(each) ? 4 : -1),
+                                       duration{}, minutes(1));
             each.silence = is_resolving(each) ? duration{} : each.silence + tick_period;
             if (each.connection_id != 0 && each.silence > options_.silence_timeout)
                 connect(each).close(
@@ -166,7 +171,7 @@ public:
             add_listed(each);
             connect(each);
             for (const auto& member : each.listed) {
-                if (!is_connected_to({member.first})) dial_through(each);
+                if (!is_connected_to({member.first})) dial_through(each, ticks_ % 128 == 1);
             }
         }
     }
@@ -178,7 +183,7 @@ public:
 private:
     // Unless its server announces it as its own alone, an address may be a load balancer's. Another
     // connection to it may then reach a missing member, and is kept only if it does.
-    void dial_through(const known_server& source) {
+    void dial_through(const known_server& source, bool insists) {
         u64 owners = 0;
         for (const auto& [node, address] : source.listed) owners += address == source.address;
         if (owners == 1 || !source.is_ready) return;
@@ -189,7 +194,7 @@ private:
             extra = &all_[++last_id_];
             *extra = {.id = last_id_, .address = source.address, .node = {}, .is_extra = true};
         }
-        if (extra != nullptr) connect(*extra);
+        if (extra != nullptr && (insists || extra->duplicates < 8)) connect(*extra);
     }
 
     // Returns a connected server that announces itself as the member `node` at `address`, or null.
