@@ -148,6 +148,7 @@ error dispatch(const command_row& command, const request& asked) {
         const directory_kind kind = kind_of_directory(place);
         if (kind == directory_kind::log_of_host && command.run != show)
             return refuse(place + " contains only the log of a host: name the host's directory");
+        warn_if_node_diverged(place);
         if (kind != directory_kind::host) continue;
         if (command.run_on_host != nullptr) return command.run_on_host(asked);
         return refuse(place + " belongs to a host with many groups: run inspect unpack " + place +

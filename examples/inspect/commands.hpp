@@ -43,6 +43,11 @@ error take_out(const request& asked);    // backup.cpp: export
 error take_in(const request& asked);     // backup.cpp: import
 error recover(const request& asked);     // recover.cpp
 
+// Warns if `replica`, which has stored `book`, is known to have diverged.
+void warn_if_diverged(const std::string& replica, const peer_book& book);  // log.cpp
+// Calls warn_if_diverged() if `place` is the data directory of a single node.
+void warn_if_node_diverged(const std::string& place);  // log.cpp
+
 // Adds the learners of --learner to `members`, and validates the result.
 error add_learners(configuration& members, const request& asked);  // recover.cpp
 void print_manifest(posix_files& files, const std::string& path);  // snapshots.cpp

@@ -193,6 +193,20 @@ void print_content(const entry_view& entry) {
 
 }  // namespace
 
+void warn_if_diverged(const std::string& replica, const peer_book& book) {
+    if (const index_t at = server_tools::diverged_at(book))
+        remark("the state of " + replica + " differed from the majority's at index " +
+               std::to_string(at.value) +
+               ". Export or recover from another member, or restore a backup");
+}
+
+void warn_if_node_diverged(const std::string& place) {
+    posix_files files;
+    const auto bytes = read_whole(files, place + "/node.identity");
+    if (!bytes) return;
+    if (const auto found = decode_identity(*bytes)) warn_if_diverged(place, found->peers);
+}
+
 error show_entry(const request& asked) {
     const std::string place = asked.words[0] + "/";
     posix_files files;

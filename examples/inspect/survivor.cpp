@@ -25,6 +25,7 @@ std::optional<group_data> examine_group(const survivor& host, u64 group, const r
     (void)report_lost_entries(*host.log->log_of(group));
     std::optional<recovered_log> log = host.usable_log_of(group);
     if (!log) return std::nullopt;
+    warn_if_diverged("group " + std::to_string(group) + " in " + host.directory, log->peers);
     const auto listing = host.store_of(log->self).read_all(decompress_manifest);
     for (const auto& [path, why] : listing.corrupt) complain(path, why);
     recovery::surviving_state state = recovery::choose_state(*log, listing, req.durable_machine);

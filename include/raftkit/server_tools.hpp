@@ -67,6 +67,10 @@ using detail::history_key;
 using detail::recovered_incarnation;
 /// `history_in(value)` returns the history id in the `peer_book` entry for `history_key`.
 using detail::history_in;
+/// Returns the index at which a replica's state differed from the majority's, or 0.
+inline index_t diverged_at(const peer_book& stored) noexcept {
+    return {detail::annotation_in(stored, detail::diverged_key)};
+}
 
 /// `read_command_frame(entry, key)` returns whether a command in the log starts with the header of
 /// exactly_once, and `command_after_header(entry)` then returns the application's bytes.

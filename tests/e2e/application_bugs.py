@@ -82,7 +82,7 @@ def test_crash():
     assert service.raftctl(*command.split(), "999999").returncode == 3
     service.start(1)
     assert client.communicate()[0] == "ok\n"
-    wait_until(lambda: not (service.folder / "data1/replay").exists(), "the end of the replay")
+    wait_until(lambda: not (service.folder / "data1/raftkit.replay").exists(), "the end of the replay")
 
 
 def test_divergence():
@@ -99,6 +99,7 @@ def test_divergence():
     backup = service.raftctl("backup", "wrong", "--stale", members=[3])
     assert backup.returncode != 0 and "state differs" in backup.stderr, backup
     assert service.raftctl("backup", "right").returncode == 0
+    wait_until(lambda: "differed from the majority" in service.raftctl("inspect", "list", "data3").stderr, "a warning")
     service.start(3)  # The replay now gives the right state.
     service.wait_until_ready()
 

@@ -33,6 +33,19 @@ concept has_rocksdb_timers =
     requires { &Logic::on_due; } || requires(Logic& logic, rocks::transaction& data,
                                              const command& entry) { logic.on_due(data, entry); };
 
+template <class Logic>
+concept digests_rows = requires { requires Logic::keeps_digest; };
+
+// A separate base class, so that no other `Logic` has its own function named digest() hidden.
+template <class Logic>
+struct with_row_digest : Logic {
+    explicit with_row_digest(Logic&& logic) : Logic(std::move(logic)) {}
+    u64 digest() const noexcept { return digested_store->digest(); }
+    const rocksdb_store* digested_store = nullptr;
+};
+template <class Logic>
+using rocksdb_logic = std::conditional_t<digests_rows<Logic>, with_row_digest<Logic>, Logic>;
+
 }  // namespace detail
 
 namespace rocks {
@@ -45,9 +58,8 @@ namespace rocks {
 /// other declarations, such as `serializer`, `commands` and `schema`, have their usual meaning.
 /// With `static constexpr bool keeps_digest = true`, the adapter supplies digest().
 template <class Logic>
-class state_machine : public Logic {
+class state_machine : public raftkit::detail::rocksdb_logic<Logic> {
     using store = raftkit::detail::rocksdb_store;
-    static constexpr bool digests_rows = requires { requires Logic::keeps_digest; };
 
 public:
     /// RocksDB can pause writes while it compacts, which on the event loop could cause an election.
@@ -60,7 +72,8 @@ public:
     /// and `io`, `no_space`, `corrupt` or `incompatible` if RocksDB cannot open it.
     static result<state_machine> open(const std::string& directory,
                                       const rocksdb::Options& options = {}, Logic logic = {}) {
-        result<std::unique_ptr<store>> opened = store::open(directory, options, digests_rows);
+        result<std::unique_ptr<store>> opened =
+            store::open(directory, options, raftkit::detail::digests_rows<Logic>);
         if (!opened) return opened.why();
         return state_machine(std::move(logic), std::move(*opened));
     }
@@ -118,12 +131,6 @@ public:
     result<void> load_records(transactional::record_sink& records) const {
         return store_->load_records(records);
     }
-    u64 digest() const noexcept
-        requires(digests_rows || digesting_machine<Logic>)
-    {
-        if constexpr (!digests_rows) return as_logic().digest();
-        return store_->digest();
-    }
     log_id durable_index() const noexcept { return store_->flushed_position(); }
 
     const std::string& state_directory() const noexcept { return store_->database().directory(); }
@@ -138,7 +145,9 @@ public:
 
 private:
     state_machine(Logic logic, std::unique_ptr<store> opened)
-        : Logic(std::move(logic)), store_(std::move(opened)) {}
+        : raftkit::detail::rocksdb_logic<Logic>(std::move(logic)), store_(std::move(opened)) {
+        if constexpr (raftkit::detail::digests_rows<Logic>) this->digested_store = store_.get();
+    }
 
     // `Logic` is const, because a change to it would be neither stored nor part of a snapshot.
     const Logic& as_logic() const noexcept { return *this; }

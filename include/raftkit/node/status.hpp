@@ -80,7 +80,7 @@ struct node_status : core::status {
     u64 group = 1;
     /// True once this node has applied everything that it can have applied before it was opened.
     /// Until then, a stale read can return an older state than this node has returned before.
-    /// It is false while the node has a `rival`.
+    /// It is false while the node has a `rival` or has diverged.
     bool caught_up_after_start = false;
     /// What holds up this node's pending work, or `ok` (docs/reference/status.md).
     node_health::state health = node_health::state::ok;
@@ -107,6 +107,8 @@ struct node_status : core::status {
     u64 rival_cluster = 0;
     /// The state machine's `schema` and `digest_version`. Digests of different kinds may differ.
     u64 digest_kind = 0;
+    /// The last index at which a majority of the voters had this node's digest, or 0.
+    index_t digest_confirmed_at;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.

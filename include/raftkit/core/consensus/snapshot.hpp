@@ -277,7 +277,8 @@ template <class Unused>
 inline bool basic_consensus<Unused>::discard_state() noexcept {
     if (!running() || snapshots_.blocks_apply() || leads() || !leader()) return false;
     const about* source = programs_ != nullptr ? programs_->running_at(leader()) : nullptr;
-    if (source != nullptr && source->traits == detail::witness_traits) return false;
+    if (source != nullptr && (source->traits == detail::witness_traits || source->has_diverged))
+        return false;
     snapshots_.discard_state(apply_.released());
     touch();
     return true;

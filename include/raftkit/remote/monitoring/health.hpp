@@ -343,7 +343,7 @@ inline health_report assess_health(const overview& view) {
         report.add(has_diverged ? health::problem : health::warning,
                    "This node is not ready: " + std::string(why_not_ready(now)) + ". ");
     }
-    if (now.divergences != 0) {
+    if (has_disputed_state(now)) {
         report.add(health::problem,
                    "This node's state differs from the leader's. See this node's log for the next "
                    "steps. ");

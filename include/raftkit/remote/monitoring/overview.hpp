@@ -21,6 +21,12 @@ struct option_names {
     const char* stands_by = "care.stands_by";
 };
 
+/// Returns whether a digest has differed, and no majority has confirmed the node's state since.
+inline bool has_disputed_state(const node_status& now) noexcept {
+    return now.divergences != 0 &&
+           (!now.digest_confirmed_at || now.digest_confirmed_at < now.diverged_at);
+}
+
 struct overview {
     struct member {
         node_id id;
@@ -171,7 +177,7 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     row.readiness = now.readiness;
     row.leadership_obstacle = now.leadership_obstacle;
     row.history = now.history;
-    row.diverged = now.divergences != 0;
+    row.diverged = has_disputed_state(now);
     return row;
 }
 

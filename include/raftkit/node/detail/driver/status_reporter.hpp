@@ -165,7 +165,8 @@ public:
         const bool replayed_all = recovered_last_ && facts.applied >= recovered_last_;
         if (facts.by_phase == state::ready && (replayed_all || readiness_.is_caught_up()))
             caught_up_after_start_ = true;
-        into.caught_up_after_start = caught_up_after_start_ && !state_.has_rival;
+        into.caught_up_after_start =
+            caught_up_after_start_ && !state_.has_rival && !state_.troubles.has_diverged;
         into.outdated_since = update_outdated_since(into.readiness, facts);
     }
 

@@ -52,8 +52,9 @@ public:
     }
     void describe(node_status& into) const noexcept {
         into.digest_kind = state_.digest_kind;
-        into.divergences += found_as_leader_;
-        if (state_.troubles.has_diverged)
+        into.divergences += reported_;
+        into.digest_confirmed_at = confirmed_at_;
+        if (state_.troubles.has_diverged || reported_ != 0)
             into.diverged_at = std::max(into.diverged_at, diverged_at());
     }
 
@@ -104,17 +105,20 @@ private:
         judged_at_ = own.at;
         digests_.erase_if([&](const state_digest& each) { return each.at <= own.at; });
         const bool differs = own.value != majority.value;
+        const bool was_contained = state_.troubles.has_diverged;
         if (differs != bool(diverged_at())) store_verdict(differs ? own.at : index_t{});
-        if (!differs || !state_.leads()) return;  // A follower reports its leader's claim.
-        ++found_as_leader_;
+        if (!differs) confirmed_at_ = own.at;
+        // A follower also reports each claim of its leader that differs.
+        if (!differs || (!state_.leads() && state_.troubles.has_diverged == was_contained)) return;
+        ++reported_;
         notify_(divergence_found{own.at, own.value, majority.value, majority.by});
     }
 
     Notify notify_;
     lean_vector<state_digest> digests_;  // Of the marks after `judged_at_`.
     state_digest latest_;
-    index_t judged_at_, replaced_at_;
-    u64 found_as_leader_ = 0;
+    index_t judged_at_, confirmed_at_, replaced_at_;
+    u64 reported_ = 0;
 };
 
 }  // namespace detail

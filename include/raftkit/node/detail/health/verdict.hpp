@@ -87,9 +87,8 @@ inline health_verdict assess_replica(const replica_facts& facts) noexcept {
     using node_health::obstacle;
     using node_readiness::state;
     const obstacle common = common_obstacle(facts);
-    health_verdict verdict{
-        facts.progress, common, common,
-        facts.is_closing || facts.troubles.has_diverged || facts.troubles.stall != obstacle::none};
+    health_verdict verdict{facts.progress, common, common,
+                           facts.is_closing || facts.troubles.stall != obstacle::none};
     if (facts.progress == state::ready &&
         (facts.troubles.stays_unhealthy || facts.is_blocked || common == obstacle::diverged))
         verdict.to_serve = state::catching_up;

@@ -75,7 +75,7 @@ public:
         if (state_.check_command == nullptr) return {};
         const error why =
             call_expected<command_check_of<Machine>>(state_.check_command, command, agreed);
-        if (why || state_.unknown_command_bits == 0 || !state_.leads()) return why;
+        if (why || state_.unknown_command_bits == 0) return why;
         const u16 id = byte_reader(command).take_u16();
         if ((state_.unknown_command_bits >> id % 64 & 1) == 0) return {};
         return {errc::incompatible, 0, service_errors.command_not_common, id};

@@ -38,7 +38,7 @@ template <class Storage, class Network>
 auto prepare_node(const open_options& options, Storage log, Network network) {
     node_options own = options.node;
     if (own.replay_marker.empty() && !options.directory.empty())
-        own.replay_marker = anchored_path<posix_files>(options.directory + "/replay");
+        own.replay_marker = anchored_path<posix_files>(options.directory + "/raftkit.replay");
     return single_node_parts<decltype(detail::select_storage(log, options)),
                              decltype(detail::select_transport(network, {}))>{
         std::move(own), detail::select_storage(log, options),

@@ -288,7 +288,7 @@ RAFTKIT_INLINE result<hosting::group_parts> shared_loop::prepare(const group_opt
     result<node_options> options = impl_->scheduler_.prepare(group);
     if (!options && options.why().code != errc::busy) report_open_failure(group.id);
     if (!options) return options.why();
-    if (options->replay_marker.empty()) options->replay_marker = directory() + "/replay";
+    if (options->replay_marker.empty()) options->replay_marker = directory() + "/raftkit.replay";
     options->replay_marker += "-group-" + std::to_string(group.id);
     return hosting::group_parts{std::move(*options),
                                 impl_->log_->log_of(group.id),
