@@ -215,6 +215,10 @@ TEST_CASE("a group that is recovered on several hosts keeps one lineage, and hea
     }
 }
 
+TEST_CASE("an idle group promotes a healed host although the round of its quorum check is lost") {
+    CHECK(scenario(63'000'007, false).run().why == "");
+}
+
 TEST_CASE("a wiped host learns the deployment id from another follower") {
     for (const u64 seed : {35U, 101U}) CHECK(scenario(seed, false).run().why == "");
 }

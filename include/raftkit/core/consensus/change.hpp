@@ -29,6 +29,7 @@ inline u64 basic_consensus<Unused>::begin_round() noexcept {
 template <class Unused>
 inline result<log_id> basic_consensus<Unused>::change_members_after(configuration next,
                                                                     u64 round) noexcept {
+    had_request_ = true;  // An idle leader would not repeat a round that was lost.
     copy_level(members_.latest(), next);
     return propose_members(std::move(next), false, round);
 }
