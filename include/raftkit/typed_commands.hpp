@@ -17,10 +17,10 @@
 #include <type_traits>
 #include <utility>
 
-#include <raftkit/base/detail/checked_call.hpp>
 #include <raftkit/base/detail/errors/serialization.hpp>
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/machines/wrapper.hpp>
+#include <raftkit/port/detail/machine_call.hpp>
 #include <raftkit/typed/command_set.hpp>
 #include <raftkit/typed/detail/serialized_snapshots.hpp>
 

@@ -182,8 +182,8 @@ TEST_CASE("a new cluster with a 0.2 member still agrees on idempotent requests o
     leader_of_three c(0);
     c.own.traits = core::traits_of_exactly_once;
     c.founded_here = true;
-    c.keeper.on_announcement({.traits = core::trait_keyed});
+    c.keeper.on_announcement({2}, {.traits = core::trait_keyed});
     CHECK(c.keeper.request_traits());
-    c.keeper.on_announcement({});
+    c.keeper.on_announcement({2}, {});
     CHECK_FALSE(c.keeper.request_traits());
 }

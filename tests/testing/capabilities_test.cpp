@@ -36,6 +36,7 @@ struct timestamped : plain {
     static constexpr bool needs_time = true;
 };
 struct digesting : plain {
+    static constexpr u32 digest_version = 2;
     u64 digest() const noexcept { return 7; }
 };
 struct stateless : plain {
@@ -100,7 +101,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
                  schema, reads_schema, check_snapshot, check_command, commits, typed_deltas,
-                 off_loop, deltas] = all;
+                 off_loop, deltas, command_bits, digest_kind] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -119,6 +120,9 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     if (off_loop) found.insert("off loop");
     if (commands != 0) found.insert("commands " + std::to_string(commands));
     if (schema != 0) found.insert("schema " + std::to_string(schema));
+    if (command_bits != 0) found.insert("command bits");
+    if (static_cast<u32>(digest_kind) == 2) found.insert("digest version 2");
+    CHECK((digest_kind >> 32) == schema);
     if (reads_schema(older.schema)) found.insert("reads schema 4");
     if (!check_snapshot(older)) found.insert("accepts schema 4");
     if (check_command != nullptr && check_command({}, 0).code == errc::busy)
@@ -160,7 +164,7 @@ void check_wrappers(const names& own) {
 TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<plain>({});
     check_wrappers<timestamped>({"time"});
-    check_wrappers<digesting>({"digest"});
+    check_wrappers<digesting>({"digest", "digest version 2"});
     check_wrappers<stateless>({"no state", "accepts schema 4"});
     check_wrappers<overwritten>({"in place"});
     check_wrappers<durable>({"durable"});

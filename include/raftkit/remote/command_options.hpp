@@ -26,7 +26,8 @@ struct command_options {
     u32 connections_max = 1024;
     /// The size of the largest encoded command or query, at most 64 MiB.
     u32 request_bytes_max = 4U << 20;
-    /// The memory that all clients share: half for replies, a quarter for requests in progress, and a quarter for waiting queries.
+    /// The memory that all clients share: half for replies, a quarter for requests in progress,
+    /// and a quarter for waiting queries.
     u64 buffered_bytes_max = 256U << 20;
 };
 

@@ -16,11 +16,11 @@
 #include <string_view>
 #include <type_traits>
 
-#include <raftkit/base/detail/checked_call.hpp>
 #include <raftkit/base/detail/errors/remote.hpp>
 #include <raftkit/base/detail/warning.hpp>
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/port/detail/key_signals.hpp>
+#include <raftkit/port/detail/machine_call.hpp>
 #include <raftkit/typed/command_set.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN

@@ -31,6 +31,7 @@ TEST_CASE(
         {{.troubles = {.awaits_space = true}}, {serve::ready, no_space, none, false}},
         {{.troubles = {.recently_failed = true}}, {serve::ready, recently_failed, none, false}},
         {{.troubles = {.has_corrupt_state = true}}, {serve::ready, corrupt_state, none, false}},
+        {{.troubles = {.has_diverged = true}}, {serve::catching_up, diverged, diverged, false}},
         {{.troubles = {.has_backlog = true}}, {serve::ready, backlog, none, false}},
         {{.troubles = {.recently_failed = true, .has_backlog = true}},
          {serve::ready, recently_failed, none, false}},

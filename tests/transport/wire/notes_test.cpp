@@ -70,7 +70,13 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .accepts_large_notes = true,
                                             .capturing = true,
                                             .dependable = true,
-                                            .has_backlog = true}};
+                                            .has_backlog = true,
+                                            .always_had_traits = true,
+                                            .has_diverged = true,
+                                            .command_bits = 6,
+                                            .digest_at = 7,
+                                            .digest = ~u64{0},
+                                            .digest_kind = u64{1} << 32}};
 
 }  // namespace
 

@@ -68,8 +68,8 @@ private:
 
 inline descriptor_reserve descriptors_for_files;
 
-/// Returns whether the process has used three quarters of its descriptors. `newest` was just opened,
-/// and is therefore the lowest one that was free.
+/// Returns whether the process has used three quarters of its descriptors. `newest` was just
+/// opened, and is therefore the lowest one that was free.
 inline bool is_in_last_quarter(int newest) noexcept {
     rlimit limit{};
     return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 &&

@@ -6,12 +6,16 @@
 //
 //   machine.apply(...) ── throws ──▶ call_machine ──▶ terminate_with() ──▶ std::terminate()
 //
+// Reads, queries and validations change no state, so call_checked() fails only their call.
+//
 // The guard costs nothing if the call returns. With exceptions disabled, it is a plain call.
 
 #include <cstdio>
 #include <exception>
 #include <new>
 
+#include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/base/error.hpp>
 #include <raftkit/core/types.hpp>
 
@@ -163,7 +167,29 @@ template <class Call, class RecordFailure>
     }
 }
 
+[[gnu::cold]] inline error exception_error(std::string_view text) noexcept {
+    return about({errc::invalid_option, 0, service_errors.threw},
+                 text.substr(0, subject_bytes_max));
+}
+
+// Returns `call()`, which is an error or a result. If it throws, returns the exception's message.
+template <class Call>
+auto call_checked(const Call& call) noexcept -> decltype(call()) {
+    try {
+        return call();
+    } catch (const std::exception& why) {
+        return exception_error(why.what());
+    } catch (...) {
+        return exception_error("not a std::exception");
+    }
+}
+
 #else
+
+template <class Call>
+auto call_checked(const Call& call) noexcept -> decltype(call()) {
+    return call();
+}
 
 template <class Call, class DescribeCall>
 [[gnu::always_inline]] inline decltype(auto) call_machine(Call&& call, const DescribeCall&) {

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include <raftkit/remote/command_options.hpp>
-#include <raftkit/remote/detail/client_counters.hpp>
 #include <raftkit/remote/detail/served_call.hpp>
+#include <raftkit/remote/detail/served_clients.hpp>
 #include <raftkit/remote/service.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -29,17 +29,11 @@ public:
         : network_(network), service_(offered), options_(std::move(options)) {
         port_->key = std::string(offered.name) + (options_.tls ? "+tls" : "+plain");
         port_->address = options_.advertise;
-        port_->replies.limit = options_.buffered_bytes_max / 2;
-        requests_.limit = waits_.limit = options_.buffered_bytes_max / 4;
-        ++clients_of_process.servers;
     }
     ~dispatcher() {
         port_->waiting.close();
         for (const served_call* each : port_->completed.take(true)) delete each;
         for (const auto& each : busy_lanes_) each->discard_queued();
-        --clients_of_process.servers;
-        clients_of_process.connections -= clients_.size();
-        clients_of_process.waiting_queries -= waiting_count_;
     }
     served_port& port() const noexcept { return *port_; }
 
@@ -53,14 +47,12 @@ public:
     /// Handles a connection that wait() has reported.
     void on_change(auto& link, instant now) {
         now_ = now;
-        if (link.is_closed()) return remove_client(link.id());
-        if (!clients_.contains(link.id()) && !greet(link)) return;
-        const std::shared_ptr<served_client>& sender = clients_[link.id()];
-        count_unsent(*sender, link.unsent_bytes());
+        if (link.is_closed()) return clients_.remove(link.id());
+        if (!clients_.all().contains(link.id()) && !greet(link)) return;
+        const std::shared_ptr<served_client>& sender = clients_.all().at(link.id());
+        clients_.count_unsent(*sender, link.unsent_bytes());
         const auto is_full = [&] {
-            const u64 own = sender->call_bytes;
-            return (own != 0 && !requests_.admits(own, clients_.size())) ||
-                   link.unsent_bytes() >= unsent_bytes_max;
+            return clients_.is_full(*sender) || link.unsent_bytes() >= unsent_bytes_max;
         };
         std::string_view rest = link.input();
         while (!is_full()) {
@@ -83,7 +75,8 @@ public:
         }
         begin_turns();
         if (std::exchange(members_changed_, false)) publish_directory();
-        if (clients_.empty() && held_.empty() && waiting_count_ == 0) return never;
+        if (clients_.all().empty() && held_.empty() && !clients_.has_waiting_queries())
+            return never;
         if (now >= next_tick_) tick();
         return held_.empty() ? next_tick_ : now + milliseconds(1);
     }
@@ -91,7 +84,7 @@ public:
 private:
     using purpose = served_call::purpose;
     using call_ptr = std::unique_ptr<served_call>;
-    static constexpr u64 unsent_bytes_max = 1U << 20, call_overhead_bytes = 1024;
+    static constexpr u64 unsent_bytes_max = 1U << 20;
     static constexpr std::size_t spare_calls_max = 4096, refreshes_per_tick = 16;
     static constexpr error not_served{errc::not_member, 0, remote_errors.no_group};
 
@@ -108,7 +101,7 @@ private:
         if (!options_.clients.empty() && std::ranges::none_of(options_.clients, is_peer))
             code = errc::unauthentic;
         if (code == errc::ok &&
-            (link.is_surplus() || clients_.size() >= options_.connections_max)) {
+            (link.is_surplus() || clients_.all().size() >= options_.connections_max)) {
             ++clients_of_process.rejected_connections;
             code = errc::busy;
         }
@@ -124,12 +117,7 @@ private:
         link.consume(first->head.frame_bytes());
         link.deadline = never;
         link.output() += directory_frame_;
-        served_client& added = *(clients_[link.id()] = std::make_shared<served_client>());
-        added.connection_id = link.id();
-        store_le(added.session, greeting.session_low);
-        store_le(added.session + 8, greeting.session_high);
-        ++port_->clients;
-        ++clients_of_process.connections;
+        clients_.add(link.id(), greeting);
         return true;
     }
     static bool begins_with_marker(std::string_view input) {
@@ -137,23 +125,6 @@ private:
         append(marker, extension_marker);
         return input.starts_with(marker);
     }
-    void remove_client(u64 id) {
-        const auto gone = clients_.extract(id);
-        if (!gone) return;
-        gone.mapped()->is_gone = true;
-        count_unsent(*gone.mapped(), 0);
-        --port_->clients;
-        --clients_of_process.connections;
-    }
-    // Whole pages are exact enough, and spare most replies the atomic operations.
-    void count_unsent(served_client& sender, u64 bytes) const {
-        bytes = bytes / 4096 * 4096;
-        const u64 change = bytes - std::exchange(sender.unsent_bytes, bytes);
-        if (change == 0) return;
-        sender.reply_bytes += change;
-        port_->replies.used += change;
-    }
-
     // Returns false if the frame is invalid.
     bool accept(const frame& received, const std::shared_ptr<served_client>& sender) {
         request asked;
@@ -193,7 +164,7 @@ private:
         const auto found = groups_.find(call.group_id);
         if (found == groups_.end()) return not_served;
         served_group& group = *(call.group = found->second);
-        if (const error why = reserve_bytes(call)) return why;
+        if (const error why = clients_.reserve_bytes(call)) return why;
         if (call.task != purpose::command) return {};
         if (call.key.number != 0 && group.calls.request_window.ns == 0)
             return {errc::incompatible, 0, remote_errors.no_request_ids};
@@ -203,31 +174,6 @@ private:
             return {errc::not_leader, 0, request_errors.request, group.leader.value};
         return group.calls.check_command(call.command);
     }
-    error reserve_bytes(served_call& call) {
-        const bool waits = call.task == purpose::query && call.group->calls.may_wait(call.command);
-        byte_budget& budget = waits ? waits_ : requests_;
-        u64& own = waits ? call.sender->waiting_bytes : call.sender->call_bytes;
-        if (!budget.admits(own, clients_.size())) {
-            return waits ? error{errc::too_large, 0, remote_errors.too_many_waits}
-                         : error{errc::busy, 0, remote_errors.overloaded};
-        }
-        call.may_wait = waits;
-        call.counted_bytes = call_overhead_bytes + call.bytes.size();
-        own += call.counted_bytes;
-        budget.used += call.counted_bytes;
-        if (waits) ++waiting_count_, ++clients_of_process.waiting_queries;
-        return {};
-    }
-    void release_bytes(const served_call& call) {
-        served_client& sender = *call.sender;
-        (call.may_wait ? sender.waiting_bytes : sender.call_bytes) -= call.counted_bytes;
-        (call.may_wait ? waits_ : requests_).used -= call.counted_bytes;
-        if (call.may_wait) --waiting_count_, --clients_of_process.waiting_queries;
-        if (call.failure || call.bytes.size() <= served_call::small_bytes_max) return;
-        sender.reply_bytes -= call.bytes.size();
-        port_->replies.used -= call.bytes.size();
-    }
-
     // The deduplication table would reject the successors of a rejected command, but only after
     // they were logged. A command that the node will probably reject still gets the node's verdict.
     static error reject_after_gap(const served_call& call, error why) {
@@ -326,18 +272,14 @@ private:
         served_client& sender = *call->sender;
         if (auto* const link = network_.find(sender.connection_id); link && !link->is_closed()) {
             append_response(link->output(), *call);
-            count_unsent(sender, link->unsent_bytes());
+            clients_.count_unsent(sender, link->unsent_bytes());
         }
-        release_bytes(*call);
+        clients_.release_bytes(*call);
         if (!call->failure &&
             call->task == purpose::command) {  // reconfigure() can raise the limit.
             u64& limit = call->group->command_bytes_max;
             limit = std::max<u64>(limit, call->command.size());
         }
-        if (is_caused_by(call->failure, remote_errors.overloaded) ||
-            is_caused_by(call->failure, remote_errors.too_many_waits) ||
-            is_caused_by(call->failure, remote_errors.reply_dropped))
-            ++clients_of_process.rejected_calls;
         if (call->failure.code == errc::not_leader && !addresses_.contains(call->failure.detail))
             refresh(call->group);
         if (spare_.size() < spare_calls_max &&
@@ -366,10 +308,10 @@ private:
 
     void tick() {
         next_tick_ = now_ + heartbeat_period;
-        for (const auto& each : clients_) {
+        for (const auto& each : clients_.all()) {
             auto& link = *network_.find(each.first);
             if (link.unsent_bytes() == 0) append(link.output(), heartbeat{});
-            count_unsent(*each.second, link.unsent_bytes());
+            clients_.count_unsent(*each.second, link.unsent_bytes());
         }
         report_slow_query(port_->loop_lane.long_running());
         for (const auto& each : groups_) report_slow_query(each.second->own_lane.long_running());
@@ -437,7 +379,7 @@ private:
         serialize_into<void>(encoded, addresses_, 0);
         append(latest, directory{self_, view_of(encoded)});
         if (std::exchange(directory_frame_, latest) == latest) return;
-        for (const auto& each : clients_) network_.find(each.first)->output() += latest;
+        for (const auto& each : clients_.all()) network_.find(each.first)->output() += latest;
     }
 
     Network& network_;
@@ -445,15 +387,14 @@ private:
     const remote::command_options options_;
     const std::shared_ptr<served_port> port_ = std::make_shared<served_port>();
     std::map<u64, std::shared_ptr<served_group>> groups_;
-    std::map<u64, std::shared_ptr<served_client>> clients_;  // By the id of the connection.
+    served_clients clients_{*port_, options_.buffered_bytes_max};
     std::vector<call_ptr> accepted_, held_, spare_;
     address_map addresses_;
     std::string directory_frame_;
     node_id self_;
     instant now_{}, next_tick_{};
     std::vector<std::shared_ptr<query_lane<served_call>>> busy_lanes_;
-    byte_budget requests_, waits_;
-    u64 waiting_count_ = 0, last_refreshed_ = 0;
+    u64 last_refreshed_ = 0;
     bool members_changed_ = false;
 };
 

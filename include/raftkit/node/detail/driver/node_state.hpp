@@ -53,7 +53,7 @@ struct node_state {
     /// Returns true for a witness or a diverged replica, which votes but serves no request.
     bool only_votes() const noexcept { return is_witness || troubles.has_diverged; }
     /// Returns true if a leader is known. The result is false on a leader that only votes, which is
-    /// about to transfer leadership, and on one for which `awaits_agreement` or `awaits_replay` is set.
+    /// about to transfer leadership, and on one that awaits an agreement or its replay.
     bool knows_leader() const noexcept {
         return leads() ? !only_votes() && !awaits_agreement && !awaits_replay : bool(leader());
     }

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include <raftkit/base/detail/checked_call.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/detail/handle/call_forms.hpp>
 #include <raftkit/node/detail/membership/request.hpp>
+#include <raftkit/port/detail/machine_call.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
