@@ -65,8 +65,10 @@ std::string identity_conflicts(const std::vector<node_view>& nodes) {
 std::string digest_conflicts(const std::vector<node_view>& nodes) {
     using nodes_by_digest = std::map<u64, std::string>;
     std::map<std::array<u64, 4>, nodes_by_digest> comparisons;
+    bool has_diverged = false;
     for (const node_view& node : nodes) {
         for (const auto& [id, view] : node.groups) {
+            has_diverged |= view.leadership_obstacle == "diverged";
             std::string& ids =
                 comparisons[{id, view.digest_at, view.digest_kind, view.history}][view.digest];
             ids += (ids.empty() ? "" : ", ") + to_string(node.id);
@@ -79,8 +81,9 @@ std::string digest_conflicts(const std::vector<node_view>& nodes) {
                 to_string(key[1]) + ":";
         for (const auto& [digest, ids] : digests)
             text += " digest " + hexadecimal(digest) + " on node " + ids + ";";
-        text += " see 'Repair a diverged member' in the runbook";
+        text.pop_back();
     }
+    if (has_diverged || !text.empty()) text += "\nSee 'Repair a diverged member' in the runbook";
     return text;
 }
 

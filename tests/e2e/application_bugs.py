@@ -93,7 +93,7 @@ def test_divergence():
     service.wait_until_ready()
     assert service.call("put") == "ok"
     wait_until(lambda: "diverged" in service.get(3, "/readyz"), "the verdict")
-    wait_until(lambda: "on node 1, 2;" in service.raftctl("status").stdout, "the digests")
+    wait_until(lambda: "on node 1, 2" in service.raftctl("status").stdout, "the digests")
     status = service.raftctl("status")
     assert status.returncode == 1 and re.search(r"^data3 .* diverged$", status.stdout, re.M), status
     backup = service.raftctl("backup", "wrong", "--stale", members=[3])

@@ -180,7 +180,8 @@ RAFTKIT_INLINE void log_lines::on(const divergence_found& now) noexcept {
         "state diverged index=%llu digest=%llx leader=%llu leader_digest=%llx: the two nodes "
         "computed different states from the same log, and either may be wrong. Keep both data "
         "directories. raftctl status shows the member that differs from the majority. Remove that "
-        "member. Once the removal has succeeded, add it again with a new data directory",
+        "member. Once the removal has succeeded, add it again with a new data directory. On a "
+        "host, replace only this replica, as the runbook describes",
         log_text::n(now.at.value), log_text::n(now.mine), log_text::n(now.leader.value),
         log_text::n(now.theirs));
 }

@@ -206,7 +206,7 @@ inline constexpr struct node_error_group : error_group {
         "committed writes"};
     message diverged{"node: diverged",
         "this node's state differs from that of a majority of the voters, so it serves nothing",
-        "Use another member, and see 'Repair a diverged member' in the runbook"};
+        "Start all other members and use those. See 'Repair a diverged member' in the runbook"};
     message diverged_target{"transfer: diverged target",
         "node # cannot lead, because its state differs from that of a majority of the voters",
         "Choose another voter"};

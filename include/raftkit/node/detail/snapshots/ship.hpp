@@ -30,6 +30,9 @@ public:
     /// Starts to send a snapshot to a peer. The transfer is delayed if the peer has already
     /// installed a snapshot and has fallen behind again.
     void ship(const ship_snapshot& what) {
+        if (parts_.troubles.has_diverged)
+            parts_.notify(snapshot_failed{
+                bulk_use::send, {}, {errc::corrupt, 0, node_errors.diverged}, {}, what.to});
         // A closing node and a witness leave the transfer to the next leader.
         if (parts_.verdict().to_supply != node_health::obstacle::none) return;
         const snapshot_options& options = parts_.options.for_snapshots();
