@@ -40,7 +40,7 @@ def expect(process: Any, count: int) -> None:
 
 def report(name: str, metric: str, value: float, wanted: float | None) -> None:
     record(name, metric, "lower", ("remote client", [value]), wanted=wanted)
-    print(f"{name}, {metric}: {value:.4g} (wanted: {wanted})", flush=True)
+    print(f"{name}, {metric}: {value:.0f} (wanted: {wanted})", flush=True)
 
 
 def measure_burst(service: Service, queries: int, clients: int) -> None:

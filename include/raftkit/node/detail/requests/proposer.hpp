@@ -45,9 +45,8 @@ public:
             return {errc::not_leader, 0, node_errors.has_rival};
         if (state_.only_votes() && (appends || reads)) {
             const node_id other = state_.leads() ? node_id{} : state_.leader();
-            const char* const where =
-                state_.is_witness ? node_errors.witness.where : node_errors.diverged.where;
-            return {errc::not_leader, 0, where, other.value};
+            if (state_.is_witness) return {errc::not_leader, 0, node_errors.witness, other.value};
+            return {errc::not_leader, 0, node_errors.diverged, other.value};
         }
         if (kind == open_snapshot && state_.troubles.has_diverged)
             return {errc::corrupt, 0, node_errors.diverged};
