@@ -139,6 +139,7 @@ def test_descriptors():
     service = Service(2)
     for member in (1, 2):
         service.start(member, files=160)
+    service.wait_until_ready()
     crowd = service.client("hold", "170")
     assert crowd.stdout.readline() == "ok\n"
     wait_until(lambda: re.search(r"^raftkit_client_rejected_connections_total [1-9]", service.get(1, "/metrics"), re.M),

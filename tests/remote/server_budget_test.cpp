@@ -46,6 +46,26 @@ TEST_CASE("a burst of queries runs in slices, and another client overtakes it") 
     CHECK(site.run_until([&] { return answered() == 1004; }));
 }
 
+TEST_CASE("clients that send one slow query at a time take turns") {
+    simulated_service site;
+    site.servers[site.leader()].dispatcher->port().clock = []() noexcept {
+        static instant time{};
+        return time = time + milliseconds(5);
+    };
+    std::array<const simulated_service::call*, 20> pending{};
+    std::array<int, 20> answered{};
+    for (auto& each : pending) each = &site.begin(site.add_user(), true);
+    for (int tick = 0; tick < 1000; ++tick) {
+        site.run(site.tick_length);
+        for (std::size_t at = 0; at < pending.size(); ++at) {
+            if (pending[at]->finished == never) continue;
+            ++answered[at];
+            pending[at] = &site.begin(site.users[at], true);
+        }
+    }
+    CHECK(std::ranges::min(answered) * 2 > std::ranges::max(answered));
+}
+
 TEST_CASE("clients that do not read share the budget for replies, and leave space for others") {
     simulated_service site;
     site.restart_with({.buffered_bytes_max = 16U << 20});
@@ -55,6 +75,7 @@ TEST_CASE("clients that do not read share the budget for replies, and leave spac
     for (int each = 0; each < 30; ++each) held += flood(site, filler{100'000}, 100).unsent.size();
     CHECK((held >> 20) == 8);
     CHECK(site.write(user).reply == 1);
+    CHECK(site.await(site.begin(user, true, milliseconds(100))).reply == 1);
     site.cut_connections(site.leader());
     CHECK(site.await(site.begin(user, true)).reply == 1);
     CHECK(site.servers[site.leader()].dispatcher->port().replies.used == 0);

@@ -373,3 +373,20 @@ TEST_CASE("an error or an exception fails only its query, with its message") {
     CHECK(failure("two").c_str() == Contains("threw an exception: stoi"));
     CHECK(site.await(site.ask(user, value_at{"1"})).reply == value);
 }
+
+TEST_CASE("a node's own oversized commands do not hold up the commands behind them") {
+    simulated_service site;
+    for (u64 id = 1; id <= 3; ++id) site.at(id).options.command_bytes_max = 1024;
+    site.restart_with({});
+    site.write(site.add_user());
+    const u64 leader = site.leader(), before = site.status(leader).last.value;
+    const std::string valid = typed::encode<ledger>(push{1}), large(2000, 'a');
+    std::deque<node_tests::asked<proposal>> commands(100);
+    for (int number = 0; auto& each : commands) {
+        each.command = as_bytes(number++ % 10 == 0 ? large : valid);
+        site.node(leader).propose_once(each);
+    }
+    REQUIRE(site.run_until([&] { return commands.back().done(); }));
+    CHECK(site.executed().size() == 91);
+    CHECK(site.status(leader).last.value - before < 100);
+}

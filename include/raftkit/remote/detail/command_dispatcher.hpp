@@ -142,6 +142,7 @@ private:
         call->sender = sender;
         call->group_id = locates ? search.group : asked.group;
         call->tag = asked.tag;
+        call->received_at = now_;
         call->unreachable = search.unreachable;
         call->bytes = as_text(asked.body.bytes());
         call->command = as_bytes(call->bytes);
@@ -242,7 +243,7 @@ private:
     void on_returned(call_ptr call) {
         if (call->task == purpose::refresh) return on_refreshed(*call);
         if (!call->is_postponed) return respond(std::move(call));
-        query_lane<served_call>& lane = call->group->lane();
+        served_lane& lane = call->group->lane();
         if (!lane.has_queued()) busy_lanes_.emplace_back(call->group, &lane);
         lane.enqueue(std::move(call));
     }
@@ -393,7 +394,7 @@ private:
     std::string directory_frame_;
     node_id self_;
     instant now_{}, next_tick_{};
-    std::vector<std::shared_ptr<query_lane<served_call>>> busy_lanes_;
+    std::vector<std::shared_ptr<served_lane>> busy_lanes_;
     u64 last_refreshed_ = 0;
     bool members_changed_ = false;
 };

@@ -35,11 +35,13 @@ struct service_calls {
 };
 
 struct served_call;
+struct served_client;
+using served_lane = query_lane<served_call, served_client>;
 struct served_port {
     std::string key, address;              // The field of the announcement.
     handoff_queue<served_call> completed;  // A null call only wakes the server's thread.
     wait_table<served_call> waiting{completed};
-    query_lane<served_call> loop_lane;
+    served_lane loop_lane;
     byte_budget replies;
     std::atomic<u64> clients{0};
     clock_fn clock = nullptr;  // Without a clock, queries take no time.
@@ -49,13 +51,13 @@ struct served_group {
     served_group(node_ref& node, const service_calls& typed, std::shared_ptr<served_port> owner)
         : link(node), replica(node), calls(typed), port(std::move(owner)) {}
 
-    query_lane<served_call>& lane() noexcept { return is_off_loop ? own_lane : port->loop_lane; }
+    served_lane& lane() noexcept { return is_off_loop ? own_lane : port->loop_lane; }
 
     const node_link link;
     node_ref& replica;  // Valid only while the node completes a call.
     const service_calls& calls;
     const std::shared_ptr<served_port> port;
-    query_lane<served_call> own_lane;
+    served_lane own_lane;
     // The node's thread sets these two before the group is registered.
     bool is_off_loop = false;
     u64 command_bytes_max = ~u64{0};
@@ -109,7 +111,7 @@ struct served_call : any_member::write {
     node_id unreachable;
     std::string bytes;  // The request, and later its reply or the subject of its error.
     error failure;
-    instant until{};
+    instant received_at{}, until{};
 
     void fail(error why) {
         failure = why;
@@ -144,9 +146,11 @@ private:
         const served_port& port = *group->port;
         const u64 backlog = sender->reply_bytes;
         if (sender->is_gone) return {errc::cancelled};
-        if (backlog > backlog_for_queries_max || !port.replies.admits(backlog, port.clients))
-            return {errc::busy, 0, remote_errors.overloaded};
-        query_lane<served_call>& lane = group->lane();
+        constexpr error overloaded{errc::busy, 0, remote_errors.overloaded};
+        // A client without a backlog always gets a small reply.
+        const bool is_full = !port.replies.admits(backlog, port.clients);
+        if (backlog > backlog_for_queries_max || (is_full && backlog != 0)) return overloaded;
+        served_lane& lane = group->lane();
         is_postponed = !lane.may_run(turn);
         if (is_postponed) return {};
         const instant began = port.clock != nullptr ? port.clock() : instant{};
@@ -161,6 +165,7 @@ private:
         if (why || is_postponed) return why;
         if (bytes.size() > command_protocol::reply_bytes_max)
             return {errc::too_large, 0, remote_errors.reply_too_large};
+        if (is_full && bytes.size() > small_bytes_max) return overloaded;
         hold_reply();
         return {};
     }

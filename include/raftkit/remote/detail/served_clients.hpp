@@ -65,7 +65,9 @@ public:
             call.task == served_call::purpose::query && call.group->calls.may_wait(call.command);
         byte_budget& budget = waits ? waits_ : requests_;
         u64& own = waits ? call.sender->waiting_bytes : call.sender->call_bytes;
-        if (!budget.admits(own, clients_.size())) {
+        // Earlier clients may hold more than their present shares, but must not lock out a new one.
+        const bool is_modest = own + call.bytes.size() < 16 * call_overhead_bytes;
+        if (!is_modest && !budget.admits(own, clients_.size())) {
             return waits ? error{errc::too_large, 0, remote_errors.too_many_waits}
                          : error{errc::busy, 0, remote_errors.overloaded};
         }

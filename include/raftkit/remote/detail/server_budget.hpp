@@ -4,6 +4,7 @@
 // Invariant: one client takes at most half of a byte_budget, plus one message. Between two turns,
 // queries use a thread for at most `query_slice`, plus one call of answer().
 
+#include <algorithm>
 #include <atomic>
 #include <map>
 #include <memory>
@@ -28,7 +29,7 @@ inline constexpr duration query_slice = milliseconds(4);
 
 /// The queries of one event loop or apply thread. A query runs at once while the slice lasts. Later
 /// ones return to the server's thread, which submits them again in turns, by fair queuing.
-template <class Call>
+template <class Call, class Client>
 class query_lane {
 public:
     // ---- on the node's thread
@@ -51,22 +52,31 @@ public:
         return std::exchange(was_running_, now) == now ? now : nullptr;
     }
     void enqueue(std::unique_ptr<Call> call) {
-        const auto [place, is_new] = clients_.try_emplace(call->sender->connection_id);
-        if (is_new) place->second.offset_ns = least_used_ns_ - call->sender->all_queries_ns;
-        const instant deadline = call->deadline;
-        place->second.calls.emplace(deadline, std::move(call));
+        client_queue& own = clients_[call->sender->connection_id];
+        if (own.calls.empty()) {
+            // An idle client earns no credit, and keeps at most a second of its debt.
+            const i64 debt = own.sender ? own.used_ns() - least_used_ns_ : 0;
+            own.sender = call->sender;
+            own.offset_ns = least_used_ns_ + std::clamp<i64>(debt, 0, seconds(1).ns) -
+                            own.sender->all_queries_ns;
+        }
+        const instant received_at = call->received_at;
+        own.calls.emplace(received_at, std::move(call));
         ++queued_;
     }
     /// Appends the next turn's queries to `calls`, unless the node has not finished the last turn.
-    /// The client that has used the least time since it began to queue comes first.
+    /// The client that has used the least time comes first.
     void begin_turn(auto& calls) {
         constexpr std::size_t turn_size_max = 512;
         if (in_turn_ != 0 || queued_ == 0) return;
-        std::erase_if(clients_, [](const auto& each) { return each.second.calls.empty(); });
+        std::erase_if(clients_, [this](const auto& entry) {
+            const client_queue& each = entry.second;
+            return each.calls.empty() && (each.sender->is_gone || each.used_ns() <= least_used_ns_);
+        });
         std::multimap<i64, client_queue*> by_use;
-        for (auto& [id, each] : clients_)
-            by_use.emplace(each.calls.begin()->second->sender->all_queries_ns + each.offset_ns,
-                           &each);
+        for (auto& [id, each] : clients_) {
+            if (!each.calls.empty()) by_use.emplace(each.used_ns(), &each);
+        }
         least_used_ns_ = by_use.begin()->first;
         ++last_turn_;
         for (; queued_ != 0 && in_turn_ < turn_size_max; --queued_, ++in_turn_) {
@@ -83,7 +93,9 @@ public:
 
 private:
     struct client_queue {
-        std::multimap<instant, std::unique_ptr<Call>> calls;  // By deadline.
+        i64 used_ns() const noexcept { return sender->all_queries_ns + offset_ns; }
+        std::shared_ptr<const Client> sender;
+        std::multimap<instant, std::unique_ptr<Call>> calls;  // Oldest first.
         i64 offset_ns = 0;  // Makes the total time of the client's queries comparable.
     };
 
