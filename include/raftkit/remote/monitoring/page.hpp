@@ -142,6 +142,7 @@ inline std::string nodes_section(const overview& view) {
 inline std::string group_row(const overview& view, const overview::group& row) {
     std::string state = name_of(row.readiness), members;
     std::ranges::replace(state, '_', ' ');
+    if (row.leadership_obstacle == node_health::obstacle::diverged) state = "diverged";
     for (const node_id id : row.voters) members += ", " + number(id.value);
     for (const node_id id : row.learners) members += ", " + number(id.value) + " (learner)";
     const bool ready = row.readiness == node_readiness::state::ready;
