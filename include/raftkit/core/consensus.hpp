@@ -276,6 +276,8 @@ public:
     /// Returns whether this node holds anything that a leader wrote. An imported backup does not
     /// count.
     bool has_entries() const noexcept;
+    /// Returns whether one of those entries is known to be committed.
+    bool has_committed_entries() const noexcept;
     bool peer_book_is_durable() const noexcept { return gate_.book_is_durable(); }
     bool is_superseded() const noexcept { return directories_.is_superseded(); }
     bool ignores_peers() const noexcept { return !running() || suspended_ || is_superseded(); }

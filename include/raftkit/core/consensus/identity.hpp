@@ -28,6 +28,13 @@ inline bool basic_consensus<Unused>::has_entries() const noexcept {
     return log_.base().index && !imported && !waits_to_bootstrap();
 }
 
+template <class Unused>
+inline bool basic_consensus<Unused>::has_committed_entries() const noexcept {
+    const auto& newest = snapshots_.newest();
+    const bool imported = newest && newest->origin == snapshot_origin::imported;
+    return has_entries() && commit_ > (imported ? newest->id.at.index : index_t{});
+}
+
 // Every vote and every campaign depends on this check. directory_registry.hpp explains the rule.
 template <class Unused>
 inline bool basic_consensus<Unused>::may_vote() const noexcept {

@@ -44,7 +44,8 @@ public:
 
     /// Returns whether this node is known to hold a committed entry of its history.
     bool is_settled() const noexcept {
-        return state_.core->has_entries() && (state_.core->commit() || has_stored_settled());
+        return state_.core->has_committed_entries() ||
+               (state_.core->has_entries() && has_stored_settled());
     }
 
     /// Takes over the history id of a leader.
