@@ -89,7 +89,14 @@ TEST_CASE("the verdict survives a restart, and ends with an equal digest or anot
     REQUIRE(three.start(odd));
     three.run(seconds(3));
     REQUIRE(three.is_contained(odd));
-    SUBCASE("a command overwrites the wrong value") { REQUIRE(!three.set(7, 7)); }
+    SUBCASE("the states become equal again") {
+        const auto state_of = [&](u64 id) -> auto& {
+            return static_cast<testing::register_map&>(three.node(id).machine()).state();
+        };
+        // No command can do this, because the digest covers every command that was applied.
+        const_cast<testing::register_state&>(state_of(odd)) = state_of(three.leader());
+        three.compare();
+    }
     SUBCASE("the member installs a snapshot") {
         three.crash(odd);
         for (u64 value = 0; value < 40; ++value) REQUIRE(!three.set(2, value));
