@@ -82,7 +82,7 @@ def port_prefix():
 
 def sections_of(page, titles):
     with open(os.path.join(PAGES, page)) as guide:
-        sections = {text.split("\n")[0]: "".join(re.findall("```sh\n(.*?)```", text, re.S))
+        sections = {text.split("\n")[0]: "".join(re.findall("(?<!application_bugs.py -->\n)```sh\n(.*?)```", text, re.S))
                     for text in guide.read().split("\n## ")}
     assert [title for title in sections if sections[title]] == list(titles)
     return sections
