@@ -63,7 +63,8 @@ public:
 
     void advance() noexcept {
         if (state_.core->members().index != agreed_at_) update_agreed();
-        if (!knows_founding_ && is_new_cluster()) knows_founding_ = state_.core->status().joined;
+        // A founder that has been offline ever since must not vouch for the others.
+        knows_founding_ |= is_new_cluster() && state_.leads();
         state_.awaits_agreement = agreement_is_imminent();
         if (state_.now < next_check_) return;
         started_at_ = earliest(started_at_, state_.now);
@@ -276,7 +277,7 @@ private:
     const core::peer_programs& peers_;
     Notify notify_;
     bool met_older_version_ = false, wants_traits_ = false, peer_wants_traits_ = false;
-    bool knows_founding_ = false;  // This process or a peer saw the founding, with the same traits.
+    bool knows_founding_ = false;  // This process or a peer led the new cluster, with these traits.
     instant started_at_ = never, new_cluster_until_ = never, next_check_{}, stuck_since_ = never;
     instant imminent_until_;  // A new leader holds requests for an agreement until this time.
     index_t agreed_at_;
