@@ -81,7 +81,8 @@ def measure_waiting(service: Service, count: int, asked: argparse.Namespace) -> 
             settle(service.folder)
             with client(service, "wait", waiting) as waiter:
                 expect(waiter, waiting)
-                rates[waiting].append(throughput(asked.seconds, "remote_service", "load", service.client_addresses, 1024))
+                rates[waiting].append(
+                    throughput(asked.seconds, "remote_service", "load", service.client_addresses, 1024))
     compare(f"writes beside {count} waiting queries", "commands/s", "higher", ("with them", rates[count]),
             ("without them", rates[0]), 0.8)
 

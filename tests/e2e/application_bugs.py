@@ -30,7 +30,8 @@ class Service:
                                          env=os.environ | variables)
 
     def client(self, mode, text):
-        return spawn([PROGRAM, mode, ",".join(self.listen), text], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        return spawn([PROGRAM, mode, ",".join(self.listen), text], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                     text=True)
 
     def call(self, mode, text="text"):
         return self.client(mode, text).communicate()[0].strip()

@@ -65,7 +65,7 @@ GROUPS = [
     Group("examples and benchmarks", r"examples/|bench/", PRECOMPILED),
     Group("tests in precompiled mode",
           r"tests/(compiled/|examples/|groups/|packaging/|node/compiled_parts/"
-          r"|node/(first_start|fixed_state_machine)|remote/(?!simulated|http|support/simulated)"
+          r"|node/(first_start|fixed_state_machine)|remote/(?!simulated|server_budget|http|support/simulated)"
           r"|compile_fail/open_(custom|immovable|typed)|e2e/(remote|rocksdb)"
           r"|adapters/(tls_open|tls_host|asio|rocksdb_nodes|.*precompiled))",
           PRECOMPILED),
