@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/core/persist.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 
 #include "sealed.hpp"
