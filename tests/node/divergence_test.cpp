@@ -296,6 +296,8 @@ TEST_CASE("a leader makes no second mark before it has told of the first") {
     CHECK(told.at == index_t{5});
     CHECK(told.value == 77);
     CHECK(told.by == node_id{1});
+    one.parts.script.rest();
+    CHECK(one.of.deadline() == one.parts.now + interval);  // Entries 6 to 9 need another mark.
 }
 
 TEST_CASE("a claim is compared with the digest of its own mark, also behind the next mark") {

@@ -108,7 +108,9 @@ template <class Parts>
 instant divergence<Parts>::deadline() const noexcept {
     if (!possible || !since_ || parts_.core->status().applied < since_) return never;
     if (taken_[0].at > claimed_) return retry_at_;
-    const bool waits = marked_ > claimed_, news = parts_.core->commit() > proposed_;
+    // The entries between a mark and its claim have not been compared either.
+    const bool waits = marked_ > claimed_;
+    const bool news = parts_.core->commit() > proposed_ || proposed_ > claimed_.next();
     return waits || !news ? never : std::max(mark_at_, retry_at_);
 }
 
