@@ -14,7 +14,7 @@ using namespace raftkit;
 using remote_support::memory_network;
 namespace protocol = raftkit::detail::command_protocol;
 
-// What a result proves to the client.
+// The conclusion that the client can draw from a result.
 enum class meaning : u8 { done, in_doubt, rejected, refused, never_executed, unknowable };
 enum class delivery : u8 { reply, reset, silence };
 struct attempt {

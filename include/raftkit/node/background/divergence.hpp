@@ -5,7 +5,7 @@
 //
 //   leader      mark, once a `digest_interval`        claim: what it had at the mark
 //   log      ---[mark]--- commands --------------------[claim]--- commands ---
-//   everybody   takes machine.digest()                compares and reports
+//   each member computes its digest                   compares and reports
 //
 // A difference does not show which state is wrong; detail/health/divergence_guard.hpp decides that.
 // Raft context only.

@@ -59,7 +59,7 @@ public:
     }
 
 private:
-    // A member that lags by more marks than these digests cover is judged when it has caught up.
+    // The oldest digests are dropped, so a member that lags far is checked once it has caught up.
     static constexpr std::size_t digests_max = 2 * peers_max;
 
     index_t diverged_at() const noexcept {
