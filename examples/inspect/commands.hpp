@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/core/persist.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
 
 #include "sealed.hpp"
