@@ -4,7 +4,7 @@
 #include <raftkit/core/detail/rivals.hpp>
 #include <raftkit/core/shared_blocks.hpp>
 #include <raftkit/io/detail/apply_steps.hpp>
-#include <raftkit/node/detail/peers/capture_pauses.hpp>
+#include <raftkit/node/detail/health/capture_pauses.hpp>
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/snapshot/send_quota.hpp>
 

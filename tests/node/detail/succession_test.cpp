@@ -1,6 +1,6 @@
 // Tests the choice of a successor for every reason and every kind of voter, without a cluster.
 
-#include <raftkit/node/detail/leader/succession.hpp>
+#include <raftkit/node/detail/succession/succession.hpp>
 
 #include <doctest/doctest.h>
 

@@ -7,7 +7,7 @@
 //   log      ---[mark]--- commands --------------------[claim]--- commands ---
 //   each member computes its digest                   compares and reports
 //
-// A difference does not show which state is wrong; detail/health/divergence_guard.hpp decides that.
+// A difference does not show which state is wrong; detail/leader/divergence_guard.hpp decides that.
 // Raft context only.
 
 #include <algorithm>

@@ -14,10 +14,10 @@
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/detail/driver/event_feed.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
+#include <raftkit/node/detail/health/capture_pauses.hpp>
 #include <raftkit/node/detail/health/verdict.hpp>
-#include <raftkit/node/detail/leader/succession.hpp>
-#include <raftkit/node/detail/peers/capture_pauses.hpp>
 #include <raftkit/node/detail/space/log_space.hpp>
+#include <raftkit/node/detail/succession/succession.hpp>
 #include <raftkit/node/group_resources.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/port/mailbox.hpp>

@@ -3,8 +3,8 @@
 
 #include <type_traits>
 
-#include <raftkit/node/detail/health/divergence_guard.hpp>
 #include <raftkit/node/detail/leader/autopilot.hpp>
+#include <raftkit/node/detail/leader/divergence_guard.hpp>
 #include <raftkit/node/detail/leader/leader_health.hpp>
 #include <raftkit/node/detail/leader/leadership_notifier.hpp>
 #include <raftkit/node/detail/leader/level_keeper.hpp>
