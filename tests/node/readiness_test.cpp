@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/node/detail/health/verdict.hpp>
+
 using namespace raftkit;
 using raftkit::detail::membership_state;
 using raftkit::node_readiness::state;
@@ -177,4 +179,21 @@ TEST_CASE(
     CHECK(of(votes, votes, true) == membership_state::settled);
     CHECK(of(with_node_2(voter, voter), with_node_2(voter, voter), true) ==
           membership_state::settled);
+}
+
+TEST_CASE("a stop outranks a missing state, which outranks a repair and the phase") {
+    node_status status;
+    status.phase = node_phase::replaying;
+    CHECK(raftkit::detail::readiness_by_phase(status) == state::starting);
+    status.phase = node_phase::serving;
+    CHECK(raftkit::detail::readiness_by_phase(status) == state::ready);
+    status.fenced = true;
+    CHECK(raftkit::detail::readiness_by_phase(status) == state::repairing);
+    status.needs_install = true;
+    CHECK(raftkit::detail::readiness_by_phase(status) == state::no_state);
+    SUBCASE("the node has stopped") { status.stopped = true; }
+    SUBCASE("the node is closing") {
+        raftkit::detail::assess_replica({.is_closing = true}).describe(status);
+    }
+    CHECK(raftkit::detail::readiness_by_phase(status) == state::stopped);
 }

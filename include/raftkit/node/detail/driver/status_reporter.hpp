@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/coordinator.hpp>
 
@@ -143,10 +144,7 @@ public:
         if (!state_.core) return;
         const core::consensus& raft = *state_.core;
         readiness_facts facts;
-        if (into.phase == node_phase::serving) facts.by_phase = state::ready;
-        if (into.fenced) facts.by_phase = state::repairing;
-        if (into.needs_install) facts.by_phase = state::no_state;
-        if (into.stopped || into.readiness == state::stopped) facts.by_phase = state::stopped;
+        facts.by_phase = readiness_by_phase(into);
         facts.membership = membership_state_of(into.self, raft.members(),
                                                raft.members_at(into.commit), into.joined);
         if (into.removed) facts.membership = membership_state::outside;
