@@ -8,6 +8,7 @@
 
 #include <raftkit/config.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/remote/text.hpp>
 #include <serving/config/data_directory.hpp>
 
 #include "members.hpp"
@@ -269,11 +270,7 @@ void raft_lines(server& of, lines& out) {
     out.add("first_release_fits", now.level == 1 && !now.holds_overwritten_raise ? 1 : 0);
     out.add("wire", unsigned{now.speaks});
     out.add("wire_1_members", wire_1_members(now));
-    char history[17] = "none";
-    if (now.history != 0)
-        std::snprintf(history, sizeof history, "%012llx",
-                      static_cast<unsigned long long>(now.history));
-    out.add("history_id", history);
+    out.add("history_id", raftkit::remote::identity_text(now.history));
     if (now.role == raftkit::role_kind::leader) {
         out.add("silent_members", silent_members(group));
         out.add("spare_voters", now.spare_voters);  // how many more may fail

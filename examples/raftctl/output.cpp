@@ -55,11 +55,4 @@ void progress(const std::string& line) {
 
 void warn(const std::string& line) { std::fprintf(stderr, "raftctl: %s\n", line.c_str()); }
 
-std::string identity_text(u64 id) {
-    char digits[20] = "none";
-    if (id != 0)
-        (void)std::snprintf(digits, sizeof digits, "%012llx", static_cast<unsigned long long>(id));
-    return digits;
-}
-
 }  // namespace raftctl

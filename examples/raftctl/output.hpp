@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <raftkit/remote/text.hpp>
+
 #include "arguments.hpp"
 
 namespace raftctl {
@@ -39,7 +41,6 @@ void progress(const std::string& line);
 /// Prints `line` to standard error. Thread-safe.
 void warn(const std::string& line);
 
-/// Formats the id of a history or a deployment as the log does.
-std::string identity_text(u64 id);
+using raftkit::remote::identity_text;
 
 }  // namespace raftctl

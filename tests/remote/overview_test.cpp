@@ -8,6 +8,7 @@
 #include <raftkit/remote/monitoring/overview.hpp>
 #include <raftkit/remote/monitoring/page.hpp>
 #include <raftkit/remote/monitoring/recent_warnings.hpp>
+#include <raftkit/remote/text.hpp>
 
 using namespace raftkit::remote::monitoring;
 
@@ -305,4 +306,9 @@ TEST_CASE(
     for (std::size_t at = 2; at < view.groups.size(); ++at) view.groups[at].leader = {};
     CHECK(assess_health(view).severity == health::problem);
     CHECK(has(assess_health(view).text, "no leader of groups 3, 4, 5, 6, 7, 8, 9, 10 and 2 more,"));
+}
+
+TEST_CASE("a history id has twelve hexadecimal digits, and 0 is shown as none") {
+    CHECK(raftkit::remote::identity_text(0xabc) == "000000000abc");
+    CHECK(raftkit::remote::identity_text(0) == "none");
 }

@@ -22,6 +22,14 @@ inline std::string size_text(u64 bytes) {
     return text;
 }
 
+/// Formats the id of a history or a deployment as the log does. Returns "none" for 0.
+inline std::string identity_text(u64 id) {
+    char digits[20] = "none";
+    if (id != 0)
+        (void)std::snprintf(digits, sizeof digits, "%012llx", static_cast<unsigned long long>(id));
+    return digits;
+}
+
 struct utf8_character {
     std::string_view bytes;  ///< A view into the text. An invalid character has one byte.
     u32 code = 0;

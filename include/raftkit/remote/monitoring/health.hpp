@@ -99,15 +99,6 @@ inline std::string bootstrap_wait_text(const overview& view) {
     return text + raftkit::detail::other_cluster_text(now, view.join) + ". ";
 }
 
-// Formats a history id as the log does.
-inline std::string history_text(u64 history) {
-    char digits[20] = "none";
-    if (history != 0)
-        (void)std::snprintf(digits, sizeof digits, "%012llx",
-                            static_cast<unsigned long long>(history));
-    return digits;
-}
-
 // Describes why the node cannot take part in the cluster at all. Returns "" if it can take part.
 inline std::string isolation_text(const overview& view) {
     const node_status& now = view.status;

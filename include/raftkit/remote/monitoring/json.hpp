@@ -82,7 +82,7 @@ inline void write_groups(json_writer& out, const overview& view) {
         if (view.has_slots) out.add("keys", json_number(each.keys));
         out.add("voters", json_ids(each.voters)).add("learners", json_ids(each.learners));
         out.add_string("readiness", name_of(each.readiness));
-        out.add_string("history", history_text(each.history)).close();
+        out.add_string("history", identity_text(each.history)).close();
     }
     out.close(']');
 }
@@ -129,7 +129,7 @@ inline std::string overview_json(const overview& view) {
     out.add_string("time", raftkit::detail::utc_text(view.unix_ms).data());
     out.add_string("program", view.program).add_string("version", RAFTKIT_VERSION_STRING);
     out.open("cluster").add_string("name", view.cluster_name).add_string("id", cluster);
-    if (!view.is_host) out.add_string("history", detail::history_text(now.history));
+    if (!view.is_host) out.add_string("history", identity_text(now.history));
     out.close();
     detail::write_node(out, view);
     detail::write_members(out, view);

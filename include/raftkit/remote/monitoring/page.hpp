@@ -155,7 +155,7 @@ inline std::string group_row(const overview& view, const overview::group& row) {
                            : "<td class=\"number\">" + number(row.term) + "</td>";
     return text + number_cell("Applied index", row.applied) +
            named_cell("Members", members.erase(0, 2)) +
-           named_cell("History id", history_text(row.history)) + "</tr>\n";
+           named_cell("History id", identity_text(row.history)) + "</tr>\n";
 }
 
 inline std::string groups_section(const overview& view) {
@@ -198,7 +198,7 @@ inline std::string node_section(const overview& view) {
            definition_item(
                "Feature level",
                number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
-           cluster + definition_item("History id", history_text(now.history)) + "</dl>\n";
+           cluster + definition_item("History id", identity_text(now.history)) + "</dl>\n";
 }
 
 inline std::string activity_text(const overview::transfer& transfer) {
