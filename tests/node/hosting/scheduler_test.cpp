@@ -1,17 +1,22 @@
-// The scheduler and the host's snapshot directories, with a real shared log and router. The nodes
-// are fakes, and the test decides when the disk completes a write.
+// The scheduler, the host's snapshot directories and its log lines, with a real shared log and
+// router. The nodes are fakes, and the test decides when the disk completes a write.
 
 #include <raftkit/node/hosting/scheduler.hpp>
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
+#include <raftkit/node/hosting/monitor.hpp>
 #include <raftkit/node/hosting/snapshot_files.hpp>
 #include <raftkit/storage/memory_storage.hpp>
 #include <raftkit/testing/sim/disk.hpp>
+
+#include <support/stderr_capture.hpp>
 
 namespace hosting_scheduler_tests {
 
@@ -373,6 +378,39 @@ TEST_CASE("snapshots without a log stop the start before it creates a log") {
     test_host host(disk);
     CHECK(hosting::open_with_snapshots(*host, files.files(), "snap").why().code == errc::corrupt);
     CHECK(disk.is_missing);
+}
+
+TEST_CASE("a host limits the lines about transfers, and reports how many it has omitted") {
+    test_disk disk;
+    test_host host(disk);
+    REQUIRE(host->open());
+    const testing_support::stderr_capture log;
+    hosting::monitor monitor(host_options().self(1), []() noexcept { return instant{}; });
+    const auto lines_for_transfers = [&](u64 groups) {
+        for (u64 group = 1; group <= groups; ++group)
+            monitor.log_transfer(group, {core::transfer_reason::closing, {2}});
+        const std::string text = log.text();
+        return std::count(text.begin(), text.end(), '\n');
+    };
+    const auto lines_at = [&](duration elapsed) {
+        (void)monitor.advance(instant{} + elapsed, *host);
+        return testing_support::new_log_lines(log);
+    };
+
+    // The default level hides transfers, so they do not count as omitted.
+    CHECK(lines_for_transfers(100) == 0);
+    monitor.lines().shows = presets::log_lines::level::all;
+    CHECK(lines_for_transfers(25) == 10);
+    CHECK(lines_at(seconds(1)).empty());
+    CHECK(lines_for_transfers(3) == 1);
+    monitor.log_for_group(7, "a problem");
+    CHECK(testing_support::new_log_lines(log) == "raftkit[1] group=7 a problem\n");
+
+    CHECK(lines_at(seconds(10)).empty());
+    CHECK(lines_at(seconds(11)) ==
+          "raftkit[1] omitted 17 log lines about groups; the metrics count their events\n");
+    CHECK(lines_at(seconds(12)).empty());
+    CHECK(lines_at(seconds(30)).empty());
 }
 
 }  // namespace hosting_scheduler_tests
