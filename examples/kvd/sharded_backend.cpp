@@ -32,6 +32,7 @@ namespace kvd {
 namespace {
 
 // Returns whether the group `number` no longer has the id `cluster`, which other groups still have.
+// The host ignores join() for a recovered group, but only if 0.5 or later has recovered it.
 bool was_recovered_alone(const std::vector<raftkit::hosting::group_info>& stored,
                          raftkit::u64 number, raftkit::u64 cluster) {
     using raftkit::hosting::group_info;

@@ -150,6 +150,7 @@ exit_status run_status(const arguments& args) {
                      " of another cluster has contacted group " + to_string(id) + ". See the log");
             leading += u64{view.leads};
             ready += u64{view.ready};
+            // A single node, a request for one group and a 0.4 host report no `unready`.
             healthy &= view.ready || (summarize && !view.is_open());
             if (summarize && replica_state(view) == "ready") continue;
             replicas.push_back({node.endpoint, to_string(node.id), to_string(id),

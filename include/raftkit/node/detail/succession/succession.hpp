@@ -104,6 +104,8 @@ public:
 
     /// Begins a transfer to `target`, or to the best successor if that is 0. A leader that has
     /// failed also delays its campaigns for a minute. Fails as consensus::transfer_to() does.
+    /// If choose() finds no voter, the core may still pick a disconnected one that has responded
+    /// within the last election timeout.
     result<void> transfer(reason why, node_id target = {}) noexcept {
         if (!target) target = choose(why).id;
         const core::about* const announced = core_->announcement_of(target);
