@@ -98,6 +98,15 @@ TEST_CASE("a fit voter with a shorter log is preferred to a witness, and the rea
     CHECK_FALSE(leader.succession.take_event());
 }
 
+TEST_CASE("if all voters have just been disconnected, a transfer still avoids the witness") {
+    choosing_leader leader(witness_voter, fit_voter);
+    leader.core->peer_changed({2}, false);
+    leader.core->peer_changed({3}, false);
+    REQUIRE_FALSE(leader.succession.choose(reason::requested).id);
+    REQUIRE(leader.succession.transfer(reason::requested));
+    CHECK(leader.succession.take_event().value().to == node_id{3});
+}
+
 TEST_CASE("a backlog delays the first campaign by one timeout, and withholds no vote") {
     lone_node node;
     node.core->advance(node.now);

@@ -67,13 +67,15 @@ public:
     }
 
     /// Returns the best successor. `score(successor)` returns 0 to exclude a voter, and otherwise
-    /// a higher number for a better one.
-    successor choose(reason why, auto score) const noexcept {
+    /// a higher number for a better one. `accepts_disconnected` adds the voters that have responded
+    /// within the last election timeout, but have lost their connection since.
+    successor choose(reason why, auto score, bool accepts_disconnected = false) const noexcept {
         const core::status& now = core_->status();
         successor best;
         std::array<u64, 11> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
-            const core::peer_status& peer = now.peers[i];
+            core::peer_status peer = now.peers[i];
+            peer.reachable |= accepts_disconnected;
             const successor voter = describe(peer, why);
             if (!voter.id || voter.health < fitness_min(why) || !score(voter)) continue;
             const bool has_committed = voter.stored >= now.commit;
@@ -98,16 +100,14 @@ public:
         RAFTKIT_ASSERT(!best.id || (core_->leads() && core_->members().votes(best.id)));
         return best;
     }
-    successor choose(reason why) const noexcept {
-        return choose(why, [](const successor&) { return true; });
-    }
+    successor choose(reason why) const noexcept { return choose(why, &any_voter); }
 
     /// Begins a transfer to `target`, or to the best successor if that is 0. A leader that has
     /// failed also delays its campaigns for a minute. Fails as consensus::transfer_to() does.
-    /// If choose() finds no voter, the core may still pick a disconnected one that has responded
-    /// within the last election timeout.
     result<void> transfer(reason why, node_id target = {}) noexcept {
         if (!target) target = choose(why).id;
+        // A voter that has just lost its connection may be back before the transfer times out.
+        if (!target) target = choose(why, &any_voter, true).id;
         const core::about* const announced = core_->announcement_of(target);
         if (why == reason::requested && core_->leads() && announced && announced->has_diverged)
             return error{errc::invalid_change, 0, node_errors.diverged_target, target.value};
@@ -168,6 +168,7 @@ private:
         lean_vector<node_id> ids;
     };
 
+    static bool any_voter(const successor& /*voter*/) noexcept { return true; }
     static constexpr bool is_failure(reason why) noexcept {
         return why == reason::slow_log || why == reason::slow_apply ||
                why == reason::slow_network || why == reason::no_space;
