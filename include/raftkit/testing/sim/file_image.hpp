@@ -2,6 +2,9 @@
 // The contents of one simulated file: what programs read (the page cache) beside what a power cut
 // leaves (the medium). A sector of 512 bytes is old or new, unless damaged; what was not synced
 // survives in any subset, in any of the versions that were written since.
+//
+// Only the page cache is stored in full. A sector of the medium is copied when it is about to
+// differ from the cache, so most writes and syncs copy nothing else.
 
 #include <algorithm>
 #include <bit>
@@ -81,8 +84,8 @@ public:
     byte_span cached() const noexcept { return cache_; }
     // What a power cut leaves when it spares nothing that was not synced.
     contents durable() const {
-        contents left = medium_;
-        left.resize(static_cast<std::size_t>(medium_size_));
+        contents left = cache_;
+        turn_into_medium(left);
         return left;
     }
     bool clean() const noexcept { return dirty_.empty() && !size_dirty_; }
@@ -114,11 +117,18 @@ public:
 
     // These bytes are there already, on the medium as in the cache.
     bool holds(u64 offset, byte_span bytes) const noexcept {
-        const auto in = [&](const contents& image) {
-            return offset + bytes.size() <= image.size() &&
-                   std::memcmp(image.data() + offset, bytes.data(), bytes.size()) == 0;
-        };
-        return allocated_.contains(offset / sector_bytes) && in(cache_) && in(medium_);
+        const u64 end = offset + bytes.size();
+        if (!allocated_.contains(offset / sector_bytes) || end > std::min(size(), medium_end_) ||
+            std::memcmp(cache_.data() + offset, bytes.data(), bytes.size()) != 0)
+            return false;
+        for (u64 each = detached_.next(offset / sector_bytes); each < sectors_of(end);
+             each = detached_.next(each + 1)) {
+            const u64 from = std::max(offset, each * sector_bytes);
+            const u64 count = std::min(end, (each + 1) * sector_bytes) - from;
+            const std::byte* const stored = bytes_of(medium_, each) + from % sector_bytes;
+            if (std::memcmp(stored, cache_.data() + from, count) != 0) return false;
+        }
+        return true;
     }
 
     // The kernel may write any version of a page back before the next one: which, the seed decides.
@@ -128,6 +138,7 @@ public:
         if (end > cache_.size()) resize(end);
         for (u64 sector = offset / sector_bytes; sector * sector_bytes < end; ++sector) {
             if (dirty_.contains(sector) && random.below(2) == 0) write_back(sector);
+            detach(sector);
             dirty_.insert(sector);
             allocated_.insert(sector);
             const bool whole =
@@ -146,9 +157,11 @@ public:
         if (bytes == cache_.size()) return;
         const u64 kept = std::min<u64>(bytes, cache_.size());
         // What the medium holds beyond the cut must read as zeros when the file grows again.
-        for (u64 sector = kept / sector_bytes; sector * sector_bytes < medium_.size(); ++sector) {
+        for (u64 sector = kept / sector_bytes; sector * sector_bytes < medium_end_; ++sector) {
             dirty_.insert(sector);
         }
+        for (u64 sector = bytes / sector_bytes; sector < sectors_of(size()); ++sector)
+            detach(sector);
         allocated_.erase_from(sectors_of(kept));
         copied_.erase_from(sectors_of(kept));
         broken_.erase_from(sectors_of(kept));
@@ -158,16 +171,16 @@ public:
     }
 
     void sync() {
-        for (u64 first = dirty_.next(0); first != sector_set::none;) {
-            u64 count = 1;
-            while (dirty_.contains(first + count)) ++count;
-            write_back(first, count);
-            first = dirty_.next(first + count);
-        }
+        for (u64 each = dirty_.next(0); each != sector_set::none; each = dirty_.next(each + 1))
+            write_back(each);
         dirty_.clear();
         copied_.clear();
-        medium_size_ = cache_.size();
-        medium_.resize(cache_.size());
+        medium_end_ = medium_size_ = cache_.size();
+        detached_.erase_from(sectors_of(size()));
+        if (detached_.contains(size() / sector_bytes)) {
+            std::byte* const last = medium_sector(size() / sector_bytes);
+            std::fill(last + size() % sector_bytes, last + sector_bytes, std::byte{});
+        }
         size_dirty_ = false;
     }
     // As ext4 does: the error is told once, then the pages count as clean. They are still read
@@ -178,8 +191,9 @@ public:
     }
     // Memory pressure: clean pages are read from the medium again.
     void evict() {
-        for (u64 sector = 0; sector * sector_bytes < cache_.size(); ++sector) {
-            if (!dirty_.contains(sector)) copy_sector(medium_, cache_, sector);
+        for (u64 each = detached_.next(0); each != sector_set::none;
+             each = detached_.next(each + 1)) {
+            if (!dirty_.contains(each)) read_medium(each, cache_);
         }
     }
 
@@ -188,13 +202,14 @@ public:
             if (random.chance(odds.survive_per_million)) {
                 write_back(each);
             } else if (random.chance(odds.garbage_per_million)) {
-                reserve_sector(medium_, each);
-                fill_random(medium_, each, random);
+                medium_end_ = std::max(medium_end_, (each + 1) * sector_bytes);
+                fill_random(medium_sector(each), sector_bytes, random);
             }
         }
         if (size_dirty_) medium_size_ = size_after_cut(random);
-        medium_.resize(static_cast<std::size_t>(medium_size_));
-        cache_ = medium_;
+        turn_into_medium(cache_);
+        medium_end_ = medium_size_;
+        detached_.clear();
         dirty_.clear();
         copied_.clear();
         size_dirty_ = false;
@@ -202,35 +217,35 @@ public:
     }
 
     // Damage done to the medium, seen by the next read. False: no such place.
-    bool flip(u64 offset, u8 bits) noexcept {
+    bool flip(u64 offset, u8 bits) {
         if (offset >= cache_.size()) return false;
+        std::byte* const stored = medium_sector(offset / sector_bytes);
         cache_[static_cast<std::size_t>(offset)] ^= std::byte{bits};
-        if (offset < medium_.size()) medium_[static_cast<std::size_t>(offset)] ^= std::byte{bits};
+        if (offset < medium_end_) stored[offset % sector_bytes] ^= std::byte{bits};
         return true;
     }
     bool garble(u64 offset, prng& random) {
-        if (offset >= cache_.size()) return false;
-        fill_random(cache_, offset / sector_bytes, random);
-        copy_sector(cache_, medium_, offset / sector_bytes);
-        return true;
+        contents garbage(sector_at(offset).size());
+        fill_random(garbage.data(), garbage.size(), random);
+        return put_sector(offset, garbage);
     }
     // A write that the device acknowledged and lost: the sector is as it was before its last synced
     // change.
     bool make_stale(u64 offset) {
         const u64 sector = offset / sector_bytes;
-        if (offset >= cache_.size() || !replaced_.contains(sector)) return false;
-        reserve_sector(before_, sector);
-        return put_sector(
-            offset, byte_span(before_).subspan(static_cast<std::size_t>(sector * sector_bytes),
-                                               static_cast<std::size_t>(sector_bytes)));
+        return replaced_.contains(sector) &&
+               put_sector(offset, {bytes_of(before_, sector), sector_bytes});
     }
     // A write that went astray: this sector now holds what belongs elsewhere.
     bool put_sector(u64 offset, byte_span sector) {
         if (offset >= cache_.size()) return false;
         const u64 from = offset / sector_bytes * sector_bytes;
         const u64 count = std::min<u64>(sector.size(), cache_.size() - from);
+        for (u64 each = from / sector_bytes; each < sectors_of(from + count); ++each) detach(each);
+        std::byte* const stored = medium_sector(offset / sector_bytes);
         std::memcpy(cache_.data() + from, sector.data(), static_cast<std::size_t>(count));
-        copy_sector(cache_, medium_, offset / sector_bytes);
+        for (u64 at = from; at < std::min(from + sector_bytes, medium_end_); ++at)
+            stored[at - from] = at < size() ? cache_[at] : std::byte{};
         return true;
     }
     bool break_sector(u64 offset) {
@@ -251,52 +266,69 @@ public:
     }
 
 private:
+    // Sectors by number. A missing or empty element stands for a sector of zeros.
+    using sector_table = std::vector<contents>;
+    static constexpr std::byte zeros[sector_bytes] = {};
+
     static u64 sectors_of(u64 bytes) noexcept { return (bytes + sector_bytes - 1) / sector_bytes; }
-    // Zeros stand for what a file does not have.
-    static void reserve_sector(contents& image, u64 sector) {
-        const u64 end = (sector + 1) * sector_bytes;
-        if (image.size() < end) image.resize(static_cast<std::size_t>(end));
-    }
-    static void copy_sector(const contents& from, contents& to, u64 sector) {
-        const u64 start = sector * sector_bytes;
-        if (start >= to.size()) return;
-        const u64 count = std::min<u64>(sector_bytes, to.size() - start);
-        const u64 there = start < from.size() ? std::min<u64>(count, from.size() - start) : 0;
-        std::byte* into = to.data() + start;
-        if (there != 0) std::memcpy(into, from.data() + start, static_cast<std::size_t>(there));
-        std::memset(into + there, 0, static_cast<std::size_t>(count - there));
-    }
-    static void fill_random(contents& image, u64 sector, prng& random) {
-        const u64 end = std::min<u64>((sector + 1) * sector_bytes, image.size());
-        for (u64 at = sector * sector_bytes; at < end; ++at) {
-            image[static_cast<std::size_t>(at)] = static_cast<std::byte>(random.next());
-        }
+    static void fill_random(std::byte* bytes, u64 count, prng& random) {
+        for (u64 at = 0; at < count; ++at) bytes[at] = static_cast<std::byte>(random.next());
     }
     // Leaves spare capacity, because most files grow in many small writes.
     static void reserve_bytes(contents& image, u64 bytes) {
         if (bytes > image.capacity())
             image.reserve(std::max(bytes + sector_bytes, u64{image.size()} * 4));
     }
-    // Copies the bytes from `start` to `end`, and extends `to` if necessary.
-    static void copy_range(const contents& from, contents& to, u64 start, u64 end) {
-        reserve_bytes(to, end);
-        if (to.size() < start) to.resize(start);
-        const u64 copied = std::clamp<u64>(from.size(), start, end);
-        const u64 overlap = std::min<u64>(to.size(), copied);
-        if (start < overlap) std::memcpy(&to[start], &from[start], overlap - start);
-        if (overlap < copied) to.insert(to.end(), &from[overlap], from.data() + copied);
-        if (to.size() < end) to.resize(end);
-        if (copied < end) std::memset(&to[copied], 0, end - copied);
+    static const std::byte* bytes_of(const sector_table& table, u64 sector) noexcept {
+        return sector < table.size() && !table[sector].empty() ? table[sector].data() : zeros;
     }
-    void write_back(u64 first, u64 count = 1) {
-        const u64 start = first * sector_bytes;
-        if (start >= cache_.size()) return;
-        const u64 end = std::min(first + count, sectors_of(cache_.size())) * sector_bytes;
-        // Beyond both images, the previous version is all zeros and needs no memory.
-        const u64 saved = std::min<u64>(end, std::max(medium_.size(), before_.size()));
-        if (start < saved) copy_range(medium_, before_, start, saved);
-        copy_range(cache_, medium_, start, end);
-        for (u64 sector = first; sector * sector_bytes < end; ++sector) replaced_.insert(sector);
+    static contents& slot_of(sector_table& table, u64 sector) {
+        if (sector >= table.size()) table.resize(sector + 1);
+        return table[sector];
+    }
+    // Gives the medium its own copy of a sector. Call this before changing either version.
+    void detach(u64 sector) {
+        if (detached_.contains(sector)) return;
+        detached_.insert(sector);
+        if (sector < medium_.size()) medium_[sector].clear();
+        const u64 start = sector * sector_bytes;
+        const byte_span now = start < medium_end_ ? sector_at(start) : byte_span();
+        if (now.empty() || std::memcmp(now.data(), zeros, now.size()) == 0) return;
+        contents& kept = slot_of(medium_, sector);
+        kept.assign(now.begin(), now.end());
+        kept.resize(sector_bytes);
+    }
+    // Returns a sector of the medium for modification.
+    std::byte* medium_sector(u64 sector) {
+        detach(sector);
+        slot_of(medium_, sector).resize(sector_bytes);
+        return medium_[sector].data();
+    }
+    // Copies a detached sector of the medium to its place in `image`, as far as it fits.
+    void read_medium(u64 sector, contents& image) const noexcept {
+        const u64 start = sector * sector_bytes;
+        if (start >= image.size()) return;
+        std::memcpy(&image[start], bytes_of(medium_, sector),
+                    std::min<u64>(sector_bytes, image.size() - start));
+    }
+    // Requires that `image` equals the cache.
+    void turn_into_medium(contents& image) const {
+        image.resize(static_cast<std::size_t>(medium_size_));
+        for (u64 each = detached_.next(0); each != sector_set::none;
+             each = detached_.next(each + 1))
+            read_medium(each, image);
+    }
+    void write_back(u64 sector) {
+        if (sector * sector_bytes >= cache_.size()) return;
+        detach(sector);
+        if (bytes_of(medium_, sector) != zeros) {
+            slot_of(before_, sector).swap(medium_[sector]);
+        } else if (sector < before_.size()) {
+            before_[sector].clear();
+        }
+        detached_.erase(sector);
+        replaced_.insert(sector);
+        medium_end_ = std::max(medium_end_, (sector + 1) * sector_bytes);
     }
     // A growing file may have grown to any of its sectors; a cut one is cut or not.
     u64 size_after_cut(prng& random) const noexcept {
@@ -307,12 +339,15 @@ private:
         return std::max(medium_size_, between / sector_bytes * sector_bytes);
     }
 
-    contents cache_, medium_;
-    u64 medium_size_ = 0;
+    contents cache_;
+    sector_table medium_;  // Valid for the sectors in `detached_`. The others equal the cache.
+    sector_set detached_;
+    u64 medium_size_ = 0;  // The durable size of the file.
+    u64 medium_end_ = 0;   // The medium holds only zeros from this offset on.
     bool size_dirty_ = false;
     sector_set dirty_, allocated_, broken_;
     sector_set copied_;    // of allocated_, those that hold an old block, too
-    contents before_;      // of each sector that was replaced on the medium, the last version
+    sector_table before_;  // of each sector that was replaced on the medium, the last version
     sector_set replaced_;  // those
 };
 
