@@ -19,10 +19,15 @@ inline constexpr u32 table_version = 1;
 inline std::vector<std::byte> table::encode() const { return encode(root_.get(), clock_); }
 
 inline std::vector<std::byte> table::encode(const root* all, log_clock clock) {
-    const auto each_record = [all](auto&& take) {
-        for (std::size_t at = 0; all != nullptr && at < all->buckets.size(); ++at) {
-            if (all->buckets[at] == nullptr) continue;
-            for (const auto& [session, one] : all->buckets[at]->records) take(session, *one);
+    std::vector<const bucket*> used;  // A small table has mostly null buckets, so scan them once.
+    if (all != nullptr) {
+        for (const auto& each : all->buckets) {
+            if (each != nullptr) used.push_back(each.get());
+        }
+    }
+    const auto each_record = [&used](auto&& take) {
+        for (const bucket* each : used) {
+            for (const auto& [session, one] : each->records) take(session, *one);
         }
     };
     std::size_t size = table_magic.size() + 24;

@@ -37,14 +37,17 @@ struct memory_network {
         ++last_id;
         return links[last_id] = {.number = last_id, .address = address};
     }
-    link* find(raftkit::u64 id) { return links.contains(id) ? &links[id] : nullptr; }
+    link* find(raftkit::u64 id) {
+        const auto found = links.find(id);
+        return found != links.end() ? &found->second : nullptr;
+    }
     // Reports every link to a dispatcher or a call_router, and then advances it.
     void report_to(auto& owner, raftkit::instant now) {
-        std::erase_if(links, [&](const auto& each) {
-            const bool was_closed = each.second.is_closed();
-            owner.on_change(links[each.first], now);
-            return was_closed;
-        });
+        for (auto each = links.begin(); each != links.end();) {
+            const bool was_closed = each->second.is_closed();
+            owner.on_change(each->second, now);
+            each = was_closed ? links.erase(each) : std::next(each);
+        }
         owner.advance(now);
     }
 

@@ -179,8 +179,9 @@ private:
         near.dialled_at = earliest(near.dialled_at, now);
         near.awaits_lookup = now < near.dialled_at + lookup_time;
         if (near.awaits_lookup) return;
-        if (near.address == "balancer:1") near.address = address_of(random.between(1, 3));
-        if (near.address == "internal:1") return;
+        if (near.address == std::string_view("balancer:1"))
+            near.address = address_of(random.between(1, 3));
+        if (near.address == std::string_view("internal:1")) return;
         if (near.other_end == 0 && aliases.contains(near.address))
             near.address = aliases[near.address];
         simulated_service& site = near.address.starts_with(prefix_) ? *this : *twin;
@@ -197,7 +198,7 @@ private:
     void move_some(memory_network::link& from, memory_network::link& to) {
         if (from.unsent.empty() || to.is_paused) return;
         const std::size_t count = random.below(4 * from.unsent.size());
-        to.received += from.unsent.substr(0, count);
+        to.received.append(from.unsent, 0, count);
         from.unsent.erase(0, count);
     }
 

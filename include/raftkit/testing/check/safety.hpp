@@ -76,15 +76,19 @@ public:
     void stored(node_id who, log_id at, index_t command, u64 digest_now);
 
 private:
-    // Returns hash_of(entry.body). Every node stores and applies the same entries, and comparing a
+    using hash_cache = std::array<std::pair<std::string, u64>, 64>;
+    // Returns hash_of(bytes). Every node stores and applies the same entries, and comparing a
     // body with a recent one is much faster than hashing it.
-    u64 cached_hash(const entry_view& entry) {
-        auto& [body, hash] = recent_bodies_[entry.at.index.value % recent_bodies_.size()];
-        if (body.empty() || body != as_text(entry.body)) {
-            body = as_text(entry.body);
-            hash = hash_of(entry.body);
+    static u64 cached_hash(hash_cache& cache, index_t at, byte_span bytes) {
+        auto& [body, hash] = cache[at.value % cache.size()];
+        if (body.empty() || body != as_text(bytes)) {
+            body = as_text(bytes);
+            hash = hash_of(bytes);
         }
         return hash;
+    }
+    u64 cached_hash(const entry_view& entry) {
+        return cached_hash(recent_bodies_, entry.at.index, entry.body);
     }
     // Returns sum_of(entry).
     u64 cached_sum(const entry_view& entry) {
@@ -109,7 +113,7 @@ private:
         std::optional<u64> table;
     };
     std::unordered_map<u64, framed_entry> framed_;  // by index
-    std::array<std::pair<std::string, u64>, 64> recent_bodies_{};
+    hash_cache recent_bodies_{}, recent_commands_{};
     index_t acknowledged_;
     u64 changes_seen_ = 0;
     u64 inflight_bytes_max_ = ~u64{0}, tail_bytes_max_ = ~u64{0}, uncommitted_bytes_max_ = ~u64{0};

@@ -53,20 +53,37 @@ public:
         if (values.size() == count) values_hash_ -= hash_pair(key, slot);
         slot = op == register_op::set ? value : slot + value;
         values_hash_ += hash_pair(key, slot);
+        if (values.size() != count) encoded_.clear();
+        if (!encoded_.empty()) update_encoded(key, slot);
     }
+    /// Returns encode_registers(*this), but walks the map only if it has gained a key since the
+    /// last call. Not thread-safe.
+    std::vector<std::byte> encode() const;
     /// Returns a hash of the same fields as digest_of(), in constant time. Requires that only
     /// update() has changed `values`.
     u64 checksum() const noexcept {
         return hash_pair(hash_pair(chain, at.index.value), values_hash_);
     }
 
+    bool caches_image = true;  ///< Must be false if anything but update() changes `values`.
+
 private:
+    void update_encoded(u32 key, u64 value) noexcept {
+        std::byte* const records = encoded_.data() + 32;
+        std::size_t low = 0;
+        for (std::size_t high = (encoded_.size() - 32) / 12; high - low > 1;) {
+            const std::size_t middle = (low + high) / 2;
+            (load_le<u32>(records + middle * 12) <= key ? low : high) = middle;
+        }
+        store_le(records + low * 12 + sizeof key, value);
+    }
     static u64 hash_pair(u64 first, u64 second) noexcept {
         second ^= prng::scramble(first);
         return prng::scramble(second);
     }
 
-    u64 values_hash_ = 0;  // The sum of the registers' hashes.
+    u64 values_hash_ = 0;                     // The sum of the registers' hashes.
+    mutable std::vector<std::byte> encoded_;  // The image of `values`, or empty if it is unknown.
 };
 
 /// Returns the checksum of `state`, which must be a reference to the state inside a register_map.
@@ -130,20 +147,47 @@ inline std::vector<std::byte> encode_registers(const register_state& state) {
     }
     return made;
 }
-inline result<register_state> decode_registers(byte_span image) {
-    register_state made;
+
+namespace register_hash {
+
+// Reads the header of `image` into `state`, and passes each register to `set`. Changes nothing if
+// the image is malformed.
+result<void> decode_with(register_state& state, byte_span image, auto set) {
     byte_reader in(image);
-    made.chain = in.take_u64();
-    in.take(made.at.index);
-    in.take(made.at.term);
+    const u64 chain = in.take_u64();
+    log_id at;
+    in.take(at.index);
+    in.take(at.term);
     const u64 count = in.take_u64();
     if (!in.ok() || count != in.left() / 12 || in.left() % 12 != 0) {
         return error{errc::corrupt, 0, "register_map/image", image.size()};
     }
+    state.chain = chain;
+    state.at = at;
     for (u64 left = count; left > 0; --left) {
         const u32 key = in.take_u32();
-        made.values.insert_or_assign(made.values.end(), key, in.take_u64());
+        set(key, in.take_u64());
     }
+    return {};
+}
+
+inline std::vector<std::byte> hashed_registers::encode() const {
+    if (encoded_.empty() || !caches_image) encoded_ = encode_registers(*this);
+    byte_writer out(encoded_);
+    out.put_u64(chain);
+    out.put(at.index);
+    out.put(at.term);
+    return encoded_;
+}
+
+}  // namespace register_hash
+
+inline result<register_state> decode_registers(byte_span image) {
+    register_state made;
+    const result<void> decoded = register_hash::decode_with(made, image, [&](u32 key, u64 value) {
+        made.values.insert_or_assign(made.values.end(), key, value);
+    });
+    if (!decoded) return decoded.why();
     return made;
 }
 inline u64 digest_of(const register_state& state) noexcept {
@@ -218,13 +262,12 @@ public:
             }
             image_.insert(image_.end(), bytes.begin(), bytes.end());
             if (!part.end_of_section && !part.end) return {};
-            result<register_state> decoded = decode_registers(image_);
-            if (!decoded) return decoded.why();
             if (fresh_ == nullptr) fresh_ = std::make_unique<register_hash::hashed_registers>();
-            fresh_->chain = decoded->chain;
-            fresh_->at = decoded->at;
-            for (const auto& [key, value] : decoded->values)
-                fresh_->update(register_op::set, key, value);
+            const result<void> decoded = register_hash::decode_with(
+                *fresh_, image_,
+                [&](u32 key, u64 value) { fresh_->update(register_op::set, key, value); });
+            if (!decoded && section_ == 0) fresh_.reset();  // commit() must not find a state.
+            if (!decoded) return decoded;
             image_.clear();
             ++section_;
             return {};
@@ -256,11 +299,11 @@ public:
         replies.reply(asked.at.index, reply);
     }
     result<image> capture() const {
-        const std::vector<std::byte> encoded = encode_registers(state_);
+        const std::vector<std::byte> encoded = state_.encode();
         return image(section_origin::owned, encoded, encoded);
     }
     result<image> capture_delta(const image& since) const {
-        std::vector<std::byte> encoded = encode_registers(state_);
+        std::vector<std::byte> encoded = state_.encode();
         std::vector<std::byte> delta = encode_changes(encoded, since.encoded_);
         return image(section_origin::delta, std::move(encoded), std::move(delta));
     }
@@ -270,7 +313,11 @@ public:
     const register_state& state() const noexcept { return state_; }
 
 protected:
-    register_state& mutable_state() noexcept { return state_; }
+    register_state& mutable_state() noexcept {
+        state_.caches_image = false;
+        return state_;
+    }
+    std::vector<std::byte> encode_state() const { return state_.encode(); }
     register_hash::hashed_registers& hashed_state() noexcept { return state_; }
     // What came through the log stands where that was decided, for which its snapshot had no name.
     void stand_at(log_id at) noexcept {

@@ -212,7 +212,14 @@ private:
         pending_.erase(pending_.begin(), pending_.begin() + pending_max / 2);
     }
     static void apply(const entry_change& what, entries_of entries) {
-        if (what.from != nullptr) ((*what.from).*entries).erase(what.name);
+        if (what.from != nullptr) {
+            auto moved = ((*what.from).*entries).extract(what.name);
+            if (what.to != nullptr && !moved.empty()) {  // A rename reuses the node of the map.
+                moved.key() = what.new_name;
+                moved.mapped() = what.target;
+                if (((*what.to).*entries).insert(std::move(moved)).inserted) return;
+            }
+        }
         if (what.to != nullptr) ((*what.to).*entries)[what.new_name] = what.target;
     }
     std::shared_ptr<u64> used_;

@@ -160,7 +160,8 @@ public:
     }
     static void flush() noexcept {}
     void drain(const hosting::link_sink& sink) {
-        for (const arrival& each : std::exchange(self_->arrivals, {})) {
+        draining_.swap(self_->arrivals);
+        for (const arrival& each : draining_) {
             using kind = arrival::kind;
             if (each.what == kind::connection)
                 sink.on_connection(sink.router, each.peer, each.number);
@@ -174,6 +175,7 @@ public:
                 {each.peer, each.number, &*head, each.frame->owner(), 0, self_->dials_here});
             RAFTKIT_ASSERT(is_valid);
         }
+        draining_.clear();
     }
 
     result<void> announce_metadata(std::string_view metadata) {
@@ -194,6 +196,7 @@ public:
 private:
     host_network* owner_;
     shared_host self_;
+    std::vector<arrival> draining_;  // Empty outside drain(), but keeps its capacity.
     std::string metadata_;
 };
 
@@ -298,7 +301,9 @@ inline bool host_network::transmit(const shared_host& from, const shared_host& t
         kind == kind_of<raftkit::detail::heartbeat_batch> && found != batch_faults_.end();
     const batch_fault fault = is_faulty ? found->second : batch_fault{};
     if (fault.drops) return true;
-    const auto on_arrival = [this, from, to, lane, frame, kind, delay = fault.delay](bool arrived) {
+    // The init-captures drop `const`, so that the pointers are moved with the closure.
+    auto on_arrival = [this, from = from, to = to, lane, frame = frame, kind,
+                       delay = fault.delay](bool arrived) {
         if (!arrived) {
             if (kind == kind_of<core::about>) retransmit_later(from, to, frame);
         } else if (delay == duration{}) {
@@ -307,7 +312,7 @@ inline bool host_network::transmit(const shared_host& from, const shared_host& t
             time_->after(delay, 0, [from, to, lane, frame] { deliver(*from, *to, lane, frame); });
         }
     };
-    return wires_->send_frame(from->id, to->id, lane, frame->size(), on_arrival);
+    return wires_->send_frame(from->id, to->id, lane, frame->size(), std::move(on_arrival));
 }
 
 inline void host_network::retransmit_later(const shared_host& from, const shared_host& to,

@@ -231,7 +231,7 @@ public:
             on_arrival(false);
             return true;
         }
-        const auto deliver = [this, from, to, on_arrival] {
+        const auto deliver = [this, from, to, on_arrival = std::move(on_arrival)] {
             const bool arrives = connected(from, to);
             ++(arrives ? delivered : lost);
             on_arrival(arrives);

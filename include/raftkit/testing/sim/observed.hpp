@@ -287,7 +287,7 @@ public:
     };
 
     result<image> capture() const {
-        std::vector<std::byte> encoded = encode_registers(state());
+        std::vector<std::byte> encoded = encode_state();
         std::vector<std::byte> bytes = weighted(encoded, weight_);
         return image(section_origin::owned, std::move(encoded), std::move(bytes));
     }

@@ -21,7 +21,7 @@ inline void safety::applied_framed(node_id who, const entry_view& entry) {
 
 inline void safety::executes(node_id who, index_t at, byte_span command) {
     framed_[at.value].executed = true;
-    execute(who, hash_of(command), at, raft_rule::once);
+    execute(who, cached_hash(recent_commands_, at, command), at, raft_rule::once);
 }
 
 inline void safety::remembers(node_id who, index_t at, u64 table) {

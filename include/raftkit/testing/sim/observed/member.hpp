@@ -95,7 +95,7 @@ protected:
     bool settled_ = false;   // The core has no pending effect that the checker has not seen.
     // The values at the last call of look().
     u32 level_ = 1;
-    index_t list_at_;
+    index_t list_at_, digest_at_;
     node_phase phase_{};
     role_kind role_{};
 
@@ -114,7 +114,8 @@ void observed_member<Node>::look() {
     const auto& seen = in_->check.of(id_).seen;
     if (seen) mark_change(*seen, now);
     in_->check.observe(id_, now);
-    if (now.digest_at) RAFTKIT_MARK(sim_digest_taken);
+    if (now.digest_at && std::exchange(digest_at_, now.digest_at) != now.digest_at)
+        RAFTKIT_MARK(sim_digest_taken);
     if (now.divergences != 0) in_->fail(id_, "its state digest differs from the leader's");
     if (now.removed && in_->check.members_now().votes(id_) &&
         same_directory(in_->check.members_now().find(id_)->incarnation, now.incarnation))

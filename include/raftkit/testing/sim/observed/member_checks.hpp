@@ -63,8 +63,10 @@ template <class Node>
 void observed_member<Node>::check_level(const node_status& now) {
     const configuration* list = node_->members();
     if (list == nullptr) return;
-    if (now.level > 1) RAFTKIT_MARK(sim_level_raised);
-    if (now.level > 1) in_->raised_at = std::min(in_->raised_at, now.commit);
+    if (now.level > 1 && now.commit < in_->raised_at) {
+        RAFTKIT_MARK(sim_level_raised);
+        in_->raised_at = now.commit;
+    }
     if (list->level == 1 && now.commit >= in_->raised_at)
         in_->fail(id_, "I-17 the feature level fell");
     const bool raises = std::exchange(level_, list->level) < list->level &&
