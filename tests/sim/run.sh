@@ -63,6 +63,12 @@ fi
 mkdir -p "$state" || exit 2
 touch "$state/done" "$state/failures"
 
+# Every seed builds and frees a heap of many megabytes. These settings make glibc keep that memory
+# and back it with huge pages. The caller's own settings come last, so they take precedence.
+heap=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=$((16 << 20))
+heap+=:glibc.malloc.trim_threshold=$((256 << 20)):glibc.malloc.mmap_threshold=$((32 << 20))
+export GLIBC_TUNABLES=$heap${GLIBC_TUNABLES:+:$GLIBC_TUNABLES}
+
 # A seed whose assertion fails takes the process with it: it is noted, and the block goes on behind
 # it. A process that ended otherwise (somebody killed it) leaves the block undone. A block that
 # does not end is repeated seed by seed, which names the seed that hangs.
