@@ -122,6 +122,34 @@ def test_upgrade():
     assert not any("diverged" in service.log(member) for member in (1, 2, 3))
 
 
+def test_changed_logic():
+    """the example of upgrading.md changes the logic of apply at one log index, and allows a rollback before that"""
+    service = Service(3)
+
+    def restart(member, version):
+        service.start(member, version)
+        service.wait_until_ready()
+        wait_until(lambda: service.lead(member), "a transfer")  # The reply then comes from this member's state.
+
+    for member in (1, 2, 3):
+        service.start(member, "old_account")
+    service.wait_until_ready()
+    balance = 100
+    for member, version in ((1, "account"), (1, "old_account"), (1, "account"), (2, "account")):
+        restart(member, version)
+        assert service.call("forbid", "0").startswith("unsupported data format")
+        balance -= 150
+        assert service.call("withdraw", "150") == str(balance)
+        assert service.raftctl("snapshot", members=[1]).returncode == 0  # The other version must read it.
+    restart(3, "account")
+    raised = service.raftctl("level", "2")
+    assert raised.returncode == 0, raised
+    assert service.call("forbid", "0") == "ok"
+    for member in (1, 2, 3):  # Members 2 and 3 have no snapshot, so they replay the overdrafts.
+        restart(member, "account")
+        assert service.call("withdraw", "150") == str(balance)
+
+
 def test_grown_cluster():
     """a cluster that grows before its first command uses request ids, also under a joined leader"""
     service = Service(2)

@@ -7,6 +7,10 @@
 //   buggy_service put|forked|clear|hold ADDRESSES TEXT
 //       Sends one command, and prints "ok" or the error. `forked` repeats it in a child. `hold`
 //       connects TEXT idle clients, and repeats it for each byte of input.
+//   buggy_service old_account|account DIRECTORY ID LISTEN STATUS PEER...
+//       Runs a member of the example in docs/operations/upgrading.md, before or after its change.
+//   buggy_service withdraw|forbid ADDRESSES AMOUNT
+//       Sends one command to the account. `withdraw` prints the balance.
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -53,6 +57,47 @@ struct new_text : old_text {
     u64 digest() const noexcept { return ~text.size(); }
 };
 
+struct withdraw {
+    using reply = long;  // The balance afterwards.
+    long amount;
+};
+struct forbid_overdrafts {};  // New: the command that switches to the new rule.
+
+struct account {
+    static constexpr std::string_view service_name = "account";
+    using command_set = typed::commands<typed::id<1, withdraw>, typed::id<2, forbid_overdrafts, 1>>;
+    static constexpr u32 commands = 1;  // New: command version 1 introduces forbid_overdrafts.
+
+    struct state {
+        long balance = 100;
+        typed::added<1, bool> forbids_overdrafts{};  // New: while unset, it takes no bytes.
+    };
+    state now;
+
+    long apply(const withdraw& request) {
+        if (now.forbids_overdrafts && request.amount > now.balance) return now.balance;  // New.
+        return now.balance -= request.amount;
+    }
+    void apply(const forbid_overdrafts&) { now.forbids_overdrafts = true; }  // New.
+
+    state snapshot() const { return now; }
+    void restore(state&& saved) { now = saved; }
+};
+
+struct old_account {
+    static constexpr std::string_view service_name = "account";
+    using command_set = typed::commands<typed::id<1, withdraw>>;
+
+    struct state {
+        long balance = 100;
+    };
+    state now;
+
+    long apply(const withdraw& request) { return now.balance -= request.amount; }
+    state snapshot() const { return now; }
+    void restore(state&& saved) { now = saved; }
+};
+
 template <class Machine>
 void run_member(int argc, char** argv) {
     wal_options log;
@@ -92,6 +137,13 @@ void run_client(const std::string& mode, const std::string& addresses, const std
     while (std::getchar() != EOF) print(client.execute(put{text}, timeout));
 }
 
+void run_account_client(const std::string& mode, const std::string& addresses, long amount) {
+    constexpr duration timeout = seconds(60);
+    const auto client = remote::connect<account>(addresses).value();
+    if (mode == "forbid") return print(client.execute(forbid_overdrafts{}, timeout));
+    std::cout << client.execute(withdraw{amount}, timeout).value() << std::endl;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -100,6 +152,12 @@ int main(int argc, char** argv) {
         run_member<old_text>(argc, argv);
     } else if (mode == "new") {
         run_member<new_text>(argc, argv);
+    } else if (mode == "old_account") {
+        run_member<old_account>(argc, argv);
+    } else if (mode == "account") {
+        run_member<account>(argc, argv);
+    } else if (mode == "withdraw" || mode == "forbid") {
+        run_account_client(mode, argv[2], std::stol(argv[3]));
     } else {
         run_client(mode, argv[2], argv[3]);
     }

@@ -21,6 +21,8 @@ RUNBOOK = {"Set up a practice cluster": "1 2 3", "Check a node's health": "1 2 3
            "Add a member": "1 2 3 4", "Remove a member": "1 2 3",
            "Replace a member": "1 2 3", "Upgrade": "1 2 3", "Free a full disk": "1 2 3", "Back up": "1 2 3",
            "Recover from a lost quorum": "1 2 3", "Restore a backup": "1 2 3"}
+# These steps use the runbook's practice cluster, but are on the page upgrading.md.
+UPGRADING = ["Back up", "Restore a backup", "Upgrade"]
 GROWING = {"Start one node": "1", "Grow to three nodes": "1 2 3", "Grow to five nodes": "1 2 3 4 5",
            "Restart a crashed node": "1 2 3 4 5", "Restart a wiped node": "1 2 3 4 5",
            "Replace a lost host": "1 2 3 4 6", "Keep a standby learner": "1 2 3 6 7"}
@@ -88,6 +90,11 @@ def sections_of(page, titles):
     return sections
 
 
+def runbook_sections():
+    own = sections_of("runbook.md", [title for title in RUNBOOK if title not in UPGRADING])
+    return own | {title: text for title, text in sections_of("upgrading.md", UPGRADING).items() if text}
+
+
 def script(sections, voters_after):
     ports = {"610": port_prefix(), "710": port_prefix()}
     lines, written, backed_up = [BEFORE, CLIENTS.replace("610", ports["610"])], "", None
@@ -127,7 +134,7 @@ def follow(commands, election=TIMED, allowed=()):
 
 def test_guide():
     """after each section of the runbook every member has the right voters and data, and the cluster takes writes"""
-    sections = sections_of("runbook.md", RUNBOOK)
+    sections = runbook_sections()
     if FAULTS:
         sections["Free a full disk"] = on_a_full_disk(sections["Free a full disk"])
     else:
@@ -146,7 +153,7 @@ def test_one_to_five():
 def test_group_page():
     """one group is recovered and grows again, and all groups keep their data"""
     ports = {"610": port_prefix(), "710": port_prefix()}
-    steps = ["echo 'groups = 3' > kvd.conf", CLIENTS, sections_of("runbook.md", RUNBOOK)["Set up a practice cluster"],
+    steps = ["echo 'groups = 3' > kvd.conf", CLIENTS, runbook_sections()["Set up a practice cluster"],
              """has() { [ "$(printf 'READONLY\\nGET %s\\n' $2 | cli $1 | logged | tail -1)" = kept ]; }""",
              "for key in a b c; do retry cli 1 SET $key kept; retry has 1 $key; done",  # One key in each group.
              *sections_of("recovering-a-group.md", ["Recover the group", "Grow the group again"]).values(),
