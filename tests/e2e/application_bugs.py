@@ -137,7 +137,7 @@ def test_changed_logic():
     balance = 100
     for member, version in ((1, "account"), (1, "old_account"), (1, "account"), (2, "account")):
         restart(member, version)
-        assert service.call("forbid", "0").startswith("unsupported data format")
+        assert re.search("has not agreed on|does not know", service.call("forbid", "0"))
         balance -= 150
         assert service.call("withdraw", "150") == str(balance)
         assert service.raftctl("snapshot", members=[1]).returncode == 0  # The other version must read it.
@@ -148,6 +148,7 @@ def test_changed_logic():
     for member in (1, 2, 3):  # Members 2 and 3 have no snapshot, so they replay the overdrafts.
         restart(member, "account")
         assert service.call("withdraw", "150") == str(balance)
+    assert not any("diverged" in service.log(member) for member in (1, 2, 3))
 
 
 def test_grown_cluster():

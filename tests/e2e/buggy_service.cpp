@@ -80,6 +80,7 @@ struct account {
     }
     void apply(const forbid_overdrafts&) { now.forbids_overdrafts = true; }  // New.
 
+    u64 digest() const noexcept { return static_cast<u64>(now.balance); }
     state snapshot() const { return now; }
     void restore(state&& saved) { now = saved; }
 };
@@ -94,6 +95,7 @@ struct old_account {
     state now;
 
     long apply(const withdraw& request) { return now.balance -= request.amount; }
+    u64 digest() const noexcept { return static_cast<u64>(now.balance); }
     state snapshot() const { return now; }
     void restore(state&& saved) { now = saved; }
 };
