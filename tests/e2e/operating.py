@@ -84,7 +84,8 @@ def port_prefix():
 
 def sections_of(page, titles):
     with open(os.path.join(PAGES, page)) as guide:
-        sections = {text.split("\n")[0]: "".join(re.findall("(?<!application_bugs.py -->\n)```sh\n(.*?)```", text, re.S))
+        block = re.compile("(?<!application_bugs.py -->\n)```sh\n(.*?)```", re.S)
+        sections = {text.split("\n")[0]: "".join(block.findall(text))
                     for text in guide.read().split("\n## ")}
     assert [title for title in sections if sections[title]] == list(titles)
     return sections
