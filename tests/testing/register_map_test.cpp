@@ -87,6 +87,24 @@ TEST_CASE("a delta holds the changed registers, and the checksum depends only on
     }
 }
 
+TEST_CASE("an image holds what a derived class has changed directly, also after a restore") {
+    struct open_map : register_map {
+        using register_map::mutable_state;
+    } machine;
+    CHECK(machine.capture()->state().values.empty());
+    register_state& exposed = machine.mutable_state();
+    exposed.values[7] = 1;
+    apply(machine, 1, register_command(register_op::add, 7, 2));
+    CHECK(machine.capture()->state().values == std::map<u32, u64>{{7, 3}});
+
+    auto writer = machine.restore({});
+    REQUIRE(writer->write({0, 0, buffer::copy_of(encode_registers(exposed)), true, true}));
+    writer->commit();
+    CHECK(machine.capture()->state().values == std::map<u32, u64>{{7, 3}});
+    exposed.values[7] = 4;
+    CHECK(machine.capture()->state().values == std::map<u32, u64>{{7, 4}});
+}
+
 TEST_CASE("the checksum depends on the key and the value of each register") {
     const auto checksum_of = [](u32 key, u64 value) {
         register_hash::hashed_registers state;

@@ -57,15 +57,15 @@ public:
         if (!encoded_.empty()) update_encoded(key, slot);
     }
     /// Returns encode_registers(*this), but walks the map only if it has gained a key since the
-    /// last call. Not thread-safe.
+    /// last call. Requires that only update() has changed `values` since then. Not thread-safe.
     std::vector<std::byte> encode() const;
+    /// Discards the result of the last encode(), so that `values` may be changed directly.
+    void discard_encoded() noexcept { encoded_.clear(); }
     /// Returns a hash of the same fields as digest_of(), in constant time. Requires that only
     /// update() has changed `values`.
     u64 checksum() const noexcept {
         return hash_pair(hash_pair(chain, at.index.value), values_hash_);
     }
-
-    bool caches_image = true;  ///< Must be false if anything but update() changes `values`.
 
 private:
     void update_encoded(u32 key, u64 value) noexcept {
@@ -172,7 +172,7 @@ result<void> decode_with(register_state& state, byte_span image, auto set) {
 }
 
 inline std::vector<std::byte> hashed_registers::encode() const {
-    if (encoded_.empty() || !caches_image) encoded_ = encode_registers(*this);
+    if (encoded_.empty()) encoded_ = encode_registers(*this);
     byte_writer out(encoded_);
     out.put_u64(chain);
     out.put(at.index);
@@ -299,11 +299,11 @@ public:
         replies.reply(asked.at.index, reply);
     }
     result<image> capture() const {
-        const std::vector<std::byte> encoded = state_.encode();
+        const std::vector<std::byte> encoded = encode_state();
         return image(section_origin::owned, encoded, encoded);
     }
     result<image> capture_delta(const image& since) const {
-        std::vector<std::byte> encoded = state_.encode();
+        std::vector<std::byte> encoded = encode_state();
         std::vector<std::byte> delta = encode_changes(encoded, since.encoded_);
         return image(section_origin::delta, std::move(encoded), std::move(delta));
     }
@@ -314,10 +314,13 @@ public:
 
 protected:
     register_state& mutable_state() noexcept {
-        state_.caches_image = false;
+        is_state_exposed_ = true;
+        state_.discard_encoded();
         return state_;
     }
-    std::vector<std::byte> encode_state() const { return state_.encode(); }
+    std::vector<std::byte> encode_state() const {
+        return is_state_exposed_ ? encode_registers(state_) : state_.encode();
+    }
     register_hash::hashed_registers& hashed_state() noexcept { return state_; }
     // What came through the log stands where that was decided, for which its snapshot had no name.
     void stand_at(log_id at) noexcept {
@@ -346,6 +349,7 @@ private:
 
     register_hash::hashed_registers state_;
     machine_watch watch_;
+    bool is_state_exposed_ = false;  // A derived class may change the registers at any time.
 };
 static_assert(incremental_machine<register_map> && digesting_machine<register_map>);
 
