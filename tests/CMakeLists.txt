@@ -254,16 +254,18 @@ foreach(folder IN ITEMS bench compat compile_fail compiled docs e2e examples lin
 endforeach()
 
 set(programs ${layers} adapters backup exhaustive fuzz groups_header_only header_only inspect kvd
-    remote_header_only sqlited)
+    remote_header_only rocksdb sqlited)
 list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
 raftkit_share_code(raftkit_shared_code ${programs} raftkit_shared_node raftkit_fuzz_targets
     raftkit_server_components raftkit_sql_components backup custom_policies inspect_commands kvd
     locks_simulation raftctl serving sqlited sqlited_parts)
 
-set(programs asio_drive boost_asio_drive compiled groups remote tls_open)
+set(programs asio_drive boost_asio_drive compiled groups remote rocksdb_nodes tls_open)
 list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
-raftkit_share_code(raftkit_shared_precompiled_code ${programs} raftkit_exit_in_writer remote_texts buggy_service
-    shards)
+file(GLOB reasons RELATIVE "${PROJECT_SOURCE_DIR}/examples/reasons" "${PROJECT_SOURCE_DIR}/examples/reasons/*.cpp")
+list(TRANSFORM reasons REPLACE "^(.+)\\.cpp$" "reason_\\1")
+raftkit_share_code(raftkit_shared_precompiled_code ${programs} ${reasons} raftkit_exit_in_writer remote_texts
+    asio_tickets buggy_service locks queue rocksdb_member shards)
 # These two files check what a single header provides.
 set_source_files_properties(compat/headers_of_raftkit_test.cpp compat/headers_of_open_test.cpp
     PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
