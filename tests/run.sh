@@ -17,7 +17,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
 main_steps=(main)
-ci_steps=("${main_steps[@]}" extended gcc portable headers sources fuzz asan tsan lint)
+ci_steps=("${main_steps[@]}" extended portable headers sources fuzz asan tsan lint gcc)
 long_steps=("${ci_steps[@]}" release platforms seeds benches asan_all browser mutants)
 layers=(base core io port concepts policy storage snapshot transport session node typed testing paper
         compiled groups remote adapters compat kvd sqlited inspect backup fuzz models exhaustive header_only project)
@@ -112,6 +112,9 @@ run_counted() { # command...
     return "$status"
 }
 
+# Runs a command that starts before the first step, in the CPU time that waiting tests and serial builds leave.
+in_idle_time() { exec env --default-signal=INT nice -n 19 "$@"; } # command...
+
 # ---- the steps -------------------------------------------------------------------------------------
 
 extended_labels='extended|examples|packaging|compile_fail'
@@ -126,8 +129,18 @@ step_layer() {
     build tests "raftkit_layer_$layer" && run_ctest tests -L "^$layer\$" -L '^unit$'
 }
 
-# The other steps use clang, but users build the example servers with g++.
-step_gcc() { build gcc kvd kvload sqlited inspect raftctl && ((passed += 1)); }
+# The other steps use clang, but users build the example servers with g++. Like the lint, this build
+# starts early. The step repeats it, which reports any error and otherwise finds nothing to do.
+gcc_targets=(kvd kvload sqlited inspect raftctl)
+start_gcc() {
+    in_idle_time sh -c 'cmake --preset gcc && cmake --build build/gcc --target "$@"' sh "${gcc_targets[@]}" \
+        >"$logs/gcc.output" 2>&1 &
+    gcc_process=$!
+}
+step_gcc() {
+    wait "$gcc_process"
+    build gcc "${gcc_targets[@]}" && ((passed += 1))
+}
 
 # Runs the code that macOS and FreeBSD use instead of epoll, eventfd and timerfd.
 step_portable() {
@@ -145,9 +158,8 @@ step_platforms() {
     fi
 }
 
-# The lint starts before the first step, and uses the CPU time that waiting tests and serial builds leave.
 start_lint() {
-    env --default-signal=INT nice -n 19 tests/lint/run.py ${long:+--thorough} >"$logs/lint.output" 2>&1 &
+    in_idle_time tests/lint/run.py ${long:+--thorough} >"$logs/lint.output" 2>&1 &
     lint_process=$!
 }
 wait_for_lint() {
@@ -302,6 +314,7 @@ if ((${#failed_steps[@]})); then
     failed=1
 else
     [[ " ${steps[*]} " == *" lint "* ]] && start_lint
+    [[ " ${steps[*]} " == *" gcc "* ]] && start_gcc
     for each in "${steps[@]}"; do run_step "$each" "step_$each"; done
 fi
 print_summary
