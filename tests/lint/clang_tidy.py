@@ -6,7 +6,8 @@ file shares, so one run per file would repeat that work hundreds of times.
 The text of each source file is copied into the generated file instead of being included by it,
 because the static analyzer and some other checks examine only the main file. Locations in the output
 are mapped back to the original files. The analyzer reaches a function in a header only through a call
-from one of the source files; the other checks examine headers directly."""
+from one of the source files; the other checks examine headers directly. Only a thorough run checks the
+library's functions again as the tests instantiate and call them."""
 
 import json
 import os
@@ -165,6 +166,10 @@ def build_plugin() -> str:
 def run(unit: Unit, reported_headers: list[str], thorough: bool) -> str:
     """Runs clang-tidy once, and returns its findings, or an empty string if there are none."""
     lines = generate(unit)
+    # The library and the examples have their own units, which check the library's instantiations.
+    skips_library = unit.group.holds_tests() and not thorough
+    if skips_library:
+        reported_headers = [name for name in reported_headers if "include/raftkit/" not in name]
     # The line filter selects the files, because a header filter with so many alternatives is very slow.
     line_filter = json.dumps([{"name": name} for name in ["/unit.cpp", *reported_headers]], separators=(",", ":"))
     checks = ["raftkit-skip-unreported"]
@@ -173,7 +178,7 @@ def run(unit: Unit, reported_headers: list[str], thorough: bool) -> str:
         checks += ["-" + check for check in disabled]
     options = ["--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*", "--header-filter=.*",
                f"--line-filter={line_filter}", f"--load={PLUGIN}", "--checks=" + ",".join(checks)]
-    flags = [*FLAGS, *unit.group.flags]
+    flags = [*FLAGS, *unit.group.flags, *(["-DRAFTKIT_LINT_SKIP_LIBRARY"] if skips_library else [])]
     if not thorough:
         budget = TEST_ANALYZER_BUDGET if unit.group.holds_tests() else ANALYZER_BUDGET
         flags += ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={budget}"]

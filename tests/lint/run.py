@@ -62,7 +62,7 @@ def check_with_clang_tidy(paths: list[str], thorough: bool) -> Iterator[Result]:
         yield clang_tidy.PLUGIN_SOURCE, errors
         return
     yield clang_tidy.PLUGIN_SOURCE, python_files.run_tool(sys.executable, "-B", "tests/lint/clang_tidy_test.py")
-    # Every unit reports findings in all of these headers, because some appear only in a template's instantiation.
+    # Units also report findings in other units' headers, because some appear only in a template's instantiation.
     headers = [path for path in paths if path.endswith(".hpp")]
     units = clang_tidy.make_units(paths)
     with ThreadPoolExecutor(int(os.environ.get("JOBS", len(os.sched_getaffinity(0))))) as pool:
@@ -89,7 +89,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="", metavar="TEXT", help="check only the files whose path contains TEXT")
     parser.add_argument("--thorough", action="store_true",
-                        help="run the static analyzer at full depth, and apply the slowest checks to tests as well")
+                        help="run the static analyzer at full depth, apply the slowest checks to tests as well, "
+                             "and check the library's code as the tests instantiate it")
     parser.add_argument("--list", action="store_true",
                         help="update the lists of old files after a move or deletion (requires git history)")
     options = parser.parse_args()

@@ -3,13 +3,21 @@
 // clang-tidy 16 runs every matcher on the whole translation unit, including each instantiation of
 // the standard library, and only then applies --line-filter. This plugin applies that filter
 // first. It does not affect the static analyzer or the checks of the preprocessor.
+//
+// If the macro RAFTKIT_LINT_SKIP_LIBRARY is defined, the parser also skips the function bodies in
+// include/raftkit, so they are neither instantiated nor analyzed.
 
+#include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include <clang-tidy/ClangTidyCheck.h>
 #include <clang-tidy/ClangTidyModule.h>
 #include <clang-tidy/ClangTidyModuleRegistry.h>
+#include <clang/Frontend/CompilerInstance.h>
+#include <clang/Frontend/FrontendPluginRegistry.h>
+#include <clang/Lex/PreprocessorOptions.h>
 
 namespace {
 
@@ -120,5 +128,30 @@ struct plugin : tidy::ClangTidyModule {
 };
 
 const tidy::ClangTidyModuleRegistry::Add<plugin> registration("raftkit", "Skips unreported code.");
+
+// clang keeps the bodies of constexpr functions and of those with a deduced return type.
+struct library_skipper : ASTConsumer {
+    bool shouldSkipFunctionBody(Decl* function) override {
+        const auto& sources = function->getASTContext().getSourceManager();
+        const SourceLocation location = sources.getExpansionLoc(function->getLocation());
+        return sources.getFilename(location).contains("include/raftkit/");
+    }
+};
+
+struct skip_library : PluginASTAction {
+    ActionType getActionType() override { return AddBeforeMainAction; }
+    bool ParseArgs(const CompilerInstance& compiler,
+                   const std::vector<std::string>& /*arguments*/) override {
+        return llvm::is_contained(compiler.getPreprocessorOpts().Macros,
+                                  std::pair(std::string("RAFTKIT_LINT_SKIP_LIBRARY"), false));
+    }
+    std::unique_ptr<ASTConsumer> CreateASTConsumer(CompilerInstance& compiler,
+                                                   StringRef /*file*/) override {
+        compiler.getFrontendOpts().SkipFunctionBodies = true;
+        return std::make_unique<library_skipper>();
+    }
+};
+
+const FrontendPluginRegistry::Add<skip_library> skipper("raftkit-skip-library", "Skips bodies.");
 
 }  // namespace
