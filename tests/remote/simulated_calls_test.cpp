@@ -67,7 +67,10 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
     const auto seeds = seed_choice::seeds_from(1, 16);
     std::map<outcome, u64> outcomes;
     u64 recovered = 0, rejected_in_doubt = 0;
-    for (u64 seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
+    // With this seed, a client knows one member of its cluster and all members of another.
+    std::vector<u64> chosen{70'002'380};
+    for (u64 each = 0; each < seeds.count; ++each) chosen.push_back(seeds.first + each);
+    for (const u64 seed : chosen) {
         CAPTURE(seed);
         const bool uses_ids = seed % 2 == 0;
         simulated_service twin(uses_ids, ~seed, false, true), site(uses_ids, seed);

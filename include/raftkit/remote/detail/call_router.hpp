@@ -196,19 +196,23 @@ private:
                 ids.push_back({id});
             path.back_off.emplace(std::move(ids), never, true, random_.next());
         }
+        u64 in_turn = 0;  // The next server of the rotation, if there is no hint.
         if (why.code != errc::busy || !servers_.at_or_after(path.target).is_ready) {
             const known_server* next = servers_.redirect_target(
                 servers_.at_or_after(path.target), {why.code == errc::not_leader ? why.detail : 0});
             if (next == nullptr) {
                 next = &servers_.at_or_after(path.rotation + 1);
                 if (next->id == path.target) next = &servers_.at_or_after(next->id + 1);
-                path.rotation = next->id;
+                in_turn = next->id;
             }
             why.code = errc::not_leader;
             why.detail = next->id;
         }
         const client::next step = path.back_off->answered(why, now_);
         path.target = step.member.value;
+        // A round may end before a server's turn. That server keeps its turn, or else the
+        // redirects of another cluster could make every round skip it.
+        if (in_turn != 0 && path.target == in_turn) path.rotation = in_turn;
         path.search_at = step.at;
         path.has_leader = path.is_locating = false;
     }
