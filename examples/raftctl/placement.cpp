@@ -230,7 +230,7 @@ move_step next_step(const replica_move& move, const group_view& group, bool may_
         if (move.from == 0) return {promote, move.to};
     }
     if (may_transfer && group.leader == move.from) {
-        // The leader judges fitness, but cannot know which voter is preferred after the move.
+        // The leader reports fitness, but cannot know which voter is preferred after the move.
         bool has_successor = false;
         for (const u64 id : voters_after(move, group)) {
             const member_view* voter = group.find(id);

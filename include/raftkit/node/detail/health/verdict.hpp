@@ -59,7 +59,7 @@ struct readiness_facts {
     // The result of readiness_by_phase().
     node_readiness::state by_phase = node_readiness::state::starting;
     membership_state membership = membership_state::unconfigured;
-    // True if the node is the leader, or has recently heard from the leader that it knows.
+    // True if the node is the leader, or has recently received a message from its leader.
     bool has_leader = false;
     // Remains true during an election of normal length, unlike `has_leader`.
     bool had_leader_recently = false;
