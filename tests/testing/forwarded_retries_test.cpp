@@ -69,3 +69,37 @@ TEST_CASE("a lost forwarded request is retried after about twice the measured re
     CHECK(lost.ended - lost.began > milliseconds(200));
     CHECK(lost.ended - lost.began < at_most);
 }
+
+TEST_CASE("forwarded requests that the network reorders need only a few entries each") {
+    network_cluster nodes;  // A link without limits delays each message by a random time.
+    nodes.enable_forwarding();
+    const node_id leader = nodes.leader();
+    const index_t before = nodes.status(leader).last;
+    constexpr u64 requests = 100;
+    for (u64 count = 0; count < requests; ++count)
+        nodes.write_once(network_cluster::other_than(leader, 0), 100, seconds(30));
+    REQUIRE(nodes.succeeds(nodes.requests().back()));
+    CHECK(std::ranges::all_of(nodes.requests(), &request::succeeded));
+    const u64 entries = nodes.status(leader).last.value - before.value;
+    REQUIRE(entries > requests);  // The table has rejected some attempts for their order.
+    CHECK(entries < 4 * requests);
+}
+
+TEST_CASE("soon after a loss, each request of a steady stream again enters the log only once") {
+    forwarding_cluster nodes({0, milliseconds(1)});
+    const auto write_for = [&](int milliseconds_count) {
+        for (int count = 0; count < milliseconds_count; ++count) {
+            nodes.write_once(nodes.follower, 100);
+            nodes.run(milliseconds(1));
+        }
+    };
+    write_for(20);
+    nodes.net().cut(nodes.follower, nodes.first_leader);
+    write_for(3);
+    nodes.net().join_all();
+    write_for(400);
+    nodes.entries_before = nodes.status(nodes.first_leader).last;
+    write_for(200);
+    CHECK(nodes.new_entries() <= 205);
+    CHECK(std::ranges::all_of(nodes.requests(), &request::succeeded));
+}

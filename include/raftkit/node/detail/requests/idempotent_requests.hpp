@@ -16,6 +16,7 @@
 #include <raftkit/node/detail/requests/forwarding_window.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
 #include <raftkit/node/detail/requests/response_timer.hpp>
+#include <raftkit/node/detail/requests/session_pacer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -75,6 +76,7 @@ public:
             term_ = state_.core->term();
             disabled_since_ = never;
             responses_ = {};
+            pacer_ = {};
             last_answered_ = ~u64{0};
             forget_attempts();
         }
@@ -91,7 +93,9 @@ public:
         if (request.decided_at) return;
         if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
         remove_from_window(request);
+        if (pacer_.is_limited()) schedule_scan();
         if (at && is_table_decision(status)) {
+            if (has_own_id(request)) pacer_.on_decided();
             if (from == leader_ && request.timeout.ns != 0) record_response(number, request);
             if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
             if (inside_apply) {
@@ -130,6 +134,10 @@ public:
         }
         request.retry_at = state_.now + state_.options.heartbeat_interval / 2;
         due_ = earliest(due_, request.retry_at);
+        if (rejected && has_own_id(request)) {
+            pacer_.on_rejected();
+            schedule_scan();
+        }
         // A later attempt has reached the leader, so the oldest one is no longer being transferred.
         open_request& oldest = open_.front();
         if (window_.has_large_attempt() && oldest.forwarded_bytes != 0 &&
@@ -256,20 +264,26 @@ private:
     }
     // The leader answers in order. While earlier requests are still being answered, a later one is
     // waiting in a queue and is not lost, so its timeout starts again with each response.
+    // After a rejection, the responses belong to retries, which say nothing about older attempts.
     void postpone_retry(u64 number, open_request& request) const noexcept {
-        if (request.forwarded_bytes == 0 || number <= last_answered_) return;
+        if (request.forwarded_bytes == 0 || number <= last_answered_ || pacer_.is_limited()) return;
         const duration timeout = std::max(request.timeout, responses_.timeout(state_.options));
         request.retry_at = std::max(request.retry_at, last_answered_at_ + timeout);
     }
+
+    // The scan waits for the next event-loop iteration, so that it serves a whole batch of results.
+    void schedule_scan() noexcept { due_ = earliest(due_, state_.now + nanoseconds(1)); }
 
     void advance_all() {
         due_ = never;
         awaited_index_ = index_max;
         blocked_ = false;
+        pacer_.begin_scan();
         for (u64 number = open_.first(); number != open_.end(); ++number) {
             if (open_.contains(number) && open_[number].submitted != nullptr)
                 advance_request(number, open_[number]);
         }
+        pacer_.end_scan();
         pop_completed();
     }
 
@@ -291,12 +305,16 @@ private:
             members.find(state_.self.self) == nullptr)
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
+        const bool is_paced = has_own_id(request) && !request.decided_at;
         if (request.retry_at <= state_.now) postpone_retry(number, request);
         if (request.decided_at) {
             awaited_index_ = std::min(awaited_index_, request.decided_at);
         } else if (enabled && request.must_apply > state_.core->applied()) {
             awaited_index_ = std::min(awaited_index_, request.must_apply);
             blocked_ = true;
+        } else if (is_paced && !pacer_.has_room()) {
+            // The request follows its predecessors as soon as they succeed, without its own pause.
+            if (request.forwarded_bytes == 0 && request.local_attempts == 0) request.retry_at = {};
         } else if (request.retry_at <= state_.now) {
             if (request.forwarded_bytes != 0 && request.back_off < 8) request.back_off *= 2;
             remove_from_window(request);
@@ -310,6 +328,7 @@ private:
                 due_ = earliest(due_, state_.now + state_.options.heartbeat_interval / 10);
             }
         }
+        if (is_paced) pacer_.count();
         due_ = earliest(due_, deadline);
         if (!request.decided_at && request.retry_at > state_.now)
             due_ = earliest(due_, request.retry_at);
@@ -413,6 +432,7 @@ private:
     std::byte session_[8]{};
     u64 next_sequence_ = 1, forwarded_attempts_ = 0, large_reply_bytes_ = 0;
     forwarding_window window_;
+    session_pacer pacer_;
     response_timer responses_;  // Measures the responses of `leader_` to forwarded requests.
     u64 last_answered_ = ~u64{0};
     instant last_answered_at_{};
