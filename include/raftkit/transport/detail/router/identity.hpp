@@ -98,7 +98,9 @@ inline void router_state::on_refusal(routed_group& group, node_id from, const fr
     if (tag.receiver != group.self.incarnation) return;
     if (other_cluster == (tag.cluster == group.self.cluster)) return;
     if (group_peer* const peer = group.find(from)) mark_unreachable(group, *peer);
-    hosts_.at(from).who.has_conflict |= !other_cluster;
+    // An empty replica, as on a wiped host, is no sign that this host belongs to another cluster.
+    const bool is_empty = group.evidence != nullptr && group.evidence->history == 0;
+    hosts_.at(from).who.has_conflict |= !other_cluster && !is_empty;
     const char* place = unknown_rejection_text;
     if (other_cluster) place = router_errors.rejected_cluster;
     if (reason == refusal_reason::other_incarnation) place = rejection_text(reason, true);
