@@ -2,8 +2,6 @@
 // with every snapshot store and shares no files with the node.
 
 #include <algorithm>
-#include <cstdlib>
-#include <cstring>
 #include <filesystem>
 #include <set>
 #include <tuple>
@@ -16,6 +14,7 @@
 
 #include "commands.hpp"
 #include "output.hpp"
+#include "staging_directory.hpp"
 
 namespace raftctl {
 
@@ -115,22 +114,6 @@ raftkit::snapshot_meta back_up_group(const arguments& args, selection& selected,
                                            " could not be copied:" + errors};
 }
 
-// A private directory next to the backup, which receives its final name only when it is complete.
-struct staging_directory {
-    explicit staging_directory(const fs::path& target)
-        : path(target.string() + ".unfinished-XXXXXX") {
-        if (::mkdtemp(path.data()) != nullptr) return;
-        throw failure{exit_status::failed,
-                      "cannot create " + target.string() + ": " + std::strerror(errno)};
-    }
-    staging_directory(staging_directory&&) = delete;
-    ~staging_directory() {
-        std::error_code ignored;
-        fs::remove_all(path, ignored);
-    }
-    std::string path;
-};
-
 // Returns the hosts that were not reached. No host knows all groups, so this fails if there are
 // enough of them to store a group of their own.
 std::vector<json> check_missing_hosts(const arguments& args, const selection& selected) {
@@ -202,8 +185,8 @@ exit_status run_backup(const arguments& args) {
         throw failure{exit_status::failed,
                       target.string() + " already exists. Name a new directory"};
     selection selected(args);
-    const staging_directory staging(target);
-    fs::path complete = staging.path;
+    staging_directory staging(target);
+    fs::path complete = staging.path();
     json result;
     if (selected.covers_hosts) result.set("missing_hosts", check_missing_hosts(args, selected));
     if (!selected.covers_hosts) complete /= std::to_string(selected.only_group().group);
@@ -211,7 +194,7 @@ exit_status run_backup(const arguments& args) {
     std::vector<json> groups;
     for (const auto& [id, view] : selected.groups) {
         const std::string name = std::to_string(id);
-        const auto saved = back_up_group(args, selected, id, fs::path(staging.path) / name);
+        const auto saved = back_up_group(args, selected, id, fs::path(staging.path()) / name);
         const std::string path = selected.covers_hosts ? target / name : target;
         const u64 index = saved.id.at.index.value;
         rows.push_back({name, std::to_string(index), std::to_string(saved.bytes), path});
@@ -219,6 +202,7 @@ exit_status run_backup(const arguments& args) {
         groups.back().set("directory", path);
     }
     raftkit::posix_files files;
+    staging.release();
     fs::permissions(complete, fs::perms::owner_all);
     throw_if(files.sync_directory(complete).why());
     fs::rename(complete, target);
