@@ -4,7 +4,9 @@
 
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <future>
+#include <thread>
 
 #include <raftkit/coroutine.hpp>
 
@@ -183,6 +185,24 @@ TEST_CASE("co_await returns the reply, and rejections by a stopped node do not g
     CHECK(repeated(node, 50).value() == 2'000);
     node.stop();
     CHECK(repeated(node, 100'000).error().code == errc::stopped);
+}
+
+TEST_CASE("a stopped node runs each callback on the thread that made the call") {
+    const group one(1);
+    auto node = open<returns_size>(one.options(1)).value();
+    node.stop();
+    std::atomic<int> elsewhere{0};
+    const auto call_often = [&] {
+        for (int count = 0; count < 200'000; ++count) {
+            node.execute("a", 20s, [&, caller = std::this_thread::get_id()](const sized&) {
+                elsewhere += std::this_thread::get_id() != caller ? 1 : 0;
+            });
+        }
+    };
+    std::thread other(call_often);
+    call_often();
+    other.join();
+    CHECK(elsewhere == 0);
 }
 
 TEST_CASE("a coroutine waits for the election, and resumes on its scheduler") {

@@ -6,7 +6,7 @@
 #include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/replicated.hpp>
-#include <raftkit/port/mailbox.hpp>
+#include <raftkit/port/detail/reject_submitted.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -16,6 +16,8 @@ RAFTKIT_INLINE void node_ref::submit(operation& request, operation::kind kind) n
     RAFTKIT_ASSERT(request.finish != nullptr);
     const bool needs_request_id = deduplicates && kind == operation::kind::propose;
     request.what = needs_request_id ? operation::kind::propose_once : kind;
+    // The mailbox is shared, so another thread could take the request from it and run its callback.
+    if (inbox->is_abandoned()) return rejection_frame::reject(request, node_errors.closed);
     inbox->submit(request);
     if (inbox->is_abandoned()) calls->reject_if_stopped(*this);
 }
