@@ -19,6 +19,11 @@ std::string environment(const char* name) {
 void add_endpoints(const std::string& list, std::vector<std::string>& endpoints) {
     std::istringstream items(list);
     for (std::string each; std::getline(items >> std::ws, each, ',');) {
+        each.erase(each.find_last_not_of(" \t\r\n") + 1);
+        if (each.starts_with("https://") || each.starts_with("http://"))
+            throw failure{exit_status::usage,
+                          "the endpoint " + each +
+                              " is a URL. Name the admin port as HOST:PORT, or a data directory"};
         if (!each.empty() && std::ranges::count(endpoints, each) == 0) endpoints.push_back(each);
     }
 }

@@ -35,9 +35,9 @@ std::string check_address(const std::string& text) {
 }  // namespace
 
 std::string without_blanks_around(const std::string& text) {
-    const std::size_t first = text.find_first_not_of(" \t");
+    const std::size_t first = text.find_first_not_of(" \t\r\n");
     if (first == std::string::npos) return {};
-    return text.substr(first, text.find_last_not_of(" \t") - first + 1);
+    return text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
 }
 
 std::string not_this(const std::string& text) {

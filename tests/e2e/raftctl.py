@@ -91,6 +91,30 @@ def test_manual():
     assert stat.S_IMODE(os.stat(backup).st_mode) == 0o700 and restored_keys(backup) == 300
 
 
+def test_interrupted_backup():
+    """a backup removes the partial copy of a killed run, but not that of a running one"""
+    with Cluster(3) as cluster:
+        cluster.write(20)
+        backups = Path(cluster.folder, "backups")
+        backups.mkdir()
+        survivor = cluster.followers()[0]
+        for node in cluster.nodes:
+            if node is not survivor:
+                node.kill()
+        waiting = subprocess.Popen([RAFTCTL, "-e", survivor.data, "--timeout", "600", "backup", backups / "first"],
+                                   env=ENVIRONMENT, stderr=subprocess.DEVNULL)
+        try:
+            wait_until(lambda: list(backups.glob("first.unfinished-*/raftctl.lock")), "a partial copy")
+            raftctl([survivor.data + " \r"], "backup", backups / "second", "--stale")
+            assert len(list(backups.glob("first.unfinished-*"))) == 1
+        finally:
+            waiting.terminate()
+            waiting.wait()
+        raftctl([survivor], "backup", backups / "third", "--stale")
+        assert sorted(os.listdir(backups)) == ["second", "third"]
+        assert "is a URL" in execute("-e", "https://127.0.0.1:1", "status").stderr
+
+
 def test_membership():
     """changes reach the leader or name it, can be repeated, and never cost the quorum"""
     with Cluster(3) as cluster, Cluster(1) as other:

@@ -219,6 +219,8 @@ TEST_CASE("bad options of a command server or a client are rejected") {
     rejects(server::start({.listen = "127.0.0.1:0", .buffered_bytes_max = 1}), "out of range");
     rejects(remote::connect<ledger_service>(" ,"), "no address");
     rejects(remote::connect<ledger_service>({"first", "second"}), "first");
+    rejects(remote::connect<ledger_service>({"127.0.0.1:1", "127.0.0.1:2\r"}), ":2\\r");
+    CHECK(remote::connect<ledger_service>(testing_support::reserve_address() + " \r\n"));
     rejects(remote::connect<ledger_service>(testing_support::reserve_address(), {.calls_max = 0}),
             "out of range");
 }

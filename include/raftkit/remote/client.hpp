@@ -115,12 +115,12 @@ result<client<Service>> connect(const std::vector<std::string>& addresses,
     if (!started) return started.why();
     return client<Service>(*std::move(started));
 }
-/// Calls connect() with a list of addresses that commas or spaces separate.
+/// Calls connect() with a list of addresses that commas or white space separate.
 template <class Service, std::convertible_to<std::string_view> Text>
 result<client<Service>> connect(const Text& list, const client_options& options = {}) {
     std::vector<std::string> addresses;
     for (std::string_view rest = list; !rest.empty();) {
-        const std::string_view first = rest.substr(0, rest.find_first_of(", "));
+        const std::string_view first = rest.substr(0, rest.find_first_of(", \t\r\n"));
         if (!first.empty()) addresses.emplace_back(first);
         rest.remove_prefix(std::min(first.size() + 1, rest.size()));
     }

@@ -122,7 +122,13 @@ RAFTKIT_INLINE std::string reword_first_start(std::string_view where) {
 // Builds the message of one error.
 class error_text {
 public:
-    explicit error_text(const error& why) : why_(why), subject_(subject_of(why)) {}
+    explicit error_text(const error& why) : why_(why) {
+        // A raw carriage return would hide itself and the start of the message on a terminal.
+        for (const char each : subject_of(why)) {
+            if (each == '\r') subject_ += '\\';
+            subject_ += each == '\r' ? 'r' : each;
+        }
+    }
 
     [[gnu::cold]] std::string write() {
         const std::string_view where(why_.where);
