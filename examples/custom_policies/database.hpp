@@ -4,63 +4,43 @@
 
 #include <map>
 #include <optional>
-#include <utility>
-#include <vector>
+#include <string>
 
-#include <raftkit/concepts/storage.hpp>
+#include <raftkit/storage/byte_rows.hpp>
 
 namespace custom {
 
 struct database {
-    using record = std::vector<std::byte>;
-    struct header {
-        raftkit::identity owner;
-        raftkit::hard_state hard;
-        raftkit::fence_mark fence;
-        raftkit::peer_book peers;
-        raftkit::log_base base;
-    };
-    struct transaction {
-        header head;
-        // Records outside the range [keep_begin, keep_end) are erased before `added` is inserted.
-        raftkit::u64 keep_begin = 0, keep_end = ~raftkit::u64{0};
-        std::map<raftkit::u64, record> added{};
-    };
-
-    raftkit::error commit(transaction change) {
+    raftkit::error commit(const raftkit::byte_log::header& new_head,
+                          const raftkit::byte_log::transaction& change) {
         if (commits_left == 0u) return {raftkit::errc::io, 0, "database: the disk refuses writes"};
         if (commits_left) --*commits_left;
-        head = std::move(change.head);
-        erase(0, change.keep_begin);
-        erase(change.keep_end, ~raftkit::u64{0});
-        for (const auto& [index, each] : change.added) {
-            bytes += each.size();
-            bytes_moved += each.size();
+        head = new_head;
+        for (raftkit::u64 key = change.erase_begin; key < change.erase_end; ++key) {
+            bytes -= records[key].size();
+            records.erase(key);
         }
-        records.merge(change.added);
+        for (const auto& [key, value] : change.puts) {
+            bytes += value.size();
+            bytes_moved += value.size();
+            records[key] = value;
+        }
         ++syncs;
         return {};
     }
-    const record* read(raftkit::u64 index) {
+    raftkit::result<std::string> get(raftkit::u64 index) {
         const auto found = records.find(index);
-        if (found == records.end()) return nullptr;
+        if (found == records.end()) return raftkit::error{raftkit::errc::not_found};
         bytes_moved += found->second.size();
-        return &found->second;
+        return found->second;
     }
 
-    header head;
-    std::map<raftkit::u64, record> records;
+    /// A database on a disk would store the result of byte_log::encode_header().
+    raftkit::byte_log::header head;
+    std::map<raftkit::u64, std::string> records;
     raftkit::u64 bytes = 0, bytes_moved = 0, syncs = 0;
     /// If set, the number of commits that will still succeed before the simulated disk fails.
     std::optional<raftkit::u32> commits_left;
-
-private:
-    void erase(raftkit::u64 begin, raftkit::u64 end) {
-        for (auto at = records.lower_bound(begin); at != records.end() && at->first < end;) {
-            bytes -= at->second.size();
-            at = records.erase(at);
-        }
-    }
 };
 
 }  // namespace custom

@@ -14,6 +14,7 @@
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/frame_builder.hpp>
 #include <raftkit/snapshot/store/none.hpp>
+#include <raftkit/storage/byte_log.hpp>
 #include <raftkit/storage/memory_storage.hpp>
 #include <raftkit/storage/wal/wal.hpp>
 #include <raftkit/transport/inproc.hpp>

@@ -19,6 +19,7 @@ using namespace raftkit;
 
 struct cached_database : custom::database {
     std::optional<custom::database> synced;  // The state after a power cut, if writes are unsynced.
+    void (*alter)(recovered_log&) = nullptr;  // If set, it changes the result of open().
 };
 
 class broken_ledger : public custom::ledger {
@@ -34,8 +35,11 @@ public:
     result<recovered_log> open(identity who, completion_port port) {
         if (how_ == ignores_the_cluster && stored_identity())
             who.cluster = disk_.head.owner.cluster;
+        if (how_ == ignores_the_group && stored_identity()) who.group = disk_.head.owner.group;
+        if (how_ == has_a_fixed_incarnation) who.incarnation = u64{1} << 40;
         result<recovered_log> found = ledger::open(who, port);
         if (!found) return found;
+        if (disk_.alter != nullptr) disk_.alter(*found);
         if (how_ == narrows_indexes) found->last.index.value &= 0xffff'ffff;
         if (how_ == ends_at_zero_when_empty && disk_.records.empty()) found->last = {};
         if (how_ == forgets_newcomer) found->peers.newcomer = false;
@@ -48,7 +52,10 @@ public:
             batch.fence = nullptr;
         if (how_ == refuses_many_batches && ++waiting_ > waiting_max_) disk_.commits_left = 0;
         if (how_ == scans_to_append) scan();
-        const bool syncs = how_ != never_syncs && (how_ != syncs_no_vote || !batch.append.empty());
+        if (!change_batch(batch)) return written_ = {batch.id, {}, 0, {}, {}};
+        const bool syncs = how_ != never_syncs &&
+                           (how_ != syncs_no_vote || !batch.append.empty()) &&
+                           (how_ != syncs_no_peer_book || batch.peers == nullptr);
         if (syncs) disk_.synced.reset();
         if (!syncs && !disk_.synced) disk_.synced = static_cast<const custom::database&>(disk_);
         written_ = ledger::persist(batch);
@@ -58,12 +65,15 @@ public:
     }
     persisted flush() noexcept {
         waiting_ = 0;
-        if (how_ == syncs_each_turn) (void)disk_.commit({disk_.head});
+        if (how_ == syncs_each_turn) (void)disk_.commit(disk_.head, {});
+        if (request_) ledger::load(*std::exchange(request_, {}));
         return how_ == never_posts ? std::exchange(flushed_, written_) : written_;
     }
     void load(load_request asked) noexcept {
         if (how_ == scans_to_load) scan();
         if (how_ == loads_single_entries) asked.last = asked.first;
+        if (how_ == loads_past_the_request) asked.last = asked.last.next();
+        if (how_ == answers_only_the_last_load) return void(request_ = asked);
         ledger::load(asked);
     }
     instant tick(instant now) const noexcept { return how_ == is_always_due ? now : never; }
@@ -72,17 +82,41 @@ public:
 
 private:
     void scan() {
-        for (const auto& [index, record] : disk_.records) (void)disk_.read(index);
+        for (const auto& [index, record] : disk_.records) (void)disk_.get(index);
+    }
+    // Returns false if the batch is to be acknowledged without a write.
+    bool change_batch(persist_batch& batch) {
+        if (how_ == merges_peer_books && batch.peers != nullptr) {
+            book_ = *batch.peers;
+            for (const auto& each : disk_.head.peers.incarnations)
+                book_.incarnations.push_back(each);
+            batch.peers = &book_;
+        }
+        if (how_ == commits_a_reset_apart && batch.reset != nullptr)
+            (void)ledger::persist({written_.upto, nullptr, nullptr, nullptr, batch.reset, {}});
+        if (how_ == ignores_a_reset_inside_the_log && batch.reset != nullptr &&
+            batch.append.empty() && batch.reset->at.index < disk_.head.last.index) {
+            ledger::compact(*std::exchange(batch.reset, nullptr));
+        }
+        for (const run_view& each : batch.append) {
+            if (how_ == ignores_the_offset_of_a_run && each.offset != 0) return false;
+            if (how_ == limits_entries && each.bytes > 1u << 20) disk_.commits_left = 0;
+        }
+        return how_ != hides_a_failed_peer_book || batch.peers == nullptr ||
+               disk_.commits_left != 0u;
     }
 
     cached_database& disk_;
     ledger_defect how_;
     persisted written_, flushed_;
+    peer_book book_;
+    std::optional<load_request> request_;
     u32 waiting_ = 0, waiting_max_ = ~0u;
 };
 
 struct bare_ledger_places {
     ledger_defect how{};
+    void (*alter)(recovered_log&) = nullptr;
     cached_database disk;
     std::optional<broken_ledger> held;
     broken_ledger& fresh() {
@@ -92,12 +126,15 @@ struct bare_ledger_places {
     broken_ledger& again() {
         if (disk.commits_left && disk.synced) disk = {*disk.synced, {}};
         disk.commits_left.reset();
+        disk.alter = alter;
         return held.emplace(disk, how);
     }
     void wait() {}
 };
 struct ledger_places : bare_ledger_places {
     void crash(u32 call) { disk.commits_left = call == 0 ? 0 : call - 1; }
+    void fail() { disk.commits_left = 0; }
+    void mend() { disk.commits_left.reset(); }
     u64 syncs() const { return disk.syncs; }
     u64 bytes_moved() const { return disk.bytes_moved; }
 };
@@ -110,15 +147,29 @@ public:
         if (how_ == post_defect::ignores_the_frame_size) sizes.bytes_max = 1u << 20;
         post::expect_frames(sizes);
     }
-    result<void> open(const identity& who, completion_port port) {
+    result<void> open(identity who, completion_port port) {
+        if (how_ == post_defect::narrows_the_cluster) who.cluster &= 0xffff'ffff;
+        if (how_ == post_defect::rejects_a_large_cluster_id && who.cluster >> 48 != 0) return {};
         address_ = {who.cluster, who.group, who.self};
         return post::open(who, how_ == post_defect::never_wakes ? completion_port{&nobody_} : port);
     }
-    using post::send;
     void send(const envelope& mail) noexcept {
         if (how_ == post_defect::sends_one_letter_a_turn && std::exchange(writing_, true)) return;
+        if (how_ == post_defect::reaches_only_voters && !members_.votes(mail.peer)) return;
         post::send(mail);
     }
+    void send(const bulk_envelope& mail) noexcept {
+        if (how_ == post_defect::sends_chunks_to_all) post::send(bulk_envelope{{3}, 0, mail.body});
+        const auto hole = office_.holes.find({get<0>(address_), get<1>(address_), mail.peer});
+        if (hole == office_.holes.end()) return;
+        custom::pigeonhole& to = hole->second;
+        if (how_ == post_defect::queues_chunks_after_entries && is_full(to.bytes[0])) return;
+        const completion_port owner = to.owner;
+        if (how_ == post_defect::wakes_for_no_chunk) to.owner = {&nobody_};
+        post::send(mail);
+        to.owner = owner;
+    }
+    void members(const configuration& now) noexcept { members_ = now; }
     void flush() noexcept { writing_ = false; }
     void know(node_id peer, u64 incarnation) noexcept { known_[peer] = incarnation; }
     template <class Sink>
@@ -128,10 +179,16 @@ public:
         std::vector<custom::letter> rest;
         if (how_ == post_defect::waits_for_a_second_letter && hole.letters.size() < 2) return;
         if (how_ == post_defect::wakes_once && !hole.letters.empty()) hole.owner = {&nobody_};
+        stuck_ = stuck_ || (how_ == post_defect::stays_full && is_full(hole.bytes[1]));
         std::erase_if(hole.letters, [this](const custom::letter& each) {
-            return how_ == post_defect::compares_all_bits && known_[each.from] != 0 &&
-                   known_[each.from] != each.incarnation;
+            const u64 known = how_ == post_defect::ignores_know ? 0 : known_[each.from];
+            if (how_ == post_defect::compares_all_bits)
+                return known != 0 && known != each.incarnation;
+            return stuck_ || (known != 0 && !same_directory(known, each.incarnation));
         });
+        for (custom::letter& each : hole.letters) {
+            if (how_ == post_defect::narrows_node_ids) each.from.value &= 0xffff'ffff;
+        }
         if (how_ == post_defect::drains_one_letter && !hole.letters.empty()) {
             rest.swap(hole.letters);
             hole.letters.push_back(std::move(rest.front()));
@@ -143,12 +200,15 @@ public:
     }
 
 private:
+    bool is_full(u64 lane_bytes) const { return lane_bytes + 100'000 > office_.lane_bytes_max; }
+
     custom::post_office& office_;
     post_defect how_;
     custom::post_office::address address_;
     mailbox nobody_;
     std::map<node_id, u64> known_;
-    bool writing_ = false;
+    configuration members_;
+    bool writing_ = false, stuck_ = false;
 };
 // A transport that defines attach(), and thereby claims that a poller wakes its node. It sends
 // messages only after members() has been called.
@@ -180,12 +240,19 @@ struct post_places {
     void wait() {}
     void clear() { posts.clear(); }
 };
+struct bounded_post_places : post_places<broken_post> {
+    explicit bounded_post_places(post_defect defect) : post_places(defect) {
+        office.lane_bytes_max = 1u << 20;
+    }
+    u64 lane_bytes_max() const { return office.lane_bytes_max; }
+};
 
 // The example's snapshot store, `cabinet`, has no disk. This struct counts the syncs and rewritten
 // bytes that a disk would see.
 struct cabinet_disk {
     cabinet_defect how{};
     u64 syncs = 0, rewritten = 0;
+    void (*alter)(snapshot_manifest&) = nullptr;  // If set, it changes the argument of create().
 };
 struct broken_cabinet : custom::cabinet {
     using enum cabinet_defect;
@@ -198,7 +265,10 @@ struct broken_cabinet : custom::cabinet {
         }
         result<snapshot_manifest> publish() {
             if (disk->how != never_syncs) ++disk->syncs;
-            return cabinet_writer::publish();
+            result<snapshot_manifest> made = cabinet_writer::publish();
+            if (disk->how == lets_two_writers_publish && !made) return snapshot_manifest{};
+            if (disk->how == calls_corruption_io && !made) return error{errc::io};
+            return made;
         }
     };
     struct reader : custom::cabinet_reader {
@@ -219,6 +289,11 @@ struct broken_cabinet : custom::cabinet {
 
     result<writer> create(snapshot_manifest asked) {
         if (disk->how == forgets_the_schema) asked.schema = 0;
+        if (disk->how == narrows_the_nonce) asked.meta.id.nonce &= 0xffff'ffff;
+        for (section_meta& each : asked.sections) {
+            if (disk->how == drops_the_origin_of_sections) each.origin = {};
+        }
+        if (disk->alter != nullptr) disk->alter(asked);
         auto made = cabinet::create(asked);
         if (!made) return made.why();
         return writer{std::move(*made), disk};
@@ -227,6 +302,14 @@ struct broken_cabinet : custom::cabinet {
         auto made = cabinet::open(id);
         if (!made) return made.why();
         return reader{std::move(*made), disk->how};
+    }
+    result<void> remove(snapshot_id id) {
+        const auto all = cabinet::list();
+        for (const snapshot_manifest& each : *all) {
+            if (disk->how == removes_older_snapshots_too && older(each.meta.id, id))
+                (void)cabinet::remove(each.meta.id);
+        }
+        return cabinet::remove(id);
     }
     result<std::vector<snapshot_manifest>> list() {
         auto all = cabinet::list();

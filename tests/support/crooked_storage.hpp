@@ -94,8 +94,9 @@ public:
         using enum storage_defect;
         crooked_contents& now = now_;
         now.lent_hard = nullptr;  // of a former life
-        if (now.who.self && (now.who.self != who.self || now.who.cluster != who.cluster) &&
-            how_ != lets_anyone_in)
+        const bool is_owner = now.who.self == who.self && now.who.cluster == who.cluster &&
+                              now.who.group == who.group;
+        if (now.who.self && !is_owner && how_ != lets_anyone_in)
             return error{errc::foreign, 0, "another node's"};
         if (how_ == brings_old_terms_back) now.entries.merge(now.old);
         if (how_ == forgets_entries)
@@ -328,7 +329,7 @@ private:
     completion_port port_;
     bool open_ = false, closed_ = false, power_is_gone_ = false, sheds_ = false;
     u32 syncs_left_ = 0;
-    u64 drawn_ = 0;
+    static inline u64 drawn_ = 0;
     ticket accepted_, durable_;
     error failed_;
 };

@@ -20,8 +20,10 @@ public:
         : home_(std::move(home)), inner_(std::move(inner)), asked_(std::move(asked)) {
         described_ = !asked_.sections.empty();
         number_ = ++home_->begun;
-        if (const auto found = home_->staged.find(store_home::key(asked_.meta.id));
-            found != home_->staged.end()) {
+        const auto found = home_->is(store_defect::resumes_any_install)
+                               ? home_->staged.begin()
+                               : home_->staged.find(store_home::key(asked_.meta.id));
+        if (found != home_->staged.end()) {
             pending_ = std::move(found->second);
             home_->staged.erase(found);
         }

@@ -64,6 +64,7 @@ enum class store_defect {
     loses_staged,
     spoils_resumed,
     remembers_forgotten,
+    resumes_any_install,
     rereads_others,
     rereads_anything,
 };
@@ -77,13 +78,13 @@ struct store_home {
     memory_snapshots inner;
     std::vector<snapshot_manifest> phantoms;
     std::vector<snapshot_id> ids, settled;
-    std::map<u64, std::vector<chunk>> staged;  // by nonce and index
+    std::map<u64, std::vector<chunk>> staged;  // by key()
     std::map<u64, durable> platter;
     std::optional<durable> unsynced;
     u32 calls_left = 0, begun = 0;
     bool powerless = false, restarted = false;
 
-    static u64 key(snapshot_id id) { return id.at.index.value << 32 | id.nonce; }
+    static u64 key(snapshot_id id) { return digest_of(std::as_bytes(std::span(&id, 1)))[0]; }
     bool is(store_defect asked) const { return how == asked; }
     // Every call to the place; false: there is no power.
     bool call() {

@@ -6,6 +6,13 @@
 
 namespace conform_support {
 
+inline constexpr const char* random_log =
+    "random batches, compactions, loads and restarts preserve every field";
+inline constexpr const char* random_power_cut =
+    "every kind of batch is atomic and durable, in the order of the tickets";
+inline constexpr const char* random_store =
+    "random saves, installs, removals and restarts preserve every field";
+
 enum class ledger_defect {
     none,
     stores_one_run,
@@ -27,18 +34,25 @@ enum class ledger_defect {
     loads_single_entries,
     scans_to_append,
     scans_to_load,
+    ignores_the_group,
+    has_a_fixed_incarnation,
+    ignores_the_offset_of_a_run,
+    merges_peer_books,
+    ignores_a_reset_inside_the_log,
+    loads_past_the_request,
+    answers_only_the_last_load,
+    limits_entries,
+    syncs_no_peer_book,
+    commits_a_reset_apart,
+    hides_a_failed_peer_book,
 };
 inline constexpr defect_case<ledger_defect> ledger_cases[] = {
-    {ledger_defect::stores_one_run, "stores one run", "every run of a batch is stored"},
-    {ledger_defect::returns_after_a_reset, "returns after a reset",
-     "a batch can hold both a reset and the entries that follow it"},
-    {ledger_defect::narrows_indexes, "narrows indexes",
-     "large indexes and large entries are stored"},
-    {ledger_defect::ends_at_zero_when_empty, "ends at zero when empty",
-     "a log without entries ends at its base"},
-    {ledger_defect::ignores_an_empty_mark, "ignores an empty mark",
-     "an empty fence_mark clears the fence"},
-    {ledger_defect::forgets_newcomer, "forgets newcomer", "the peer book of a newcomer is stored"},
+    {ledger_defect::stores_one_run, "stores one run", random_log},
+    {ledger_defect::returns_after_a_reset, "returns after a reset", random_log},
+    {ledger_defect::narrows_indexes, "narrows indexes", random_log},
+    {ledger_defect::ends_at_zero_when_empty, "ends at zero when empty", random_log},
+    {ledger_defect::ignores_an_empty_mark, "ignores an empty mark", random_log},
+    {ledger_defect::forgets_newcomer, "forgets newcomer", random_log},
     {ledger_defect::ignores_the_cluster, "ignores the cluster",
      "open() rejects a different cluster id"},
     {ledger_defect::syncs_no_vote, "syncs no vote", "a vote without entries survives a power cut"},
@@ -60,6 +74,18 @@ inline constexpr defect_case<ledger_defect> ledger_cases[] = {
     {ledger_defect::scans_to_append, "scans to append",
      "an append does not read or rewrite the whole log"},
     {ledger_defect::scans_to_load, "scans to load", "a load does not read the whole log"},
+    {ledger_defect::ignores_the_group, "ignores the group", "open() rejects a different group id"},
+    {ledger_defect::has_a_fixed_incarnation, "has a fixed incarnation", random_log},
+    {ledger_defect::ignores_the_offset_of_a_run, "ignores the offset of a run", random_log},
+    {ledger_defect::merges_peer_books, "merges peer books", random_log},
+    {ledger_defect::ignores_a_reset_inside_the_log, "ignores a reset inside the log", random_log},
+    {ledger_defect::loads_past_the_request, "loads past the request", random_log},
+    {ledger_defect::answers_only_the_last_load, "answers only the last load", random_log},
+    {ledger_defect::limits_entries, "limits entries", "an entry of more than 1 MiB is stored"},
+    {ledger_defect::syncs_no_peer_book, "syncs no peer book", random_power_cut},
+    {ledger_defect::commits_a_reset_apart, "commits a reset apart", random_power_cut},
+    {ledger_defect::hides_a_failed_peer_book, "hides a failed peer book",
+     "no kind of batch is acknowledged after its write has failed"},
 };
 
 enum class post_defect {
@@ -72,6 +98,15 @@ enum class post_defect {
     waits_for_a_second_letter,
     sends_one_letter_a_turn,
     drains_one_letter,
+    wakes_for_no_chunk,
+    ignores_know,
+    sends_chunks_to_all,
+    narrows_node_ids,
+    narrows_the_cluster,
+    rejects_a_large_cluster_id,
+    reaches_only_voters,
+    stays_full,
+    queues_chunks_after_entries,
 };
 inline constexpr defect_case<post_defect> post_cases[] = {
     {post_defect::never_wakes, "never wakes",
@@ -87,6 +122,22 @@ inline constexpr defect_case<post_defect> post_cases[] = {
      "a burst of small messages is not dropped"},
     {post_defect::drains_one_letter, "drains one letter",
      "queued messages are delivered in batches"},
+    {post_defect::wakes_for_no_chunk, "wakes for no chunk",
+     "a message that is waiting for drain() wakes the node"},
+    {post_defect::ignores_know, "ignores know",
+     "know() blocks a peer with another data directory, until it is called with 0"},
+    {post_defect::sends_chunks_to_all, "sends chunks to all",
+     "every kind of message arrives only at its destination, with its sender's identity"},
+    {post_defect::narrows_node_ids, "narrows node ids", "node ids may use all 64 bits"},
+    {post_defect::narrows_the_cluster, "narrows the cluster",
+     "messages from another cluster are dropped"},
+    {post_defect::rejects_a_large_cluster_id, "rejects a large cluster id",
+     "cluster and group ids may use all 64 bits"},
+    {post_defect::reaches_only_voters, "reaches only voters",
+     "a later members() adds a peer, whatever its role"},
+    {post_defect::stays_full, "stays full", "a peer that has stalled receives messages again"},
+    {post_defect::queues_chunks_after_entries, "queues chunks after entries",
+     "a full control lane does not block chunks"},
 };
 
 enum class cabinet_defect {
@@ -99,10 +150,14 @@ enum class cabinet_defect {
     rewrites_for_each_chunk,
     reads_all_for_each_chunk,
     reads_all_to_list,
+    narrows_the_nonce,
+    drops_the_origin_of_sections,
+    removes_older_snapshots_too,
+    lets_two_writers_publish,
+    calls_corruption_io,
 };
 inline constexpr defect_case<cabinet_defect> cabinet_cases[] = {
-    {cabinet_defect::forgets_the_schema, "forgets the schema",
-     "a snapshot keeps its schema, its members and a dozen sections"},
+    {cabinet_defect::forgets_the_schema, "forgets the schema", random_store},
     {cabinet_defect::never_seeks_back, "never seeks back",
      "chunks can be read in any order and repeatedly"},
     {cabinet_defect::reuses_its_buffer, "reuses its buffer",
@@ -116,6 +171,13 @@ inline constexpr defect_case<cabinet_defect> cabinet_cases[] = {
      "read() does not read the whole snapshot"},
     {cabinet_defect::reads_all_to_list, "reads all to list",
      "list() and settle() do not read or rewrite the sections"},
+    {cabinet_defect::narrows_the_nonce, "narrows the nonce", random_store},
+    {cabinet_defect::drops_the_origin_of_sections, "drops the origin of sections", random_store},
+    {cabinet_defect::removes_older_snapshots_too, "removes older snapshots too", random_store},
+    {cabinet_defect::lets_two_writers_publish, "lets two writers publish",
+     "only one of two writers with the same id can publish"},
+    {cabinet_defect::calls_corruption_io, "calls corruption io",
+     "an install that does not match its digest is rejected"},
 };
 
 }  // namespace conform_support

@@ -183,6 +183,8 @@ constexpr conform_support::defect_case<conform_support::store_defect> crooked_ca
     {loses_staged, "loses what was staged",
      "a resumed install holds exactly the chunks written before suspend()"},
     {spoils_resumed, "spoils what was staged", "a resumed install reads back unchanged"},
+    {resumes_any_install, "resumes any suspended install",
+     "an install does not resume the chunks of another snapshot"},
     {remembers_forgotten, "keeps what it should forget",
      "forget_staged() discards the chunks of a suspended install"},
     {rereads_others, "gives other bytes back",

@@ -71,6 +71,7 @@ const std::map<std::string, std::string> exempt = {
     {"drive::loop", "runs what a node submits"},
     {"node", "hands its requests on"},
     {"testing::core_disk", "the disk of bare cores, late on purpose"},
+    {"byte_log::adapter", "storage/byte_log_test.cpp runs the suite on it"},
     {"hosting::group_log", "storage/shared/conformance_test.cpp runs the suite on it"},
     {"hosting::group_transport", "transport/shared/tcp_host_link_test.cpp runs the suite on it"},
     {"detail::shared_disk::inner_storage", "forwards the calls of shared_log to a Storage"},

@@ -61,10 +61,15 @@ enum class note_defect {
     loses_answers,
     loses_large_notes,
     tells_everybody,
-    sees_crashes
+    sees_crashes,
+    mixes_groups
 };
 struct noting_transport : inproc_transport {
     noting_transport(inproc_hub& hub, note_defect with) : inproc_transport(hub), how(with) {}
+    result<void> open(identity who, completion_port port) {
+        if (how == note_defect::mixes_groups) who.group = 1;
+        return inproc_transport::open(who, port);
+    }
     void announce_program(const core::about& self) noexcept {
         const bool silent = how == note_defect::announces_nothing ||
                             (how == note_defect::announces_once && self.priority != 100) ||
@@ -419,6 +424,8 @@ TEST_CASE("what is wrong about a transport's notes is caught by name") {
         {note_defect::loses_large_notes, "loses large notes",
          "a forwarded command or reply may exceed 64 KiB"},
         {note_defect::tells_everybody, "tells everybody", arrives},
+        {note_defect::mixes_groups, "mixes groups",
+         "extension messages from another cluster or group are dropped"},
         {note_defect::sees_crashes, "sees crashes",
          "process_ended() is not called for a running process"}};
     conform_support::check_each_is_caught(cases, [](note_defect how, auto& report) {

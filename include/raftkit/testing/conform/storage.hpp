@@ -21,8 +21,8 @@
 
 #include <raftkit/concepts/detail/diagnose/storage.hpp>
 #include <raftkit/testing/conform/detail/storage/costs.hpp>
+#include <raftkit/testing/conform/detail/storage/histories.hpp>
 #include <raftkit/testing/conform/detail/storage/optional.hpp>
-#include <raftkit/testing/conform/detail/storage/rare_batches.hpp>
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/storage/power_cuts.hpp>
 #include <raftkit/testing/conform/storage/user.hpp>
@@ -50,7 +50,7 @@ public:
         an_owner_is_remembered();
         answers_come_once_and_in_order();
         what_is_lent_is_left_alone();
-        detail::storage_rare_batches<Places, Report>(*places_, *report_).run();
+        detail::storage_histories<Places, Report>(*places_, *report_).run();
         detail::storage_costs<Places, Report>(*places_, *report_).run();
         detail::storage_optional<Places, Report>(*places_, *report_).run();
         if constexpr (requires { places_->crash(1); }) {
@@ -309,19 +309,18 @@ private:
             const auto found = first.open();
             if (found) incarnation = found->self.incarnation;
         }
-        {
-            user other(places_->again(), *places_);
-            identity wrong = storage_owner;
-            wrong.self = {9};
-            const auto found = other.open(wrong);
-            say("open() rejects a different node id", !found && found.why().code == errc::foreign,
+        const auto open_as = [this](const identity& who) {
+            return user(places_->again(), *places_).open(who).why().code;
+        };
+        const auto [cluster, group, self, unknown] = storage_owner;
+        for (const u64 offset : {u64{1}, u64{1} << 40}) {
+            say("open() rejects a different node id",
+                open_as({cluster, group, {self.value + offset}, unknown}) == errc::foreign,
                 "open() did not fail with errc::foreign");
-        }
-        {
-            user other(places_->again(), *places_);
-            identity wrong = storage_owner;
-            ++wrong.cluster;
-            say("open() rejects a different cluster id", !other.open(wrong), "open() succeeded");
+            say("open() rejects a different cluster id",
+                open_as({cluster + offset, group, self, unknown}) != errc::ok, "open() succeeded");
+            say("open() rejects a different group id",
+                open_as({cluster, group + offset, self, unknown}) != errc::ok, "open() succeeded");
         }
         after_restart("open() accepts the owner and reports the same incarnation",
                       "open() failed or reported a different incarnation",

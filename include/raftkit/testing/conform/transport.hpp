@@ -30,6 +30,7 @@
 #include <raftkit/testing/conform/detail/transport/cluster.hpp>
 #include <raftkit/testing/conform/detail/transport/notes.hpp>
 #include <raftkit/testing/conform/detail/transport/pace.hpp>
+#include <raftkit/testing/conform/detail/transport/random_mail.hpp>
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/transport/user.hpp>
 
@@ -64,7 +65,10 @@ public:
         what_came_may_be_kept();
         if constexpr (requires { places_.lane_bytes_max(); }) {
             a_deaf_peer_costs_little();
-            lanes_are_two();
+            say("a full bulk lane does not block control messages", other_lane_stays_open(true),
+                "a control message sent while the bulk lane was full never arrived");
+            say("a full control lane does not block chunks", other_lane_stays_open(false),
+                "a chunk sent while the control lane was full never arrived");
         } else {
             RAFTKIT_NOT_CHECKED(report_, "full lanes and peers that do not listen",
                                 "no lane_bytes_max()");
@@ -72,6 +76,8 @@ public:
         close_is_the_end();
         a_peer_comes_back();
         strangers_are_not_heard();
+        large_ids_are_kept();
+        every_member_is_reached();
         a_newcomer_answers();
         if constexpr (need::transport_know<transport>) a_known_peer_is_heard();
         if constexpr (need::transport_begin_again<transport>) a_node_begins_again();
@@ -86,7 +92,7 @@ public:
 private:
     using base = detail::transport_cluster<Places>;
     using base::a, base::b, base::c, base::iterations_max, base::places_, base::endpoints_;
-    using base::arrives, base::at, base::keep_alive, base::poll_all;
+    using base::arrives, base::at, base::both_lanes_work, base::keep_alive, base::poll_all;
     using base::clear, base::start_cluster, base::distribute_addresses, base::start_endpoint;
     using typename base::transport;
     static_assert(raftkit::detail::check_near_misses<transport>(
@@ -144,18 +150,22 @@ private:
 
     // ---- what arrives ---------------------------------------------------------------------------
     void every_kind_arrives() {
-        bool control = start_cluster(), bulk = control;
-        for (const u64 n : {u64{50}, u64{1} << 40}) {
-            for (own_message& made : every_kind_of_mail(n)) {
+        bool control = start_cluster(), bulk = control, addressed = true;
+        for (u64 seed = 0; seed < 16; ++seed) {
+            for (own_message& made : every_kind_of_mail(seed)) {
                 const own_message& each = keep_alive(std::move(made));
                 bool& kind = each.bulk() ? bulk : control;
                 kind = kind && arrives(each, a, b);
+                addressed = addressed && at(b).heard_only_from(each.words(), at(a).who());
             }
         }
         say("every kind of message arrives unchanged", control,
             "a message was altered or never arrived");
         say("every kind of bulk message arrives unchanged", bulk,
             "a message was altered or never arrived");
+        say("every kind of message arrives only at its destination, with its sender's identity",
+            addressed && at(a).mail.empty() && at(c).mail.empty(),
+            "another node received a message, or the id or the incarnation was wrong");
     }
 
     void large_messages_arrive() {
@@ -194,8 +204,9 @@ private:
             bytes = std::min(this->frames().usual_bytes_max, record_payload_max);
         const bool met = start_cluster() && arrives(mail_of(timeout_now{{1}}), a, b);
         say("the largest entry arrives",
-            met && arrives(keep_alive(mail_with_entries(1, 1, bytes)), a, b, 200),
-            "the entry never arrived; an empty lane must accept any frame up to "
+            met && arrives(keep_alive(mail_with_entries(1, 1, bytes)), a, b, 200) &&
+                arrives(keep_alive(mail_with_piece(1, std::min(bytes, 1U << 20))), a, b, 200),
+            "the entry or a large chunk never arrived; an empty lane must accept any frame up to "
             "frame_sizes::bytes_max");
     }
 
@@ -208,13 +219,14 @@ private:
         const auto send_and_spoil = [&](own_message&& made) {
             own_message& each = keep_alive(std::move(made));
             sent.push_back(each.words());
-            at(a).send(each, b);
+            at(a).queue(each, b);
             each.spoil();
         };
         for (u64 n = 1; n <= 20; ++n) {
             send_and_spoil(mail_with_entries(n * 10, 4, 900));
             send_and_spoil(mail_with_piece(n * 10, 5000));
             send_and_spoil(mail_with_offer(n * 10));
+            at(a).flush();
         }
         for (int i = 0; i < 200; ++i) poll_all();
         for (const heard_mail& each : at(b).mail) {
@@ -290,7 +302,7 @@ private:
         say("send() never waits for a peer", met && at_once,
             "send() repeatedly took more than 100 ms");
         say("a stalled peer does not delay other peers",
-            met && arrives(mail_of(timeout_now{{6}}), a, b),
+            met && arrives(batch, a, b) && arrives(chunk, a, b),
             "another peer stopped receiving messages");
         at(c).deaf = false;
         u64 before = ~u64{0};
@@ -304,87 +316,140 @@ private:
         say("the queue for a stalled peer is bounded",
             met && at(c).piece_bytes <= most && entries <= most,
             "more than lane_bytes_max() bytes were queued and delivered later");
+        say("a peer that has stalled receives messages again",
+            met && arrives(chunk, a, c) && arrives(batch, a, c),
+            "a lane that had been full still dropped messages after the peer had emptied it");
     }
 
     // A chunk must not stand before a heartbeat.
-    void lanes_are_two() {
-        bool met = start_cluster() && arrives(mail_of(timeout_now{{5}}), a, c) &&
-                   arrives(mail_with_piece(7, 9), a, c);
+    bool other_lane_stays_open(bool fills_bulk) {
+        const auto mail_for = [this](bool bulk, u64 number, u32 bytes) -> const own_message& {
+            return keep_alive(bulk ? mail_with_piece(number, bytes)
+                                   : mail_with_entries(number, 1, bytes));
+        };
+        if (!start_cluster() || !both_lanes_work(a, c)) return false;
         at(c).forget();
         at(c).deaf = true;
-        const own_message& chunk = keep_alive(mail_with_piece(1, flood_bytes));
-        (void)flood(a, c, 2 * places_.lane_bytes_max(), chunk);
-        const own_message& crumb =
-            keep_alive(mail_with_piece(2, 1));  // what is left must not fit a beat
+        (void)flood(a, c, 2 * places_.lane_bytes_max(), mail_for(fills_bulk, 1, flood_bytes));
+        const own_message& crumb = mail_for(fills_bulk, 2, 1);  // fills the rest of the lane
         for (int i = 0; i < 1000; ++i) at(a).send(crumb, c);
-        const own_message beat = mail_of(timeout_now{{6}});
-        for (int i = 0; i < 5; ++i) at(a).send(beat, c);
+        const own_message& probe = mail_for(!fills_bulk, 3, 200);
+        for (int i = 0; i < 5; ++i) at(a).send(probe, c);
         at(c).deaf = false;
-        for (int i = 0; i < iterations_max && at(c).heard(beat.words()) == 0; ++i) poll_all();
-        say("a full bulk lane does not block control messages",
-            met && at(c).heard(beat.words()) != 0,
-            "a control message sent while the bulk lane was full never arrived");
+        const std::string words = probe.words();
+        for (int i = 0; i < iterations_max && at(c).heard(words) == 0; ++i) poll_all();
+        return at(c).heard(words) != 0;
     }
 
     // ---- ends -----------------------------------------------------------------------------------
     void close_is_the_end() {
-        const own_message last = mail_of(timeout_now{{8}}), late = mail_of(timeout_now{{9}});
-        bool met =
-            start_cluster() && arrives(last, a, b) && arrives(last, b, a) && arrives(last, b, c);
+        const bool met = start_cluster() && both_lanes_work(a, b) && both_lanes_work(b, a) &&
+                         both_lanes_work(b, c);
+        const own_message& late = keep_alive(mail_of(timeout_now{{9}}));
+        const own_message& chunk = keep_alive(mail_with_piece(9, 10));
+        const auto send_both = [&](node_id from, node_id to) {
+            at(from).send(late, to);
+            at(from).send(chunk, to);
+        };
+        const auto is_silent = [&](node_id id) {
+            return met && at(id).heard(late.words()) + at(id).heard(chunk.words()) == 0;
+        };
         at(b).deaf = true;
-        for (int i = 0; i < 5; ++i) at(a).send(late, b);
+        for (int i = 0; i < 5; ++i) send_both(a, b);
         for (int i = 0; i < 20; ++i) poll_all();
         at(b).close();
         at(b).close();
         at(b).deaf = false;
         for (int i = 0; i < 10; ++i) {
-            at(a).send(late, b);
-            at(b).send(late, c);
+            send_both(a, b);
+            send_both(b, c);
             poll_all(2);
         }
-        say("nothing is received after close()", met && at(b).heard(late.words()) == 0,
+        say("nothing is received after close()", is_silent(b),
             "a closed transport delivered a message");
-        say("nothing is sent after close()", met && at(c).heard(late.words()) == 0,
-            "a closed transport sent a message");
+        say("nothing is sent after close()", is_silent(c), "a closed transport sent a message");
         say("closing one transport does not affect the others", met && arrives(late, a, c),
             "messages between the other nodes stopped arriving");
     }
 
     void a_peer_comes_back() {
-        const own_message before = mail_of(timeout_now{{8}}), after = mail_of(timeout_now{{9}});
-        bool met = start_cluster() && arrives(before, a, b) && arrives(before, b, a);
+        const own_message before = mail_of(timeout_now{{8}});
+        bool met = start_cluster() && both_lanes_work(a, b) && both_lanes_work(b, a);
         endpoints_[1] = nullptr;
         for (int i = 0; i < 10; ++i) {
             places_.wait();
             at(a).send(before, b);
             at(a).listen();
         }
-        met = start_endpoint(b) && met;
+        met = start_endpoint(b, 1, 1, 1) && met;  // Its log was repaired meanwhile.
         distribute_addresses();
         say("a restarted peer can send and receive again",
-            met && arrives(after, a, b) && arrives(after, b, a),
-            "a message to or from the restarted peer never arrived");
+            met && both_lanes_work(a, b) && both_lanes_work(b, a),
+            "a message to or from the restarted peer never arrived, or had its old incarnation");
     }
 
-    // Clusters and groups may share machines and addresses.
-    bool is_heard(u64 cluster, u64 group) {
-        const own_message what = mail_of(timeout_now{{12}});
-        if (!start_cluster(cluster, group) || !arrives(what, a, b)) return true;
-        for (int i = 0; i < 30; ++i) {
+    // Returns whether any message passes between `c` and the other nodes.
+    bool third_is_heard() {
+        if (!both_lanes_work(a, b)) return true;
+        for (u64 number = 1; number <= 30; ++number) {
+            const own_message& what = keep_alive(number % 2 == 0 ? mail_of(timeout_now{{number}})
+                                                                 : mail_with_piece(number, 10));
             at(a).send(what, c);
             at(c).send(what, a);
             at(c).send(what, b);
             poll_all(2);
         }
-        return at(c).heard(what.words()) + at(a).heard(what.words()) != 0 ||
-               std::any_of(at(b).mail.begin(), at(b).mail.end(),
-                           [](const heard_mail& each) { return each.from != a; });
+        return !at(c).mail.empty() || !at(a).mail.empty() ||
+               std::ranges::any_of(at(b).mail, [](const auto& each) { return each.from != a; });
     }
+    // Clusters and groups may share machines and addresses.
     void strangers_are_not_heard() {
-        say("messages from another cluster are dropped", !is_heard(2, 1),
-            "a message crossed between clusters, or the node's own cluster could not communicate");
-        say("messages from another group are dropped", !is_heard(1, 2),
-            "a message crossed between groups, or the node's own group could not communicate");
+        for (const u64 other : {u64{2}, (u64{1} << 40) + 1}) {
+            say("messages from another cluster are dropped",
+                start_cluster(other, 1) && !third_is_heard(),
+                "a message crossed between clusters, or the node's own cluster could not "
+                "communicate");
+            say("messages from another group are dropped",
+                start_cluster(1, other) && !third_is_heard(),
+                "a message crossed between groups, or the node's own group could not communicate");
+        }
+    }
+    // The fixture's make() still receives small ids, because it may use them as array indexes.
+    void large_ids_are_kept() {
+        detail::random_values random(2);
+        const u64 cluster = random.next(), group = random.next();
+        clear();
+        bool open = start_endpoint(a, cluster, group) && start_endpoint(b, cluster, group);
+        if (open) distribute_addresses();
+        say("cluster and group ids may use all 64 bits", open && both_lanes_work(a, b),
+            "a message never arrived");
+        clear();
+        open = start_endpoint(a) && start_endpoint(b, identity{1, 1, {random.next()}, 1U << 16});
+        if (open) distribute_addresses();
+        const bool works = open && both_lanes_work(b, a) && both_lanes_work(a, b);
+        if (!works && (!open || at(a).mail.empty() || at(a).mail[0].from == b))
+            return void(
+                RAFTKIT_NOT_CHECKED(report_, "large node ids", "open() does not set the id"));
+        say("node ids may use all 64 bits", works, "a message had the wrong id or never arrived");
+    }
+    // The leader replicates to a learner, and to a voter that a joint configuration is removing.
+    void every_member_is_reached() {
+        bool reached = true;
+        for (const bool joint : {false, true}) {
+            clear();
+            reached = reached && start_endpoint(a) && start_endpoint(b);
+            if (reached) distribute_addresses();
+            reached = reached && both_lanes_work(a, b) && start_endpoint(c);
+            if (!reached) break;
+            configuration next = this->all_members();
+            next.joint = joint;
+            for (member& each : next.members) each.old_role = joint ? each.role : each.old_role;
+            next.members.back().role = joint ? member_role::none : member_role::learner;
+            this->distribute(next);
+            reached = both_lanes_work(a, c) && both_lanes_work(c, a) && both_lanes_work(a, b);
+        }
+        say("a later members() adds a peer, whatever its role", reached,
+            "a message to or from a learner, an outgoing voter or an earlier peer never arrived");
     }
 
     // A node that is added gets its first configuration by answering the leader. This is no
@@ -414,6 +479,19 @@ private:
         say("know() does not block a legitimate peer", heard,
             "the peer was blocked; compare only the upper 48 bits of an incarnation, and let 0 "
             "match any incarnation");
+        clear();
+        const bool open = start_endpoint(a) && start_endpoint(b) && start_endpoint(c);
+        const auto expect_third = [&](u64 incarnation) {
+            for (const node_id id : {a, b}) (void)at(id).wire().know(c, incarnation);
+        };
+        if (open) expect_third(at(c).who().incarnation ^ u64{1} << 60);
+        if (open) distribute_addresses();
+        if (open) (void)third_is_heard();
+        const bool blocked = open && at(a).mail.empty();
+        if (open) expect_third(0);
+        say("know() blocks a peer with another data directory, until it is called with 0",
+            blocked && both_lanes_work(c, a),
+            "a message arrived although the upper 48 bits differ, or the peer stayed blocked");
     }
     // While it is open and connected. What was under way may still come under the old one.
     void a_node_begins_again() {

@@ -14,6 +14,21 @@ inline constexpr struct storage_error_group : error_group {
     cause memory_needs_identity{"memory_storage: needs who.cluster, who.group and who.self",
         "memory_storage requires who.cluster, who.group and who.self"};
     cause memory_not_open{"memory_storage: not open", "its storage is not open"};
+    cause row_past_end{"byte_log: above the last entry", memory_past_end.text};
+    cause rows_need_identity{"byte_log: needs who.cluster, who.group and who.self",
+        "an empty log store requires who.cluster, who.group and who.self"};
+    message rows_foreign{"byte_log: of another cluster, group or node",
+        "the log store was created by node #, and its node, group or cluster id differs from this "
+        "node's", "Check the node's options, and give each node a separate store"};
+    message row_corrupt{"byte_log: a value is corrupt",
+        "the log store returned a corrupt, truncated or outdated value for key #",
+        "Keep the store. Check its disk, and that get() returns exactly what commit() stored. If "
+        "the cluster has a leader, remove this member there, then add it again with an empty store"};
+    message row_missing{"byte_log: a value is missing", "the log store has lost the value of key #",
+        row_corrupt.remedy};
+    message row_version{"byte_log: a value is of another version",
+        "the value of key # in the log store was written by another version of raftkit",
+        "Start the node with that version"};
     cause identity_corrupt{"node.identity is damaged", "the file node.identity is corrupt"};
     message identity_corrupt_message{identity_corrupt, "the file node.identity[ in @] is corrupt",
         "Keep the directory, and check this host's disk. If the cluster has a leader, remove this "

@@ -220,46 +220,59 @@ private:
             "reading failed or returned different bytes");
     }
 
-    // Writes an install of two sections with one piece changed by `change`, which may also drop it.
+    // Changes or drops each chunk of an install in turn. The install must fail, with `corrupt` if
+    // a chunk was changed, and a second attempt with the right chunks must succeed.
     template <class Change>
     bool install_is_refused(Change&& change) {
-        store made = ready();
-        const contents all = some_contents(plain_sizes, 3);
-        result<typename store::writer> writer = made.create(described_manifest(5, 2, 9, 64, all));
-        if (!writer) return false;
-        bool refused = false;
-        for (u32 section = 0; section < all.size(); ++section) {
-            for (u64 at = 0; at < all[section].size(); at += 64) {
-                chunk piece =
-                    piece_of(all, section, at, std::min<u64>(64, all[section].size() - at));
-                if (section == 0 && at == 128 && !change(piece)) continue;
-                refused |= !writer->write(piece);
+        const contents all = some_contents(std::array<u64, 3>{150, 0, 70}, 3);
+        const snapshot_manifest asked = described_manifest(5, 2, 9, 64, all);
+        for (const auto& wrong : {std::pair<u32, u64>{0, 0}, {0, 64}, {0, 128}, {2, 0}, {2, 64}}) {
+            store made = ready();
+            error first;
+            bool changed = false;
+            if (result<typename store::writer> writer = made.create(asked)) {
+                for (u32 section = 0; section < all.size(); ++section) {
+                    for (u64 at = 0; !first && at < all[section].size(); at += 64) {
+                        chunk piece =
+                            piece_of(all, section, at, std::min<u64>(64, all[section].size() - at));
+                        if (std::pair(section, at) == wrong && !(changed = change(piece))) continue;
+                        first = writer->write(piece).why();
+                    }
+                }
+                const error published = writer->publish().why();
+                if (!first) first = published;
             }
+            if (!first || (changed && first.code != errc::corrupt) || listed(made) != 0 ||
+                !save(made, asked, all, 64))
+                return false;
         }
-        refused |= !writer->publish();
-        return refused && listed(made) == 0;
+        return true;
     }
 
     void a_wrong_byte_of_an_install_is_found() {
         const bool refused = install_is_refused([](chunk& piece) {
-            *piece.bytes.data() ^= std::byte{1};
+            piece.bytes.data()[piece.bytes.size() - 1] ^= std::byte{1};
             return true;
         });
         say("an install that does not match its digest is rejected", refused,
-            "a snapshot with a wrong byte was published");
+            "a snapshot with a wrong byte did not fail with `corrupt`, or a retry failed");
     }
 
     void a_missing_piece_of_an_install_is_found() {
         say("an install with a missing chunk is not published",
             install_is_refused([](chunk&) { return false; }),
-            "the incomplete snapshot was published");
+            "the incomplete snapshot was published, or a retry failed");
     }
 
     void impossible_pieces_are_refused() {
         const contents all = some_contents(plain_sizes, 3);
         bool refused = true;
-        for (const auto& [section, offset] :
-             {std::pair<u32, u64>{3, 0}, {0, 990}, {0, ~u64{0} - 5}, {1, 0}, {~0u, 0}}) {
+        for (const auto& [section, offset] : {std::pair<u32, u64>{3, 0},
+                                              {0, 990},
+                                              {0, u64{1} << 32},
+                                              {0, ~u64{0} - 5},
+                                              {1, 0},
+                                              {~0u, 0}}) {
             store made = ready();
             result<typename store::writer> writer =
                 made.create(described_manifest(5, 2, 9, 64, all));
@@ -294,6 +307,11 @@ private:
         say("a second save with the same id is rejected",
             refused && listed(made) == 1 && read && *read == all,
             "the second save succeeded or changed the first snapshot");
+        result<typename store::writer> early = made.create(captured_manifest(6, 2, 9, 64));
+        const bool late = bool(save(made, captured_manifest(6, 2, 9, 64), all, 64));
+        const bool also_early = early && pump_all(*early, all, 64) && early->publish();
+        say("only one of two writers with the same id can publish", !(late && also_early),
+            "both calls of publish() succeeded");
     }
 
     void a_reader_outlives_removal() {
@@ -309,8 +327,14 @@ private:
         const result<contents> read = read_all(*reader, 100);
         say("an open reader keeps working after remove()", read && *read == all,
             "reading failed or returned different bytes");
+        const contents other = some_contents(plain_sizes, 2);
+        const bool saved = bool(save(made, captured_manifest(5, 2, 9, 64), other, 64));
+        const result<contents> before = read_all(*reader, 100);
+        reader = error{errc::stopped};  // Closing the old reader must not remove the new snapshot.
+        const result<contents> after = read_snapshot(made, {{{5}, {2}}, 9}, 100);
         say("a removed id can be written again while it is read",
-            bool(save(made, captured_manifest(5, 2, 9, 64), all, 64)), "the second save failed");
+            saved && before && *before == all && after && *after == other,
+            "the second save failed, or one snapshot's reader did not return its bytes");
     }
 
     void settle_drops_the_marker() {
@@ -348,8 +372,8 @@ private:
         (void)save(made, captured_manifest(5, 2, 9, 64), all, 64);
         result<typename store::reader> reader = made.open({{{5}, {2}}, 9});
         if (!reader) return void(RAFTKIT_NOT_CHECKED(report_, "bounds of read()", "open() failed"));
-        const bool refused =
-            !reader->read(3, 0, 10) && !reader->read(0, 1001, 10) && !reader->read(0, 0, 0);
+        const bool refused = !reader->read(3, 0, 10) && !reader->read(0, 1001, 10) &&
+                             !reader->read(0, u64{1} << 32, 10) && !reader->read(0, 0, 0);
         say("read() fails for a position outside the snapshot or a length of 0", refused,
             "read() succeeded");
         const result<chunk> rest = reader->read(0, 1000, 10);

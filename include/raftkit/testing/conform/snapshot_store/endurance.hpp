@@ -143,6 +143,18 @@ private:
             say("a resumed install reads back unchanged", done && read && *read == all,
                 "the install was not published or read back different bytes");
         }
+        {
+            result<typename store::writer> begun =
+                resumed(made, described_manifest(6, 2, 9, 64, all));
+            if (begun && put(*begun, all, 0)) (void)begun->suspend();
+        }
+        const contents other = some_contents(sizes, 5);
+        {
+            result<typename store::writer> writer =
+                resumed(made, described_manifest(6, 2, 10, 64, other));
+            say("an install does not resume the chunks of another snapshot",
+                writer && !writer->holds(0, 0, 64), "create() failed, or holds() claimed a chunk");
+        }
         if constexpr (forgetting_store<store>) {
             const snapshot_manifest next = described_manifest(7, 2, 9, 64, all);
             {

@@ -29,15 +29,18 @@ private:
     // The log is given up behind what publish() said.
     void in_publish() {
         bool kept = true, whole = true;
-        for (u32 moment = 0; moment < moments; ++moment) {
-            const remains left = after(moment, [&](store& made) {
-                return bool(save(made, captured_manifest(8, 2, 9, 64), second_, 200));
-            });
-            kept = kept && left.opens && left.first && (left.second || !left.told);
-            whole = whole && left.whole;
+        for (const snapshot_manifest& asked :
+             {captured_manifest(8, 2, 9, 64), described_manifest(8, 2, 9, 64, second_)}) {
+            const auto write = [&](store& made) { return bool(save(made, asked, second_, 200)); };
+            for (u32 moment = 0; moment <= moments; ++moment) {
+                const remains left = after(moment, write);
+                kept = kept && left.opens && left.first && (left.second || !left.told);
+                whole =
+                    whole && left.whole && left.marked == (left.second && asked.meta.installing);
+            }
         }
         say("a published snapshot survives a power cut", kept,
-            "the snapshot is missing or the store cannot be opened");
+            "the snapshot is missing, or the store cannot be opened or cannot repeat the save");
         say("a snapshot is published atomically", whole,
             "an incomplete or wrong snapshot is listed after a power cut");
     }
@@ -46,7 +49,7 @@ private:
     void in_settle_and_remove() {
         const snapshot_manifest asked = described_manifest(8, 2, 9, 64, second_);
         bool settle_keeps = true, remove_keeps = true, stays = true;
-        for (u32 moment = 0; moment < moments; ++moment) {
+        for (u32 moment = 0; moment <= moments; ++moment) {
             const auto install = [&](store& made) { return bool(save(made, asked, second_, 200)); };
             const remains settled = after(
                 moment, [](store& made) { return bool(made.settle(second_id)); }, install);
@@ -80,8 +83,9 @@ private:
                                save(made, captured_manifest(5, 2, 9, 64), first_, 200) &&
                                before(made);
             if (!ready) return left;
-            places_.crash(moment);
+            if (moment < moments) places_.crash(moment);
             left.told = change(made);
+            if (moment == moments) places_.crash(0);  // However many calls the change has made.
         }
         store again = places_.again();
         const result<store_report> report = again.recover(store_owner);
@@ -96,6 +100,9 @@ private:
             left.whole = left.whole && read && *read == (is_first ? first_ : second_) &&
                          each.meta.members == captured_manifest(1, 1, 1, 1).meta.members;
         }
+        // The remains of an interrupted snapshot must not block the next attempt.
+        if (!left.second)
+            left.opens = bool(save(again, captured_manifest(8, 2, 9, 64), second_, 200));
         return left;
     }
     template <class Change>

@@ -69,7 +69,10 @@ public:
     // True once the batch is durable.
     bool persist(const persist_batch& what) {
         begin(what);
-        return wait([&] { return seen_.upto >= what.id || bool(seen_.status); }) && !seen_.status;
+        return await(what.id);
+    }
+    bool await(ticket id) {
+        return wait([&] { return seen_.upto >= id || bool(seen_.status); }) && !seen_.status;
     }
     bool append(run entries) {
         const hard_state hard{entries.view().term, {}, {}};
@@ -151,8 +154,15 @@ public:
         return true;
     }
     loaded load(u64 first, u64 last, u32 bytes_max = 1u << 20) {
-        const request_id id{++asked_};
-        of_->load({id, {first}, {last}, bytes_max});
+        return await(begin_load(first, last, bytes_max));
+    }
+    load_request begin_load(u64 first, u64 last, u32 bytes_max) {
+        const load_request request{{++asked_}, {first}, {last}, bytes_max};
+        of_->load(request);
+        return request;
+    }
+    loaded await(const load_request& request) {
+        const request_id id = request.id;
         end_turn();
         loaded found;
         const bool answered = wait([&] {

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/port/mailbox.hpp>
+#include <raftkit/testing/conform/detail/random_values.hpp>
 #include <raftkit/testing/sim/same_message.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -54,18 +54,6 @@ struct own_message {
         manifest.assign(manifest.size(), '!');
     }
 };
-
-namespace detail {
-
-inline void fill(mutable_byte_span into, u64 seed) noexcept {
-    prng random(seed);
-    for (std::size_t at = 0; at < into.size(); at += sizeof(u64)) {
-        const u64 word = random.next();
-        std::memcpy(into.data() + at, &word, std::min(sizeof word, into.size() - at));
-    }
-}
-
-}  // namespace detail
 
 // `count` entries of `bytes` each.
 inline own_message mail_with_entries(u64 number, u32 count, u32 bytes) {
@@ -114,28 +102,6 @@ own_message mail_of(const Body& body) {
     else
         made.body = message(body);
     return made;
-}
-
-// One of each kind, and of what changes a kind's form; no field is what it is by default.
-inline std::deque<own_message> every_kind_of_mail(u64 n) {
-    std::deque<own_message> all;  // offers point into themselves
-    const snapshot_id id{{{n}, {8}}, n + 1};
-    all.push_back(mail_of(vote_request{{9}, {{n}, {8}}, n + 1, true, false}));
-    all.push_back(mail_of(vote_request{{9}, {{n}, {8}}, n + 2, false, true}));
-    all.push_back(mail_of(vote_reply{{9}, n + 3, true, false}));
-    all.push_back(mail_of(vote_reply{{9}, n + 4, false, true}));
-    all.push_back(mail_of(append_request{{9}, {{n}, {6}}, {n - 1}, {n + 5}, n + 6, {}}));
-    all.push_back(mail_with_entries(n, 3, 40));
-    all.push_back(mail_of(append_reply{{9}, {n}, {n + 1}, {{n - 1}, {5}}, n + 7}));
-    all.push_back(mail_of(timeout_now{{n}}));
-    all.push_back(mail_of(introduce{{n}, true, n + 1, {n + 2}, {}}));
-    all.push_back(mail_of(introduce{{n}, false, 0, {}, {n + 3}}));
-    all.push_back(mail_with_offer(n));
-    all.push_back(mail_of(snapshot_done{{9}, id, install_status::stale, {n + 8}}));
-    all.push_back(mail_of(snapshot_want{{9}, id, 3, n * 64, n + 9}));
-    all.push_back(mail_with_piece(n, 1000));
-    all.push_back(mail_with_piece(n + 1, 0, errc::not_found));
-    return all;
 }
 
 struct heard_mail {
@@ -232,6 +198,13 @@ public:
         std::size_t count = 0;
         for (const heard_mail& each : mail) count += each.words == words;
         return count;
+    }
+    // Whether every copy of these words came with the id and the incarnation of `sender`.
+    bool heard_only_from(const std::string& words, const identity& sender) const {
+        return std::ranges::all_of(mail, [&](const heard_mail& each) {
+            return each.words != words ||
+                   (each.from == sender.self && each.incarnation == sender.incarnation);
+        });
     }
     const identity& who() const noexcept { return who_; }
     void forget() {

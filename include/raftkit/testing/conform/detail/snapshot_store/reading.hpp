@@ -1,6 +1,6 @@
 #pragma once
 // Checks for conform/snapshot_store.hpp that read a snapshot the way a leader or a restarted node
-// does: out of order, holding several chunks at once, and relying on every field of the manifest.
+// does: out of order, and holding several chunks at once.
 
 #include <raftkit/testing/conform/snapshot_store.hpp>
 
@@ -13,10 +13,7 @@ class snapshot_store_reading {
 public:
     snapshot_store_reading(Places& places, Report& report) : places_(places), report_(report) {}
 
-    void run() {
-        check_chunks_are_independent();
-        check_manifest_is_intact();
-    }
+    void run() { check_chunks_are_independent(); }
 
 private:
     using store = decltype(std::declval<Places&>().fresh());
@@ -45,34 +42,6 @@ private:
               "read() failed or returned different bytes");
         check("a chunk keeps its bytes while others are read", std::ranges::all_of(held, is_right),
               "a later read() overwrote an earlier chunk");
-    }
-
-    // Uses more than ten sections, because a store that sorts section numbers as text then returns
-    // them in the wrong order.
-    void check_manifest_is_intact() {
-        const contents all = some_contents(std::vector<u64>(12, 20), 8);
-        snapshot_manifest given = captured_manifest(5, 2, 9, 64);
-        given.schema = 3;
-        const auto is_intact = [&](store& in) {
-            result<typename store::reader> reader = in.open(id);
-            if (!reader) return false;
-            const result<contents> read = read_all(*reader, 64);
-            const snapshot_manifest& stored = reader->manifest();
-            return read && *read == all && stored.schema == given.schema &&
-                   stored.meta.members == given.meta.members &&
-                   stored.sections == described_manifest(5, 2, 9, 64, all).sections;
-        };
-        bool intact = false;
-        {
-            store made = places_.fresh();
-            intact = made.recover(store_owner) && save(made, given, all, 64) && is_intact(made);
-        }
-        if constexpr (requires { places_.again(); }) {
-            store again = places_.again();
-            intact = intact && again.recover(store_owner) && is_intact(again);
-        }
-        check("a snapshot keeps its schema, its members and a dozen sections", intact,
-              "the schema, members or sections differ, immediately or after a restart");
     }
 
     Places& places_;

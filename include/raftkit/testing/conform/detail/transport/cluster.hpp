@@ -42,10 +42,15 @@ protected:
     }
     endpoint& at(node_id id) { return *endpoints_[static_cast<std::size_t>(id.value - 1)]; }
     bool start_endpoint(node_id id, u64 cluster = 1, u64 group = 1, u16 repairs = 0) {
+        u64 seed = id.value;
+        return start_endpoint(id,
+                              identity{cluster, group, id, prng::scramble(seed) << 16 | repairs});
+    }
+    // The fixture knows the transport as `id`, and the other nodes know it as `who.self`.
+    bool start_endpoint(node_id id, const identity& who) {
         const auto place = static_cast<std::size_t>(id.value - 1);
         if (endpoints_.size() <= place) endpoints_.resize(place + 1);
         endpoints_[place] = nullptr;
-        const identity who{cluster, group, id, (100 + id.value) << 16 | repairs};
         endpoints_[place] = std::make_unique<endpoint>(places_.make(id), who);
         if constexpr (need::transport_expect_frames<transport>)
             endpoints_[place]->wire().expect_frames(frames());
@@ -55,19 +60,22 @@ protected:
         }
         return bool(endpoints_[place]->open());
     }
-    // Gives every transport but `except` a configuration with the addresses of all nodes.
-    void distribute_addresses(node_id except = {}) {
+    configuration all_members() {
         configuration all;
-        all.index = {1};
+        all.index = {++configurations_};
         for (const auto& each : endpoints_) {
-            const node_id id = each->who().self;
-            all.members.push_back(
-                {id, member_role::voter, member_role::none, 0, places_.address(id)});
+            all.members.push_back({each->who().self, member_role::voter, member_role::none, 0,
+                                   places_.address({all.members.size() + 1})});
         }
+        return all;
+    }
+    void distribute(const configuration& members, node_id except = {}) {
         for (const auto& each : endpoints_) {
-            if (each->who().self != except) each->members(all);
+            if (each->who().self != except) each->members(members);
         }
     }
+    // Gives every transport but `except` a configuration with the addresses of all nodes.
+    void distribute_addresses(node_id except = {}) { distribute(all_members(), except); }
     bool start_cluster(u64 third_cluster = 1, u64 third_group = 1) {
         clear();
         const bool open =
@@ -88,7 +96,7 @@ protected:
         const std::string words = what.words();
         const std::size_t before = at(to).heard(words);
         for (int i = 0; i < iterations_max; ++i) {
-            if (i % resend_interval == 0) at(from).send(what, to);
+            if (i % resend_interval == 0) at(from).send(what, at(to).who().self);
             poll_all();
             if (at(to).heard(words) > before) return true;
         }
@@ -99,9 +107,19 @@ protected:
         return arrives(keep_alive(std::move(what)), from, to);
     }
 
+    // Returns whether a small control message and a chunk both arrive with the sender's identity.
+    bool both_lanes_work(node_id from, node_id to) {
+        const auto works = [&](own_message&& what) {
+            const std::string words = what.words();
+            return arrives(std::move(what), from, to) &&
+                   at(to).heard_only_from(words, at(from).who());
+        };
+        return works(mail_of(timeout_now{{++probes_}})) && works(mail_with_piece(probes_, 10));
+    }
+
     Places& places_;
     bool announces_ = false;  // if true, new transports announce protocol version 2
-    u64 processes_ = 0;
+    u64 processes_ = 0, configurations_ = 0, probes_ = 1U << 20;
     std::deque<own_message> sent_messages_;
     std::vector<std::unique_ptr<endpoint>> endpoints_;
 };

@@ -5,6 +5,7 @@
 
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/testing/conform/detail/transport/cluster.hpp>
+#include <raftkit/testing/conform/detail/transport/random_mail.hpp>
 #include <raftkit/testing/conform/report.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -93,23 +94,38 @@ private:
     void check_extension_messages() {
         const std::string largest_payload(core::passed_bytes_max, 'p');
         const core::passed_bytes large{bytes_view::of(as_bytes(largest_payload))};
-        const core::passed_bytes small{bytes_view::of(as_bytes("reply"))};
-        const bool arrive =
-            extension_message_arrives(core::read_ask{u64{1} << 63, true}) &&
-            extension_message_arrives(core::read_tell{7, {8}, {9}, errc::not_leader}) &&
-            extension_message_arrives(core::pass_ask{7, 500, large}) &&
-            extension_message_arrives(core::pass_tell{7, {8}, {}, errc::ok, small});
+        bool arrive = extension_message_arrives(core::pass_ask{7, 500, large}), announced = true;
+        random_values random(3);
+        std::vector<buffer> blocks;
+        for (int round = 0; round < 12; ++round) {
+            for_each_type(core::note{}, [&]<class Body>(Body body) {
+                randomize_message(body, random, blocks);
+                if constexpr (std::is_same_v<Body, core::about>) {
+                    // The first three fields do not change while a process runs.
+                    body.speaks_max = at(a).program.speaks_max;
+                    body.speaks_min = at(a).program.speaks_min;
+                    body.process = at(a).program.process;
+                    body.level_min = std::min(body.level_min, body.level_max);
+                    body.commands_min = std::min(body.commands_min, body.commands_max);
+                    body.priority %= core::about{}.priority;
+                    at(a).announce_program(body);
+                    announced = announced && receives_announcement(b, a);
+                } else {
+                    arrive = arrive && extension_message_arrives(body);
+                }
+            });
+        }
         check(
             "an extension message arrives unchanged, only at its destination, with its sender's "
             "identity",
             arrive, "a message was altered, misdelivered or lost");
+        check("a later announce_program() also reaches the peers",
+              announced && receives_announcement(c, a),
+              "a peer never received the new announcement, or one of its fields was altered");
+        core::about accepts = at(a).program;
+        accepts.accepts_large_notes = true;
+        at(a).announce_program(accepts);
         if constexpr (need::transport_large_notes<transport>) check_large_payloads();
-        core::about changed = at(a).program;
-        changed.priority = 7;
-        changed.takes_no_lease = true;
-        at(a).announce_program(changed);
-        check("a later announce_program() also reaches the peers", receives_announcement(b, a),
-              "the peer never received the new announcement");
         check("process_ended() is not called for a running process",
               at(a).ended.empty() && at(b).ended.empty(), "process_ended() was called");
         const bool restarted = this->start_endpoint(b);
@@ -117,6 +133,16 @@ private:
         check("a restarted peer and the other nodes exchange their announcements",
               restarted && receives_announcement(a, b) && receives_announcement(b, a),
               "an announcement is missing; send it on each new connection");
+        for (const u64 cluster : {1U, 2U}) {
+            bool open = this->start_cluster(cluster, 3 - cluster);
+            for (int i = 0; open && i < 30; ++i) {
+                at(a).wire().send_note({c, at(a).who().incarnation, core::read_ask{}});
+                at(a).flush();
+                poll_all(2);
+            }
+            check("extension messages from another cluster or group are dropped",
+                  open && at(c).notes.empty(), "a message or an announcement crossed over");
+        }
     }
 
     Report& report_;

@@ -16,11 +16,14 @@ public:
     transport_pace(Places& places, Report& report) : base(places), report_(report) {}
 
     void run() {
-        check_no_message_is_delayed();
         check_burst_arrives();
-        // A transport without drain() delivers messages by posting them to the node's completion
-        // port, which always wakes the node.
-        if constexpr (need::transport_drain<transport>) check_messages_wake_node();
+        for (const bool bulk : {false, true}) {
+            bulk_ = bulk;
+            check_no_message_is_delayed();
+            // A transport without drain() delivers messages by posting them to the node's
+            // completion port, which always wakes the node.
+            if constexpr (need::transport_drain<transport>) check_messages_wake_node();
+        }
         check_idle_node_sleeps();
         this->clear();
     }
@@ -35,7 +38,10 @@ private:
     static constexpr bool counts_wakes = requires(Places& places) { places.wakes(node_id{}); };
 
     void check(const char* name, bool ok, const char* why) { report_(name, ok, ok ? "" : why); }
-    static own_message numbered(u64 number) { return mail_of(timeout_now{{number}}); }
+    own_message& numbered(u64 number) {
+        return this->keep_alive(bulk_ ? mail_with_piece(number, 10)
+                                      : mail_of(timeout_now{{number}}));
+    }
     bool connect() {
         if (!this->start_cluster() || !arrives(numbered(++sent_), a, b)) return false;
         poll_all(iterations_to_settle);
@@ -143,6 +149,7 @@ private:
 
     Report& report_;
     u64 sent_ = 0, wakes_ = 0;
+    bool bulk_ = false;  // if true, the checks send chunks
 };
 
 }  // namespace conform::detail

@@ -1,0 +1,105 @@
+#pragma once
+// Makes a Storage from any store that maps integer keys to bytes and has atomic, durable
+// transactions. Key 0 holds the header, and every other key holds the entry with that index. See
+// docs/guides/custom-components.md.
+
+#include <raftkit/concepts/storage.hpp>
+#include <raftkit/io/clock.hpp>
+#include <raftkit/storage/byte_rows.hpp>
+#include <raftkit/storage/identity.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace byte_log {
+
+/// The members that `adapter` requires. get() fails with `not_found` for a missing key. commit()
+/// applies the whole transaction or none of it, and returns success only when it is durable.
+template <class Store>
+concept store = requires(Store& rows, u64 key, const transaction& change) {
+    { rows.get(key) } -> need::gives<std::string>;
+    { rows.commit(change) } -> need::gives<void>;
+};
+
+/// A Storage that keeps its data in a `Store`. It calls the store on the node's event loop, and
+/// commits once for each batch or compaction. It forwards the store's optional members
+/// `u64 bytes()` and `bool ready_for(u64 bytes)`.
+template <class Store>
+class adapter {
+    static_assert(store<Store>,
+                  "raftkit: the store of a byte_log::adapter needs result<std::string> get(u64 "
+                  "key) and result<void> commit(const byte_log::transaction&)");
+
+public:
+    static constexpr bool stores_incarnation = true;
+
+    explicit adapter(Store rows) : store_(std::move(rows)) {}
+
+    result<identity> stored_identity() {
+        const result<header> stored = read_header();
+        return stored ? result<identity>(stored->owner) : stored.why();
+    }
+    result<recovered_log> open(const identity& who, completion_port port) {
+        using raftkit::detail::storage_errors;
+        result<header> stored = read_header();
+        if (stored.why().code == errc::not_found) stored = create_header(who);
+        if (!stored) return stored.why();
+        const identity& owner = stored->owner;
+        if (owner.self != who.self || owner.group != who.group ||
+            (who.cluster != 0 && owner.cluster != who.cluster))
+            return error{errc::foreign, 0, storage_errors.rows_foreign, owner.self.value};
+        head_ = std::move(*stored);
+        port_ = port;
+        durable_ = {};
+        return recover(head_, store_);
+    }
+    persisted persist(const persist_batch& batch) noexcept {
+        if (!durable_.status) commit(apply_batch(head_, batch));
+        if (!durable_.status) durable_.upto = batch.id;
+        return durable_;
+    }
+    void load(load_request request) noexcept {
+        // After a failed commit the header is ahead of the store, whose rows are not corrupt.
+        port_.post(durable_.status ? loaded{request.id, durable_.status, {}}
+                                   : byte_log::load(head_, store_, request));
+    }
+    void compact(const log_base& upto) noexcept {
+        if (!durable_.status) commit(apply_compaction(head_, upto));
+        port_.post(durable_);
+    }
+    void close() noexcept {}
+    bool ready_for(u64 bytes) noexcept
+        requires need::storage_ready_for<Store>
+    {
+        return bool(store_.ready_for(bytes));
+    }
+
+private:
+    result<header> read_header() {
+        const result<std::string> bytes = store_.get(0);
+        return bytes ? decode_header(*bytes) : bytes.why();
+    }
+    result<header> create_header(const identity& who) {
+        if (who.cluster == 0 || who.group == 0 || !who.self)
+            return error{errc::invalid_option, 0,
+                         raftkit::detail::storage_errors.rows_need_identity};
+        head_ = {};
+        head_.owner = who;
+        if (who.incarnation == 0) head_.owner.incarnation = incarnation_from(os_random());
+        commit({});
+        return durable_.status ? result<header>(durable_.status) : head_;
+    }
+    void commit(transaction change) {
+        const std::string head = encode_header(head_);
+        change.puts.insert(change.puts.begin(), {0, head});
+        const result<void> done = store_.commit(std::as_const(change));
+        durable_.status = done.why();
+        if constexpr (requires { store_.bytes(); }) durable_.log_bytes = store_.bytes();
+    }
+
+    Store store_;
+    header head_;
+    completion_port port_;
+    persisted durable_;
+};
+
+}  // namespace byte_log
+RAFTKIT_NAMESPACE_END
