@@ -124,12 +124,14 @@ public:
         Codec codec = given_;
         const std::size_t at = plain_.size() - 3;  // the longest noise
         const chunk_place right = place_of(at);
-        std::array<chunk_place, 5> wrong{right, right, right, right, right};
-        ++wrong[0].snapshot.at.index.value;
-        ++wrong[1].snapshot.at.term.value;
-        ++wrong[2].snapshot.nonce;
-        ++wrong[3].section;
-        ++wrong[4].number;
+        std::vector<chunk_place> wrong;
+        for (const u64 bit : {u64{1}, u64{1} << 31, u64{1} << 60}) {
+            wrong.emplace_back(right).snapshot.at.index.value ^= bit;
+            wrong.emplace_back(right).snapshot.at.term.value ^= bit;
+            wrong.emplace_back(right).snapshot.nonce ^= bit;
+            wrong.emplace_back(right).section ^= static_cast<u32>(bit | bit >> 48);
+            wrong.emplace_back(right).number ^= bit;
+        }
         return std::ranges::none_of(wrong, [&](const chunk_place& each) {
             walled_room into(plain_[at].size());
             return bool(codec.decode(each, coded_[at], into.room()));

@@ -82,14 +82,19 @@ private:
     }
 
     void a_fresh_place_is_empty() {
+        const auto other = user(places_->fresh(), *places_).open();
         user fresh(places_->fresh(), *places_);
         const auto found = fresh.open();
         const bool empty = found && !found->found && found->last == log_id{} &&
                            found->base.at == log_id{} && found->hard == hard_state{} &&
                            !found->fence && found->term_runs.empty();
         say("a new storage is empty", empty, "open() failed or reported existing data");
-        say("a new storage generates an incarnation", found && (found->self.incarnation >> 16) != 0,
-            "open() failed, or the upper 48 bits of the incarnation are 0");
+        const u64 incarnation = found ? found->self.incarnation : 0;
+        say("a new storage generates an incarnation",
+            incarnation != 0 && (incarnation & 0xffff) == 0 && other &&
+                other->self.incarnation != incarnation,
+            "open() failed, the lower 16 bits are not 0, or two new storages got the same upper 48 "
+            "bits; if the storage takes a seed, fresh() must vary it");
         const loaded none = fresh.load(1, 5);
         say("load() from an empty log fails with not_found", none.status.code == errc::not_found,
             "load() succeeded or returned a different error");

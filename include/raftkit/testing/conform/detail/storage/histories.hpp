@@ -60,12 +60,10 @@ private:
             found = user_.emplace(places_.fresh(), places_).open(who);
         }
         if (!found) return note("open() of a new storage failed");
-        const u64 previous = std::exchange(model_, {}).self.incarnation;
+        model_ = {};
         model_.self = who;
         model_.self.incarnation = found->self.incarnation;
         note(model_.difference(*found));
-        if (found->self.incarnation == previous || (found->self.incarnation & 0xffff) != 0)
-            note("a new incarnation must have random upper 48 bits, and 0 in the lower 16 bits");
         for (int i = 0; i < 2; ++i) submit(batch_kind::append);
         await_batches();
     }
