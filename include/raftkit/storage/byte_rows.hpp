@@ -178,7 +178,7 @@ loaded load(const header& head, Store& store, const load_request& request) {
     using raftkit::detail::storage_errors;
     const auto fail = [&](error why) { return loaded{request.id, why, {}}; };
     if (request.first <= head.base.at.index)
-        return fail({errc::compacted, 0, "byte_log: below the base", head.base.at.index.value});
+        return fail({errc::compacted, 0, storage_errors.row_compacted, head.base.at.index.value});
     if (request.first > head.last.index)
         return fail({errc::not_found, 0, storage_errors.row_past_end, head.last.index.value});
     std::string value, records;

@@ -14,6 +14,8 @@ inline constexpr struct storage_error_group : error_group {
     cause memory_needs_identity{"memory_storage: needs who.cluster, who.group and who.self",
         "memory_storage requires who.cluster, who.group and who.self"};
     cause memory_not_open{"memory_storage: not open", "its storage is not open"};
+    cause row_compacted{"byte_log: below the base",
+        "the requested index is before the start of the log"};
     cause row_past_end{"byte_log: above the last entry", memory_past_end.text};
     cause rows_need_identity{"byte_log: needs who.cluster, who.group and who.self",
         "an empty log store requires who.cluster, who.group and who.self"};

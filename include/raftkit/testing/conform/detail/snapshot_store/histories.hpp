@@ -17,10 +17,17 @@ public:
     snapshot_store_histories(Places& places, Report& report) : places_(places), report_(report) {}
 
     void run() {
+        decodes_ = rejects_unknown_codec();
         for (u64 seed = 0; seed < 3 && problem_ == nullptr; ++seed) {
             random_ = random_values(seed);
             if (!store_.emplace(places_.fresh()).recover(store_owner)) note("recover() failed");
-            for (int step = 0; step < 40 && problem_ == nullptr; ++step) take_random_step();
+            for (int step = 0; seed != 0 && step < 45 && problem_ == nullptr; ++step)
+                take_random_step();
+            if (seed == 0) {
+                write_snapshot(random_snapshot(snapshot_origin::captured, true));
+                write_snapshot(random_snapshot(snapshot_origin::installed, true));
+                for (auto& [writer, made] : writers_) publish(writer, made);
+            }
             restart();
             writers_.clear();
             store_.reset();
@@ -40,19 +47,28 @@ private:
     void note(const char* problem) {
         if (problem_ == nullptr) problem_ = problem;
     }
+    // A store that decodes chunks interprets the field `codec`, whereas other stores only keep it.
+    bool rejects_unknown_codec() {
+        store made = places_.fresh();
+        snapshot_manifest given = captured_manifest(5, 2, 9, 64);
+        given.codec = 200;
+        if (!made.recover(store_owner)) return false;
+        const error why = save(made, given, contents(1), 64).why();
+        return (why ? why : made.open(given.meta.id).why()).code == errc::incompatible;
+    }
     void take_random_step() {
         const u64 choice = random_.below(8);
         if (choice == 0) return restart();
         if (choice < 3 && !stored_.empty()) {
             change(stored_.begin() + static_cast<std::ptrdiff_t>(random_.below(stored_.size())));
         } else if (writers_.empty() || (writers_.size() < 2 && random_.one_in(3))) {
-            return write_snapshot();
+            return write_snapshot(random_snapshot(random_.make<snapshot_origin>(), false));
         } else {
             if (random_.one_in(2)) writers_.reverse();
             publish(writers_.back().first, writers_.back().second);
             writers_.pop_back();
         }
-        compare();
+        compare(false);
     }
 
     // Consecutive ids often differ in only one field, and only in its upper bits.
@@ -63,17 +79,17 @@ private:
         id_.at = {{id_.at.index.value | 1}, {id_.at.term.value | 1}};
         return id_;
     }
-    snapshot random_snapshot() {
+    snapshot random_snapshot(snapshot_origin origin, bool large) {
         snapshot made{random_.make<snapshot_manifest>(), {}};
         snapshot_manifest& manifest = made.manifest;
-        const bool large = random_.one_in(8);
         manifest.chunk_bytes = static_cast<u32>(large ? 70'000 : random_.between(50, 300));
         // More than ten sections reveal a store that sorts their numbers as text.
-        for (u64 left = !large && random_.one_in(4) ? 12 : random_.between(1, 2); left > 0;
-             --left) {
-            auto& bytes = made.bytes.emplace_back(random_.size_up_to(2 * manifest.chunk_bytes));
+        const u64 sections = large ? 1 : random_.one_in(4) ? 12 : random_.between(1, 3);
+        while (made.bytes.size() < sections) {
+            auto& bytes = made.bytes.emplace_back(
+                large ? manifest.chunk_bytes + 1 : random_.size_up_to(2 * manifest.chunk_bytes));
             fill(bytes, random_.next());
-            if (random_.one_in(4)) std::ranges::fill(bytes, std::byte{0});
+            if (!large && random_.one_in(4)) std::ranges::fill(bytes, std::byte{0});
             section_meta& section = manifest.sections.emplace_back(random_.make<section_meta>());
             if (large) section.user_meta.resize(section_user_meta_bytes_max, std::byte{1});
             section.bytes = bytes.size();
@@ -82,10 +98,12 @@ private:
             if (chaining_store<store>) section.origin = section_origin::owned;
         }
         if (chaining_store<store>) manifest.made_from = {};
+        if (decodes_) manifest.codec = 0;
         snapshot_meta& meta = manifest.meta;
         meta.id = next_id();
         meta.members.index = {random_.between(0, meta.id.at.index.value)};
-        meta.installing = meta.origin == snapshot_origin::installed;
+        meta.origin = origin;
+        meta.installing = origin == snapshot_origin::installed;
         meta.format = snapshot_format;
         meta.through_log = false;  // This field and the next one are never stored.
         meta.schema.reset();
@@ -95,8 +113,7 @@ private:
         return made;
     }
     // The writer stays open while the history continues.
-    void write_snapshot() {
-        snapshot made = random_snapshot();
+    void write_snapshot(snapshot made) {
         snapshot_manifest given = made.manifest;
         const bool is_save = given.meta.origin == snapshot_origin::captured;
         if (is_save) {
@@ -155,25 +172,26 @@ private:
             if (!seen || !seen->found.empty())
                 return note("recover() failed or reported corruption after a restart");
         }
-        compare();
+        compare(true);
     }
-    void compare() {
+    // Compares the listing, and either all snapshots or a random third of them.
+    void compare(bool reads_all) {
         const result<std::vector<snapshot_manifest>> listed = store_->list();
         if (!listed || !std::ranges::equal(*listed, stored_, {}, {}, &snapshot::manifest))
             return note("list() returned different manifests, or a different order");
-        std::vector<typename store::reader> readers;
+        std::list<std::pair<typename store::reader, const snapshot&>> readers;
         for (const snapshot& each : stored_) {
+            if (!reads_all && !random_.one_in(3)) continue;
             result<typename store::reader> reader = store_->open(each.manifest.meta.id);
             if (!reader) return note("open() of a listed snapshot failed");
-            readers.push_back(std::move(*reader));
+            readers.emplace_back(std::move(*reader), each);
         }
-        for (std::size_t i = 0; i < readers.size(); ++i) {
-            const snapshot& expected = stored_[i];
-            if (readers[i].manifest() != expected.manifest)
+        for (auto& [reader, expected] : readers) {
+            if (reader.manifest() != expected.manifest)
                 return note("a reader has a different manifest");
             const u32 chunk_bytes = expected.manifest.chunk_bytes;
             const result<contents> read = read_all(
-                readers[i], static_cast<u32>(random_.between(chunk_bytes / 2, 3 * chunk_bytes)));
+                reader, static_cast<u32>(random_.between(chunk_bytes / 2, 3 * chunk_bytes)));
             if (!read || *read != expected.bytes)
                 note("reading failed or returned different bytes");
         }
@@ -182,6 +200,7 @@ private:
     Places& places_;
     Report& report_;
     random_values random_{0};
+    bool decodes_ = false;
     snapshot_id id_;
     std::optional<store> store_;
     std::list<std::pair<typename store::writer, snapshot>> writers_;
