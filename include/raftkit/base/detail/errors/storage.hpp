@@ -25,7 +25,8 @@ inline constexpr struct storage_error_group : error_group {
     message row_corrupt{"byte_log: a value is corrupt",
         "the log store returned a corrupt, truncated or outdated value for key #",
         "Keep the store. Check its disk, and that get() returns exactly what commit() stored. If "
-        "the cluster has a leader, remove this member there, then add it again with an empty store"};
+        "the cluster has a leader, remove this member there, then add it again with an empty "
+        "store"};
     message row_missing{"byte_log: a value is missing", "the log store has lost the value of key #",
         row_corrupt.remedy};
     message row_version{"byte_log: a value is of another version",
