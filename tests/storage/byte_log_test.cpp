@@ -86,6 +86,16 @@ TEST_CASE("byte_log::adapter conforms") {
     conform::check_storage(fixture, conform_support::each_check);
 }
 
+TEST_CASE("byte_log keeps the format of the headers that applications have stored") {
+    const byte_log::header head{{1, 2, {3}, 4},
+                                {{5}, {6}, {7}},
+                                {true, {{8}, {9}}, {10}},
+                                {true, {{{11}, 12}}, true},
+                                {{{13}, {14}}, conform::storage_members(15)},
+                                {{16}, {17}}};
+    CHECK(crc32c(as_bytes(byte_log::encode_header(head))) == 3100608040U);
+}
+
 TEST_CASE_FIXTURE(filled_table, "byte_log rejects each altered, truncated or extended value") {
     for (auto& [key, value] : data.rows) {
         const std::string intact = value;

@@ -78,6 +78,18 @@ private:
         }
         return has_received(b, a, what) && !has_received(c, a, what);
     }
+    // Makes random capabilities valid, announces them, and waits until a peer has received them.
+    bool announcement_arrives(core::about program) {
+        // The first three fields do not change while a process runs.
+        program.speaks_max = at(a).program.speaks_max;
+        program.speaks_min = at(a).program.speaks_min;
+        program.process = at(a).program.process;
+        program.level_min = std::min(program.level_min, program.level_max);
+        program.commands_min = std::min(program.commands_min, program.commands_max);
+        program.priority %= core::about{}.priority;
+        at(a).announce_program(program);
+        return receives_announcement(b, a);
+    }
     void check_large_payloads() {
         core::about accepts = at(b).program;
         accepts.accepts_large_notes = true;
@@ -101,17 +113,9 @@ private:
             for_each_type(core::note{}, [&]<class Body>(Body body) {
                 randomize_message(body, random, blocks);
                 if constexpr (std::is_same_v<Body, core::about>) {
-                    // The first three fields do not change while a process runs.
-                    body.speaks_max = at(a).program.speaks_max;
-                    body.speaks_min = at(a).program.speaks_min;
-                    body.process = at(a).program.process;
-                    body.level_min = std::min(body.level_min, body.level_max);
-                    body.commands_min = std::min(body.commands_min, body.commands_max);
-                    body.priority %= core::about{}.priority;
-                    at(a).announce_program(body);
-                    announced = announced && receives_announcement(b, a);
+                    announced = announced && this->announcement_arrives(body);
                 } else {
-                    arrive = arrive && extension_message_arrives(body);
+                    arrive = arrive && this->extension_message_arrives(body);
                 }
             });
         }
