@@ -99,6 +99,7 @@ private:
                 batch.incarnation = model_.self.incarnation ^= core::return_mark;
         }
         std::vector<run_view> views;
+        views.reserve(memory.entries.size());
         for (const auto& each : memory.entries) views.push_back(each.view());
         batch.append = views;
         user_->spoils_pointers = true;
@@ -111,14 +112,14 @@ private:
     }
     // A leader has a load under way for each follower, and keeps the results while it sends them.
     void load_ranges() {
-        std::vector<load_request> requests;
+        std::deque<load_request> requests;
         for (int i = 0; i < 4; ++i) {
             const u64 first =
                 std::max<u64>(1, random_.between(model_.base.at.index.value, model_.last() + 1));
             requests.push_back(user_->begin_load(first, first + random_.size_up_to(1000),
                                                  1 + random_.size_up_to(3000)));
         }
-        std::vector<loaded> answers;
+        std::deque<loaded> answers;
         for (const load_request& each : requests) answers.push_back(user_->await(each));
         for (std::size_t i = 0; i < requests.size(); ++i)
             note(model_.difference(requests[i], answers[i]));
