@@ -23,7 +23,7 @@ TEST_CASE("the storage suite names each defect of an incorrect or slow storage")
 }
 TEST_CASE("the transport suite names each defect of an incorrect or slow transport") {
     check_defects(post_cases, [](post_defect how, findings& seen) {
-        // Filling the lanes is slow, so only the defects of full lanes get a fixture that allows it.
+        // Filling the lanes is slow, so only the defects of full lanes get a fixture for it.
         using enum post_defect;
         if (how == none || how == stays_full || how == queues_chunks_after_entries)
             return conform::check_transport(bounded_post_places{how}, seen);

@@ -1,6 +1,6 @@
 #pragma once
-// A check for conform/snapshot_store.hpp that makes random calls with random manifests, and compares
-// the whole store with a model. The seeds are fixed, so a failure is reproducible.
+// A check for conform/snapshot_store.hpp that makes random calls with random manifests, and
+// compares the whole store with a model. The seeds are fixed, so a failure is reproducible.
 
 #include <list>
 
