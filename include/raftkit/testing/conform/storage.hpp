@@ -21,8 +21,8 @@
 
 #include <raftkit/concepts/detail/diagnose/storage.hpp>
 #include <raftkit/testing/conform/detail/storage/costs.hpp>
+#include <raftkit/testing/conform/detail/storage/histories.hpp>
 #include <raftkit/testing/conform/detail/storage/optional.hpp>
-#include <raftkit/testing/conform/detail/storage/rare_batches.hpp>
 #include <raftkit/testing/conform/report.hpp>
 #include <raftkit/testing/conform/storage/power_cuts.hpp>
 #include <raftkit/testing/conform/storage/user.hpp>
@@ -50,7 +50,7 @@ public:
         an_owner_is_remembered();
         answers_come_once_and_in_order();
         what_is_lent_is_left_alone();
-        detail::storage_rare_batches<Places, Report>(*places_, *report_).run();
+        detail::storage_histories<Places, Report>(*places_, *report_).run();
         detail::storage_costs<Places, Report>(*places_, *report_).run();
         detail::storage_optional<Places, Report>(*places_, *report_).run();
         if constexpr (requires { places_->crash(1); }) {
@@ -82,14 +82,19 @@ private:
     }
 
     void a_fresh_place_is_empty() {
+        const auto other = user(places_->fresh(), *places_).open();
         user fresh(places_->fresh(), *places_);
         const auto found = fresh.open();
         const bool empty = found && !found->found && found->last == log_id{} &&
                            found->base.at == log_id{} && found->hard == hard_state{} &&
                            !found->fence && found->term_runs.empty();
         say("a new storage is empty", empty, "open() failed or reported existing data");
-        say("a new storage generates an incarnation", found && (found->self.incarnation >> 16) != 0,
-            "open() failed, or the upper 48 bits of the incarnation are 0");
+        const u64 incarnation = found ? found->self.incarnation : 0;
+        say("a new storage generates an incarnation",
+            incarnation != 0 && (incarnation & 0xffff) == 0 && other &&
+                other->self.incarnation != incarnation,
+            "open() failed, the lower 16 bits are not 0, or two new storages got the same upper 48 "
+            "bits; if the storage takes a seed, fresh() must vary it");
         const loaded none = fresh.load(1, 5);
         say("load() from an empty log fails with not_found", none.status.code == errc::not_found,
             "load() succeeded or returned a different error");
@@ -309,19 +314,18 @@ private:
             const auto found = first.open();
             if (found) incarnation = found->self.incarnation;
         }
-        {
-            user other(places_->again(), *places_);
-            identity wrong = storage_owner;
-            wrong.self = {9};
-            const auto found = other.open(wrong);
-            say("open() rejects a different node id", !found && found.why().code == errc::foreign,
+        const auto open_as = [this](const identity& who) {
+            return user(places_->again(), *places_).open(who).why().code;
+        };
+        const auto [cluster, group, self, unknown] = storage_owner;
+        for (const u64 offset : {u64{1}, u64{1} << 40}) {
+            say("open() rejects a different node id",
+                open_as({cluster, group, {self.value + offset}, unknown}) == errc::foreign,
                 "open() did not fail with errc::foreign");
-        }
-        {
-            user other(places_->again(), *places_);
-            identity wrong = storage_owner;
-            ++wrong.cluster;
-            say("open() rejects a different cluster id", !other.open(wrong), "open() succeeded");
+            say("open() rejects a different cluster id",
+                open_as({cluster + offset, group, self, unknown}) != errc::ok, "open() succeeded");
+            say("open() rejects a different group id",
+                open_as({cluster, group + offset, self, unknown}) != errc::ok, "open() succeeded");
         }
         after_restart("open() accepts the owner and reports the same incarnation",
                       "open() failed or reported a different incarnation",
