@@ -48,11 +48,13 @@ concept confusable_with =
      (binary_format::plain_struct<Other> && binary_format::plain_struct<State>)) &&
     (binary_format::misreading<>::is_possible<Other, State>());
 
-/// Converts to the types that are confusable with `State`. Only unevaluated expressions use it.
-template <class State>
+/// Converts to the types that are confusable with `State`, except for the commands of `Machine`.
+/// Only unevaluated expressions use it.
+template <class Machine, class State>
 struct other_state {
     template <class Other>
-        requires confusable_with<std::remove_cv_t<Other>, State>
+        requires(!lists_command<Machine, std::remove_cv_t<Other>> &&
+                 confusable_with<std::remove_cv_t<Other>, State>)
     operator Other() const;
 };
 
@@ -61,7 +63,7 @@ struct other_state {
 template <class Machine, class State = simple_copy_of<Machine>>
 concept restores_other_state = !requires { &Machine::restore; } && !requires {
     &Machine::template restore<State>;
-} && requires(Machine& machine) { machine.restore(other_state<State>{}); };
+} && requires(Machine& machine) { machine.restore(other_state<Machine, State>{}); };
 
 RAFTKIT_WARNING(unlisted_schemas,
                 "the state machine declares a snapshot `schema`, but not the state types of the "

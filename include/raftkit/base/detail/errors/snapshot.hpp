@@ -137,7 +137,8 @@ inline constexpr struct snapshot_error_group : error_group {
     cause restore_no_sections{"restore_job: a snapshot without sections", copy_no_sections.text};
     message restore_to_schema{"restore_to: a state of another schema",
         "the state machine does not support snapshot schema #",
-        "Use an application version that reads this schema"};
+        "Use an application version that reads this schema. A typed state machine lists the other "
+        "schemas that it reads in snapshot_schemas"};
     cause restore_to_no_sections{"restore_to: a state without sections", copy_no_sections.text};
     cause saved_section_truncated{"save_job.verify: a section is short",
         "a section of the new snapshot was truncated when it was read back"};
