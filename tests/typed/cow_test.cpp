@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -18,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include <support/child_process.hpp>
 #include <typed/sample_values.hpp>
 
 using namespace raftkit;
@@ -76,6 +78,11 @@ struct mirrored {
         agree(map.equal_range(key).first, model.lower_bound(key));
         agree(map.equal_range(key).second, model.upper_bound(key));
         REQUIRE(map.count(key) == model.count(key));
+        if (model.lower_bound(key) == model.begin()) return;
+        auto next = map.lower_bound(key), previous = next;
+        agree(previous--, model.lower_bound(key));
+        agree(previous++, std::prev(model.lower_bound(key)));
+        REQUIRE((previous == next));
     }
     void compare_all() const {
         REQUIRE(map.size() == model.size());
@@ -201,7 +208,22 @@ TEST_CASE("copy-on-write containers support transparent lookups, inserters and c
     copy.swap(other);
     CHECK((other == set && copy != set && set < copy));
     CHECK((numbers{{1, 2}} < numbers{{1, 3}}));
+    CHECK((numbers{{1, 2}} != numbers{{1, 2}, {2, 2}} && numbers{{1, 2}} != numbers{{1, 3}}));
     CHECK((set.value_comp()(2, 1) && numbers().value_comp()({1, 9}, {2, 0})));
+}
+
+TEST_CASE("a cow_set takes its comparator along in a swap, and orders keys that have only <") {
+    struct number {
+        int value;
+        bool operator<(const number& other) const { return value < other.value; }
+    };
+    const typed::cow_set<number> one{{1}}, two{{2}};
+    CHECK((std::is_lt(one <=> two) && std::is_gt(two <=> one) && std::is_eq(one <=> one)));
+
+    using ordered = typed::cow_set<int, std::function<bool(int, int)>>;
+    ordered first({1, 2}, std::less<>()), second({3, 4}, std::greater<>());
+    first.swap(second);
+    CHECK((first.key_comp()(2, 1) && second.key_comp()(1, 2) && *first.begin() == 4));
 }
 
 TEST_CASE("copy-on-write containers have the encoding of the standard ones") {
@@ -240,4 +262,43 @@ TEST_CASE("a type can contain itself through a cow_map") {
     CHECK((decoded == root));
     root = root.children.at("a");
     CHECK(root.children.contains("b"));
+}
+
+TEST_CASE("a misused iterator, key or update of a cow_map fails an assertion") {
+    numbers map = sorted_numbers(100), other;
+    const auto kept = map.find(50);
+    const auto fails = [](std::string_view condition, const std::function<void()>& misuse) {
+        const child_process::exit_report report = child_process::run_in_child_process(misuse);
+        return report.aborted && report.error_output.find(condition) != std::string::npos;
+    };
+    const std::function<void()> invalidations[] = {
+        [&] { map.emplace(100U, 0U); }, [&] { map.erase(99); },   [&] { map = numbers(map); },
+        [&] { map.swap(other); },       [&] { other.swap(map); }, [&] { map.clear(); }};
+    for (const auto& invalidate : invalidations)
+        CHECK(fails("after_last_insert_or_erase", [&] { invalidate(), (void)*kept; }));
+    CHECK(fails("after_last_insert", [&] { map.erase(99), (void)(kept == map.begin()); }));
+    CHECK(fails("after_last_insert", [&] { map.erase(99), (void)(map.begin() == kept); }));
+    CHECK(fails("after_last_insert", [&] { map.erase(99), map.erase(kept); }));
+    CHECK(fails("iterator_is_not_end", [&] { (void)*map.end(); }));
+    CHECK(fails("map_contains_key", [&] { (void)map.at(100); }));
+    CHECK(fails("not_copied_during_update", [&] { map.update(1, [&](u64&) { other = map; }); }));
+}
+
+TEST_CASE("an unshared element is written in place, except under AddressSanitizer") {
+    numbers map = sorted_numbers(3);
+    const auto address = [&] { return reinterpret_cast<std::uintptr_t>(&map.at(1)); };
+    const std::uintptr_t original = address();
+    SUBCASE("an update") {
+        map.update(1, [](u64& value) { value += 6; });
+    }
+    SUBCASE("an assignment") { map.insert_or_assign(1, u64{7}); }
+    CHECK(map.at(1) == 7);
+    CHECK((address() == original) == detail::cow::writes_in_place);
+    if (detail::cow::writes_in_place) return;
+    const child_process::exit_report report = child_process::run_in_child_process([&] {
+        const volatile u64& kept = map.at(1);
+        map.update(1, [](u64& value) { ++value; });
+        map.insert_or_assign(2, u64{kept});
+    });
+    CHECK(report.error_output.find("heap-use-after-free") != std::string::npos);
 }

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include <raftkit/typed/binary.hpp>
+#include <raftkit/typed/cow.hpp>
 
 #include "sample_values.hpp"
 #include "snapshot_bytes.hpp"
@@ -124,4 +125,14 @@ TEST_CASE("the decoder handles nested values that are larger than the stack") {
     CHECK(std::get<1>(read->variant).back() == 2);
     CHECK(read->list.back().back() == 3);
     CHECK(read->map[0].back() == 4);
+}
+
+TEST_CASE("a state with a circular buffer is never saved as a delta, which checks no capacity") {
+    struct state {
+        typed::cow_set<u8> keys{1, 2};
+        newest<int> events{4};
+    };
+    const auto shared = std::make_shared<const state>();
+    CHECK(detail::binary_format::delta_image<state>(shared, shared, true).section().origin !=
+          section_origin::delta);
 }

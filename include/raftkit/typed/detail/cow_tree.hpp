@@ -17,6 +17,17 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail::cow {
 
+// A reference that is kept across a write to its element sees the old value only while a snapshot
+// shares that element, so replicas could diverge. Under AddressSanitizer, every write therefore
+// replaces its element, and the sanitizer reports the use of such a reference.
+#if defined(__SANITIZE_ADDRESS__)
+inline constexpr bool writes_in_place = false;
+#elif defined(__has_feature)
+inline constexpr bool writes_in_place = !__has_feature(address_sanitizer);
+#else
+inline constexpr bool writes_in_place = true;
+#endif
+
 /// The slot of an element's ancestor on each level, and 0 above the root.
 using path = std::array<u8, levels_max>;
 
@@ -71,9 +82,10 @@ public:
     iterator insert(const iterator& next, element_ptr<Value> added);
     /// Removes an element, and returns the position of the next one.
     iterator erase(const iterator& target);
-    /// Returns the value at `target` for writing, or null if another tree shares the element.
+    /// Returns the value at `target` for writing, or null if the element must be replaced.
     Value* unique_value(const iterator& target) {
         element<Value>* found = unshare_path(target)->elements[target.path_[0]];
+        if (!writes_in_place) return nullptr;
         return found->references.is_unique() ? std::addressof(found->value) : nullptr;
     }
     /// Replaces the element at `target`, and returns the old one.

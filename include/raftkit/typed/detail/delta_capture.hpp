@@ -96,6 +96,8 @@ private:
 /// copy-on-write container, so any later write gives that container another root.
 class state_identity {
 public:
+    /// Creates an identity that no state has.
+    state_identity() = default;
     template <class State>
     explicit state_identity(const State& state) {
         add(state);
@@ -143,7 +145,8 @@ public:
 
         result<void> write(const chunk& part) { return inner_.write(part); }
         void commit() noexcept {
-            if (decoded_ != nullptr) stored_ = std::make_shared<state_identity>(*decoded_);
+            stored_ = std::make_shared<state_identity>();
+            if (decoded_ != nullptr) *stored_ = state_identity(*decoded_);
             owner_->restored_ = stored_;
             inner_.commit();
         }
