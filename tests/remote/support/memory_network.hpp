@@ -19,7 +19,7 @@ struct memory_network {
         std::size_t unsent_bytes() const { return unsent.size(); }
         void pause_reading(bool paused) { is_paused = paused; }
         static bool has_name(const std::string& /*name*/) { return false; }
-        static bool is_surplus() { return false; }
+        bool is_surplus() const { return lacks_descriptors; }
         bool is_resolving() const { return awaits_lookup; }
         void close(raftkit::error why) { cause = cause ? cause : why; }
         void close_after_sending() { close({raftkit::errc::stopped}); }
@@ -28,7 +28,7 @@ struct memory_network {
 
         raftkit::u64 number = 0, other_end = 0;
         std::string address{}, received{}, unsent{};
-        bool is_paused = false, awaits_lookup = false;
+        bool is_paused = false, awaits_lookup = false, lacks_descriptors = false;
         raftkit::error cause{};
         raftkit::instant deadline{}, dialled_at = raftkit::never;
     };
