@@ -79,7 +79,11 @@ struct stepped_service {
 
 TEST_CASE_FIXTURE(stepped_service, "an admin connection runs one complete line at a time") {
     connection& client = start("status\nhello\nsave timeout=1500\nsave timeout=99999999999\nsav");
-    CHECK((requests.size() == 1 && requests[0].timeout == seconds(7)));
+    client.output() += "e";
+    start("status\n");  // The server has now also read the input that arrived earlier.
+    REQUIRE((requests.size() == 2 && requests[1].client != requests[0].client));
+    requests.pop_back();
+    CHECK(requests[0].timeout == seconds(7));
     requests[0].succeed("body");
     run_until([&] { return requests.size() == 2; });
     CHECK(requests[1].timeout == milliseconds(1500));
@@ -91,7 +95,7 @@ TEST_CASE_FIXTURE(stepped_service, "an admin connection runs one complete line a
     CHECK(received[client.id()].starts_with("ok bytes=4\nbodyok bytes=0\nerror code=" +
                                             std::to_string(u64(errc::busy)) + " text=a%20b\n"));
     CHECK(received[client.id()].size() < remote::admin_protocol::line_bytes_max);
-    client.output() += "e\n";
+    client.output() += "\n";
     run_until([&] { return requests.size() == 4; });
     CHECK(refusal_of(std::string(4096, 'a')).starts_with("refused unknown request"));
 }
@@ -271,6 +275,50 @@ TEST_CASE_FIXTURE(scripted_admin, "a backup waits for a quorum unless it may be 
     }
 }
 
+TEST_CASE_FIXTURE(scripted_admin, "an export is polled, and warns if no quorum has confirmed it") {
+    const raftkit::detail::admin_calls without_store{};
+    const auto pin = std::make_shared<raftkit::detail::snapshot_pin>();
+    const auto poll_export = [&] {
+        exchange->replies.clear();
+        raftkit::detail::open_for_export(
+            node, {admin_record("snapshot"), hang_timeout, 0, exchange, pin, &without_store});
+        node.poll();
+        return reply();
+    };
+    node.now.snapshot_work.bytes = 3;
+    node.now.snapshot_work.bytes_total = 9;
+    for (int each = 0; each < 2; ++each) CHECK(poll_export() == "saving 3 9\n");
+    REQUIRE((node.pending.size() == 1 && node.pending[0]->what == operation::kind::read));
+    node.complete();
+    CHECK(poll_export().starts_with("refused the snapshot failed"));
+    for (const u64 leader : {0U, 1U, 2U}) {
+        node.now.leader = {leader};
+        CHECK(raftkit::detail::stale_snapshot_warning(node.now).starts_with(
+            leader == 2 ? "node 1 is a follower of node 2" : "node 1 cannot"));
+    }
+    node.stop();
+    CHECK((pin->is_released && exchange->pins.empty()));
+}
+
+TEST_CASE_FIXTURE(scripted_admin, "a failed admin request gets the advice that fits its cause") {
+    start("save");
+    node.complete({errc::no_space});
+    CHECK(has_replied("free%20some%20space"));
+    const auto blames_peer = [&](const std::string& line, errc code) {
+        exchange->replies.clear();
+        raftkit::detail::change_configuration<raftkit::detail::basic_call<operation>>(
+            node, {admin_record::parse(line).value(), {}, 0, exchange}, operation::kind::read);
+        node.poll();
+        node.complete({code});
+        return has_replied("does%20not%20respond");
+    };
+    CHECK((blames_peer("promote id=3", errc::busy) && !blames_peer("promote id=2", errc::busy)));
+    CHECK((!blames_peer("add id=3", errc::busy) && !blames_peer("promote id=3", errc::io)));
+    CHECK_FALSE(has_replied("quorum"));
+    blames_peer("remove id=1", errc::ok);
+    CHECK((has_replied("configuration role=none") && node.pending.empty()));
+}
+
 TEST_CASE("an admin record keeps every byte of a value") {
     std::string value;
     for (int byte = 0; byte < 256; ++byte) value += static_cast<char>(byte);
@@ -287,7 +335,7 @@ TEST_CASE("an admin client tells replies, refusals and unknown outcomes apart") 
     const std::string directory = places.directory(1);
     std::filesystem::create_directories(directory);
     raftkit::detail::data_socket_file socket_file;
-    raftkit::detail::connection_set server;
+    raftkit::detail::connection_set server({.greeting_timeout = minutes(5)});
     REQUIRE((server.open() && server.listen(socket_file.listen(directory).value())));
     std::atomic<bool> is_done = false;
     // Sends the field `reply` of each request, and closes after a trailing "!".
@@ -319,6 +367,8 @@ TEST_CASE("an admin client tells replies, refusals and unknown outcomes apart") 
         CHECK(answers(reply, errc::outcome_unknown, "malformed"));
     CHECK(client.call(admin_record("time").set("reply", "ok bytes=5\n"), seconds(25)).text ==
           "25000");
+    const auto give_up = [] { return false; };
+    CHECK(client.call(admin_record("silent"), minutes(60), give_up).code == errc::outcome_unknown);
     is_done = true;
     server.wake();
     replying.join();

@@ -78,14 +78,15 @@ TEST_CASE("an admin request with an invalid number is rejected instead of using 
     CHECK(served.call("save group=9").code == errc::not_found);
     CHECK(served.call("replace old=1 id=2 address=nowhere").code == errc::invalid_change);
     CHECK(served.call("remove id=1").code == errc::invalid_change);
-    CHECK(served.call("save").code == errc::ok);
+    CHECK(served.call("save group=1").code == errc::ok);
 }
 
 TEST_CASE("an open snapshot is readable only within its sections, and only while its node exists") {
     served_node served;
     REQUIRE(served.call("open").code == errc::ok);
     CHECK(served.call("read section=0 offset=0 bytes=99999999999").text == "\nfirst\n");
-    for (const char* line : {"read section=4294967296 bytes=1", "read offset=7 bytes=1", "read"})
+    for (const char* line : {"read section=4294967296 bytes=1", "read section=1 bytes=1",
+                             "read offset=7 bytes=1", "read"})
         CHECK_MESSAGE(served.call(line).code == errc::invalid_option, line);
     served.node.reset();
     CHECK(served.call("read bytes=1").code == errc::stopped);
@@ -139,6 +140,8 @@ TEST_CASE("a host's admin server follows groups that open and close, and outlive
         must(group.execute("first", hang_timeout));
         CHECK(mentions(call("status"), "role=leader"));
         CHECK_FALSE(mentions(call("status group=8"), "group id="));
+        CHECK(mentions(call("status group=7"), "host id=1 address=" + places.address(1)));
+        CHECK(mentions(call("status group=7"), "group id=7"));
         CHECK(call("open group=7").code == errc::ok);
     }
     CHECK(call("read bytes=1").code == errc::stopped);

@@ -62,3 +62,17 @@ TEST_CASE("normalize_host_name rejects text that is not a host name") {
         CHECK(normalize_host_name(text).empty());
     }
 }
+
+TEST_CASE("a browser needs one Host, which is an IP address or a name outside the public DNS") {
+    const auto status_for = [](const char* host) {
+        return status_of({{"Host", host}, {"User-Agent", "Mozilla/5.0"}});
+    };
+    for (const char* host : {"10.0.0.1:80", "[::ffff:10.0.0.1]:80", "db", "AZ.LAN", "db.svc"})
+        CHECK_MESSAGE(status_for(host) == 0, host);
+    CHECK(status_for("db.plan") == 421);
+    CHECK(status_for(":80") == 400);
+    CHECK(status_of({{"Host", "db"}, {"Host", "db"}, {"Accept-Language", "en"}}) == 400);
+    CHECK(status_of({{"Host", "db"}, {"Sec-Fetch-Site", "cross-site"}}) == 403);
+    CHECK(status_of({{"Host", "db"}, {"Origin", "http://db"}, {"Origin", "http://db"}}) == 403);
+    CHECK(normalize_host_name("AZ.example") == "az.example");
+}

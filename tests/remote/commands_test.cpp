@@ -60,6 +60,8 @@ TEST_CASE_TEMPLATE("a client calls a node in all three forms", Machine, ledger,
         std::atomic<u64> in_order = 0, count = 0;
         const auto caller = cluster.connect();
         CHECK(must(caller.execute(push{1}, hang_timeout)) == 1);
+        const u64 without_id = std::is_same_v<Machine, ledger> ? 1 : 0;
+        CHECK(eventually([&] { return caller.sent_without_request_id() == without_id; }));
         for (u64 value = 2; value <= 5000; ++value) {
             caller.execute(push{value}, hang_timeout, [&in_order, value](result<u64> position) {
                 in_order += position && *position == value;
@@ -217,10 +219,43 @@ TEST_CASE("bad options of a command server or a client are rejected") {
     rejects(server::start({.listen = "127.0.0.1:0", .advertise = "no port"}), "no port");
     rejects(server::start({.listen = "127.0.0.1:0", .clients = {"app"}}), "TLS is off");
     rejects(server::start({.listen = "127.0.0.1:0", .buffered_bytes_max = 1}), "out of range");
+    rejects(server::start({.listen = "127.0.0.1:0", .connections_max = 0}), "out of range");
+    rejects(server::start({.listen = "127.0.0.1:0", .request_bytes_max = (64U << 20) + 1}),
+            "out of range");
+    CHECK(server::start({.listen = "127.0.0.1:0",
+                         .request_bytes_max = 64U << 20,
+                         .buffered_bytes_max = 65U << 20}));
+    rejects(remote::connect<ledger_service>(testing_support::reserve_address(),
+                                            {.silence_timeout = milliseconds(999)}),
+            "out of range");
     rejects(remote::connect<ledger_service>(" ,"), "no address");
     rejects(remote::connect<ledger_service>({"first", "second"}), "first");
     rejects(remote::connect<ledger_service>(testing_support::reserve_address(), {.calls_max = 0}),
             "out of range");
+}
+
+TEST_CASE("a client rejects an invalid request itself, and resumes a coroutine on its scheduler") {
+    const testing_support::reserved_port unused;
+    const auto caller = must(remote::connect<ledger_service>(unused.address()));
+    check_error(caller.execute(push{0}, hang_timeout).why(), errc::invalid_option, "is_valid");
+
+    std::atomic<bool> was_scheduled = false;
+    auto scheduler = [&](std::coroutine_handle<>) { was_scheduled = true; };
+    const push request{1};
+    auto call = caller.async_execute(request, milliseconds(50), &scheduler);
+    if (call.await_suspend(std::noop_coroutine()))
+        REQUIRE(eventually([&] { return was_scheduled.load(); }));
+    CHECK(outcome_of(call.await_resume().why().code) == outcome::not_done);
+}
+
+TEST_CASE("a lost reply is a success only if the command returns nothing") {
+    namespace protocol = raftkit::detail::command_protocol;
+    using without_reply = protocol::blocking_call<ledger_service, push_later>;
+    using with_reply = protocol::blocking_call<ledger_service, push>;
+    CHECK(without_reply::result_of({errc::reply_lost}, {}));
+    CHECK_FALSE(without_reply::result_of({errc::outcome_unknown}, {}));
+    CHECK(with_reply::result_of({errc::reply_lost}, {}).why().code == errc::reply_lost);
+    CHECK(with_reply::result_of({}, {}).why().code == errc::reply_lost);
 }
 
 TEST_CASE("a peer port does not take a client for a node with a newer version") {
@@ -234,4 +269,7 @@ TEST_CASE("setting one field of an announcement keeps the others") {
     CHECK(remote::with_announced_address("a=h:1 ba=h:2", "a", "h:3") == "ba=h:2 a=h:3");
     CHECK(remote::with_announced_address("ba=h:2 a=h:1", "a", "h:3") == "ba=h:2 a=h:3");
     CHECK(remote::announced_address("ba=h:2 a=:3", "a", "peer:9") == "peer:3");
+    CHECK(remote::announced_address("a=[::]:3", "a", "[::1]:9") == "[::1]:3");
+    CHECK(remote::announced_address("a=:3", "a", "custom").empty());
+    CHECK(remote::announced_address("h:1 ba=h:2", "a", "peer:9").empty());
 }

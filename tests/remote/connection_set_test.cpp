@@ -7,6 +7,8 @@
 
 #include <string>
 
+#include <raftkit/remote/detail/handoff_queue.hpp>
+
 using namespace raftkit;
 using remote_support::connected_sets;
 
@@ -84,4 +86,47 @@ TEST_CASE("a connection that exceeds a limit is closed, and its neighbour is not
     sets.run_until([&] { return sets.server.find(ends.accepted) == nullptr; });
     CHECK(sets.server_failures.at(ends.accepted).code == expected);
     CHECK_FALSE(sets.server_failures.contains(neighbour));
+}
+
+TEST_CASE("the connection that holds most is closed when the buffers are full") {
+    connected_sets sets({.buffered_bytes_max = 3000, .greeting_timeout = minutes(5)});
+    const connected_sets::ends all[] = {sets.connect(), sets.connect(), sets.connect()};
+    for (std::size_t at = 0; at < 3; ++at)
+        sets.client.find(all[at].dialled)->output().append(at == 1 ? 1500 : 900, 'a');
+    sets.run_until([&] { return !sets.client_failures.empty(); });
+    CHECK((sets.server_failures.size() == 1 && sets.server_failures.contains(all[1].accepted)));
+}
+
+TEST_CASE("a paused connection reads nothing until it is resumed") {
+    connected_sets sets;
+    const connected_sets::ends paused = sets.connect(), other = sets.connect();
+    sets.client.find(paused.dialled)->pause_reading(true);
+    sets.server.find(paused.accepted)->output() += "second";
+    sets.server.find(other.accepted)->output() += "first";
+    sets.run_until([&] { return !sets.received.empty(); });
+    CHECK(sets.received == "first");
+    sets.client.find(paused.dialled)->pause_reading(false);
+    sets.run_until([&] { return sets.received == "firstsecond"; });
+}
+
+TEST_CASE("a byte queue frees the bytes that it has consumed") {
+    detail::byte_queue queue{std::string(1U << 20, 'a') + "end"};
+    queue.consume(1);
+    CHECK(queue.view().size() == (1U << 20) + 2);
+    queue.consume((1U << 20) - 1);
+    CHECK((queue.view() == "end" && queue.bytes.capacity() < 1000));
+}
+
+TEST_CASE(
+    "a handoff queue does not sleep while it has items, and rejects items once it is closed") {
+    detail::connection_set sockets;
+    REQUIRE(sockets.open());
+    detail::handoff_queue<int> queue;
+    int items[2]{};
+    REQUIRE((queue.push(items) && queue.push(items + 1)));
+    const instant limit = monotonic_now() + testing_support::hang_timeout;
+    queue.wait(sockets, limit);
+    CHECK(monotonic_now() < limit);
+    CHECK((queue.take(true) == std::vector{items + 0, items + 1}));
+    CHECK((queue.take().empty() && !queue.push(items)));
 }

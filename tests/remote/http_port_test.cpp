@@ -1,6 +1,8 @@
 // The connections of http::port on loopback. The test supplies the time for the port's timeouts.
 #include <raftkit/remote/http/port.hpp>
 
+#include <sys/socket.h>
+
 #include <doctest/doctest.h>
 
 #include <raftkit/remote/detail/connection_set.hpp>
@@ -99,6 +101,32 @@ TEST_CASE_FIXTURE(stepped_port,
     await_close(all[1]);
     serve(all[0]);
     serve(all[2]);
+}
+
+TEST_CASE("a lingering socket closes at its limit of bytes, of time or of sockets") {
+    stepped_port::event_loop loop;
+    REQUIRE(loop.open());
+    remote::http::lingering_sockets<stepped_port::event_loop> lingering(2);
+    const auto add = [&] {
+        int ends[2];
+        REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
+        lingering.add(loop, tcp_socket(ends[0]), 3);
+        return tcp_socket(ends[1]);
+    };
+    // Sends one byte, which the other end discards if it is still open.
+    const auto is_open = [&](const tcp_socket& client) {
+        const byte_span byte = as_bytes("a");
+        if (!send_some(client, {&byte, 1})) return false;
+        (void)loop.wait({}, {});
+        return true;
+    };
+    const tcp_socket oldest = add(), talkative = add(), quiet = add();
+    CHECK_FALSE(is_open(oldest));
+    for (int sent = 0; sent < 4; ++sent) CHECK(is_open(talkative) == (sent < 3));
+    lingering.after_iteration(monotonic_now());
+    CHECK(is_open(quiet));
+    lingering.after_iteration(monotonic_now() + seconds(30));
+    CHECK_FALSE(is_open(quiet));
 }
 
 }  // namespace http_port_test

@@ -106,6 +106,28 @@ TEST_CASE("a malformed HTTP request line or header is rejected") {
     CHECK(read_requests("\x16\x03\x01").error_reason.find("TLS") != std::string::npos);
 }
 
+TEST_CASE("a malformed HTTP version or target is rejected") {
+    const auto with_line = [](const std::string& line) { return line + "\r\nHost: a\r\n"; };
+    check_rejected(
+        400, {with_line("GET / HTTP/x.1"), with_line("GET / HTTP/2,1"), with_line("GET / HTTP/2.x"),
+              with_line("GET / XTTP/2.1"), with_line("GET / HTTP/2.11"),
+              with_line("OPTIONS x HTTP/1.1"), with_line("GET http://:1/ HTTP/1.1"),
+              with_line("GET /\x7f HTTP/1.1"), with_line("GET http://[::1]1/ HTTP/1.1")});
+    CHECK(read_request(with_line("GET https://b HTTP/1.2") + "\r\n").target == "/");
+}
+
+TEST_CASE("credentials are kept apart from the other headers, and dropped if they are repeated") {
+    for (const int count : {1, 2}) {
+        http::reader<> input;
+        input.append(get);
+        for (int each = 0; each < count; ++each) input.append("authorization: Basic a\r\n");
+        input.append("\r\n");
+        REQUIRE(input.next() == http::event::head);
+        CHECK((input.head().fields.size() == 1 && input.head().authorization_count == count));
+        CHECK(input.head().authorization.reveal() == (count == 1 ? "Basic a" : ""));
+    }
+}
+
 TEST_CASE("an HTTP/1.1 request needs exactly one valid Host header") {
     const std::string host = "GET / HTTP/1.1\r\nHost: ";
     check_rejected(400, {"GET / HTTP/1.1\r\n", "GET / HTTP/1.2\r\n", get + "Host: a\r\n",

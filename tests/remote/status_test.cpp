@@ -121,6 +121,54 @@ TEST_CASE_FIXTURE(sole_node, "a node with default options serves its metrics, re
     expect(server, "/", "&#60;jobs&#62; node 1</title>");
 }
 
+TEST_CASE_FIXTURE(sole_node, "the metrics and the page show what preceded the status server") {
+    must(node->execute("a", hang_timeout));
+    must(node->snapshot(hang_timeout));
+    REQUIRE(eventually([&] { return node->status().snapshot_bytes != 0; }));
+    const status_server server = must(serve_status(*node));
+    expect(server, "/metrics",
+           "raftkit_snapshot_bytes{group=\"1\",node=\"1\",form=\"raw\"} " +
+               std::to_string(node->status().snapshot_bytes) + "\n");
+    CHECK(
+        eventually([&] { return !has(fetch(server, "/overview.json"), R"("free_bytes":null)"); }));
+}
+
+TEST_CASE("the metrics of clients appear only while a command server runs") {
+    raftkit::detail::client_counters& counters = raftkit::detail::clients_of_process;
+    CHECK(raftkit::detail::client_metrics().empty());
+    const std::pair<std::string, std::atomic<u64>*> all[] = {
+        {"connections", &counters.connections},
+        {"waiting_queries", &counters.waiting_queries},
+        {"rejected_connections_total", &counters.rejected_connections},
+        {"rejected_calls_total", &counters.rejected_calls}};
+    ++counters.servers;
+    for (const auto& [name, counter] : all) {
+        const u64 before = counter->exchange(987'654);
+        CHECK(has(raftkit::detail::client_metrics(),
+                  (name.ends_with("_total") ? "counter" : "gauge") + ("\nraftkit_client_" + name) +
+                      " 987654\n"));
+        *counter = before;
+    }
+    --counters.servers;
+}
+
+TEST_CASE("the status page advises raftctl only if an operator has to act") {
+    using raftkit::detail::raftctl_advice;
+    remote::monitoring::overview page;
+    page.status.leader = {1};
+    page.members.emplace_back();
+    CHECK(raftctl_advice(page).empty());
+    page.members.emplace_back().unresponsive = true;
+    page.status.readiness = node_readiness::state::not_member;
+    CHECK(has(raftctl_advice(page), "To make this node a member"));
+    page.is_host = true;
+    CHECK(has(raftctl_advice(page), "raftctl drain"));
+    page.is_host = false;
+    SUBCASE("it waits for founders") { page.status.waits_for_count = 1; }
+    SUBCASE("it waits to found the cluster") { page.status.awaits_founding = true; }
+    CHECK(raftctl_advice(page).empty());
+}
+
 TEST_CASE("the status server works beside the application's own observer") {
     struct count_roles {
         void on(const role_changed&) noexcept {}
