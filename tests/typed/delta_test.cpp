@@ -113,7 +113,7 @@ branching nested_branches(int depth) {
 
 // Has the kinds of field that sample::catalog lacks.
 template <template <class...> class Set>
-struct extended {
+struct extended {  // NOLINT(readability-identifier-naming): clang names the index of an array copy.
     Set<u8> row[2];
     std::tuple<u8, std::optional<Set<u8>>> tagged;
     std::vector<Set<u8>> unpatched;
@@ -154,8 +154,7 @@ void check_random_saves(State state, u64 seed) {
     State cow;
     Standard standard;
     const auto load = [](auto& replica, byte_span bytes, bool is_delta) {
-        namespace format = detail::binary_format;
-        format::delta_reader reader{format::decoder<>(bytes)};
+        detail::binary_format::delta_reader reader{detail::binary_format::decoder<>(bytes)};
         REQUIRE_FALSE((is_delta ? reader.apply_deltas(replica) : reader.read_chain(replica)));
         return sample::encoded(replica);
     };
