@@ -237,9 +237,11 @@ TEST_CASE_FIXTURE(served_script,
     CHECK(as_text(failure.body.bytes()) == "lost");
 
     query(client, "3");
-    CHECK(oldest_call().what == kind::read);
+    CHECK((oldest_call().what == kind::read && oldest_call().received_at == now));
+    CHECK(clients_of_process.waiting_queries == 0);
     complete();
-    CHECK(as_text(only_reply(client).body.bytes()) == "xxx");
+    const protocol::reply found = only_reply(client);
+    CHECK((as_text(found.body.bytes()) == "xxx" && found.value == 77));
 
     // Once the cluster has rejected a request id, replies offer none until it enables them.
     command(client, "add", 6);
@@ -301,6 +303,8 @@ TEST_CASE_FIXTURE(served_script, "the successors of a rejected command are not l
     CHECK(as_text(take<protocol::reply>(client).back().body.bytes()) ==
           raftkit::detail::request_errors.previous_pending.where);
     CHECK((is_submitted("retry", 10) && is_submitted("retry", 8) && is_submitted("skip", 20, 20)));
+    query(client, "000000000001");  // A long query says nothing about the limit on commands.
+    complete();
     u64 number = 20;
     for (const std::string_view doomed : {"invalid", "new", "01234567890"}) {
         CHECK(is_submitted(doomed, ++number) == (doomed != "invalid"));
@@ -352,6 +356,12 @@ TEST_CASE_FIXTURE(served_script, "a server holds a locate until it has news for 
         REQUIRE(is_released_by([&] { node.now.readiness = node_readiness::state::not_added; }));
         REQUIRE(is_released_by([&] { node.now.readiness = node_readiness::state::not_member; }));
     }
+    node.now.readiness = node_readiness::state::no_leader;
+    client.unsent.clear();
+    send(client, protocol::locate{1, {2}});
+    node.stop();
+    step();
+    CHECK(only_reply(client).code == errc::not_member);
 }
 
 TEST_CASE_FIXTURE(served_script, "a server sends heartbeats, and a directory when it changes") {
@@ -551,9 +561,12 @@ TEST_CASE_FIXTURE(served_script, "waiting queries have a budget of their own") {
     for (int round = 0; round < 2; ++round) {
         for (int each = 0; each < 33; ++each) query(client, "wait:a");
         CHECK((node.pending.size() == 32 && only_reply(client).code == errc::too_large));
-        command(client, "a");
+        command(client, "wait:a");
         CHECK(node.pending.size() == 33);
         while (!node.pending.empty()) complete({errc::stopped});
+        for (int each = 0; each < 2; ++each) query(client, "wait:a"), complete({errc::stopped});
+        query(client, "1", 9);
+        CHECK(clients_of_process.waiting_queries == 0);
         client.unsent.clear();
     }
     CHECK(clients_of_process.rejected_calls == rejected + 2);

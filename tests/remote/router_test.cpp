@@ -577,6 +577,27 @@ TEST_CASE_FIXTURE(scripted_servers, "an old obstacle does not explain a later ti
     CHECK(calls.back().ended.value().code == errc::timed_out);
 }
 
+TEST_CASE_FIXTURE(scripted_servers, "a waiting query leaves a leader that ignores its probe") {
+    warm_up();
+    begin_wait();
+    run();
+    servers[1].node_hangs = true;
+    leader = 2;
+    run(milliseconds(2600));
+    CHECK((requests.size() == 2 && requests.back().node == 2));
+}
+
+TEST_CASE_FIXTURE(scripted_servers,
+                  "a reply that reads like the notice of a slow query is a reply") {
+    warm_up();
+    const call& query = begin(true);
+    run();
+    append(link_to(1).received, protocol::reply{1, requests.at(0).asked.tag, 0, errc::ok,
+                                                view_of(protocol::still_running)});
+    run();
+    CHECK(query.reply == protocol::still_running);
+}
+
 // The list of one client, whose application has given it the address "seed:1".
 struct known_servers {
     known_servers() { list.add("seed:1", {}); }
@@ -638,6 +659,11 @@ TEST_CASE_FIXTURE(known_servers, "a client forgets only the addresses that no di
     REQUIRE_FALSE(announce(seed(), 2, {{2, "foreign:1"}, {5, "e:1"}}));
     pass_second();
     CHECK((find("b:1") && find("d:1") && !find("moved:1")));
+    list.on_closed(seed(), {errc::io});
+    CHECK(seed().listed.empty());
+    REQUIRE_FALSE(announce(*find("b:1"), 2, {{2, "b:1"}, {4, "d:1"}}));
+    pass_second();
+    CHECK(find("seed:1"));
 }
 
 TEST_CASE_FIXTURE(known_servers,
@@ -728,6 +754,14 @@ TEST_CASE("a frame is read only if it is complete, intact and of this protocol's
     }
     CHECK(protocol::first_frame(bytes, 8).value().start);
     CHECK(protocol::first_frame(bytes, 7).why().code == errc::corrupt);
+    for (const bool has_other_kind : {false, true}) {
+        encoded_frame encoded;
+        raftkit::detail::frame_writer writer(encoded);
+        if (!has_other_kind) writer(u64{1});
+        writer.seal(has_other_kind ? 9 : protocol::heartbeat::kind, protocol::version);
+        protocol::heartbeat beat;
+        CHECK_FALSE(protocol::first_frame(as_text(encoded.head_span()), 0).value().read(beat));
+    }
     for (const int version : {0x02, 0x42, 0x5f, 0x61}) {
         encoded_frame encoded;
         raftkit::detail::frame_writer(encoded).seal(protocol::heartbeat::kind,
