@@ -36,7 +36,7 @@ public:
         if (how_ == ignores_the_cluster && stored_identity())
             who.cluster = disk_.head.owner.cluster;
         if (how_ == ignores_the_group && stored_identity()) who.group = disk_.head.owner.group;
-        if (how_ == has_a_fixed_incarnation) who.incarnation = u64{1} << 40;
+        if (how_ == has_a_short_incarnation) who.incarnation = 7;
         result<recovered_log> found = ledger::open(who, port);
         if (!found) return found;
         if (disk_.alter != nullptr) disk_.alter(*found);

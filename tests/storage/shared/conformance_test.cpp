@@ -102,9 +102,7 @@ private:
         if (in_memory_) {
             host_.emplace(memory_handle{&*memory_}, options);
         } else {
-            wal_options files = small_segments();
-            files.seed += places_;  // Each new host needs another incarnation.
-            host_.emplace(*disk_, options, files);
+            host_.emplace(*disk_, options);
         }
         REQUIRE(host_->open());
         for (int i = 0; i < 3; ++i) wait();

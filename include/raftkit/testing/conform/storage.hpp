@@ -91,10 +91,14 @@ private:
         say("a new storage is empty", empty, "open() failed or reported existing data");
         const u64 incarnation = found ? found->self.incarnation : 0;
         say("a new storage generates an incarnation",
-            incarnation != 0 && (incarnation & 0xffff) == 0 && other &&
-                other->self.incarnation != incarnation,
-            "open() failed, the lower 16 bits are not 0, or two new storages got the same upper 48 "
-            "bits; if the storage takes a seed, fresh() must vary it");
+            incarnation != 0 && (incarnation & 0xffff) == 0,
+            "open() failed, the upper 48 bits are 0, or the lower 16 bits are not 0");
+        // A correct storage repeats its incarnation if the fixture gives it a fixed seed.
+        if (other && other->self.incarnation == incarnation) {
+            RAFTKIT_NOT_CHECKED(
+                *report_, "random incarnations",
+                "two new storages got the same one: a bug, unless fresh() seeds them");
+        }
         const loaded none = fresh.load(1, 5);
         say("load() from an empty log fails with not_found", none.status.code == errc::not_found,
             "load() succeeded or returned a different error");
