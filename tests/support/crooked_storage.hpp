@@ -105,6 +105,7 @@ public:
             now.who = who;
             now.who.incarnation = how_ == no_incarnation ? 0 : (++drawn_ << 16 | u64{1} << 40);
             if (how_ == not_fresh) now.hard.term = {1};
+            platter_.who = now.who;
         }
         open_ = true;
         closed_ = false;

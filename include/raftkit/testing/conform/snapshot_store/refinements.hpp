@@ -32,7 +32,10 @@ void check_reuse(Ready&& ready, Report& report) {
                right ? "" : "digests() failed or returned different digests");
         report("digests() fails for chunks past the end", refused,
                refused ? "" : "digests() succeeded");
-
+    }
+    if constexpr (knowing_writer<typename store::writer>) {
+        store made = ready();
+        const contents all = some_contents(std::array<u64, 2>{700, 64}, 5);
         result<typename store::writer> writer = made.create(described_manifest(8, 2, 9, 64, all));
         const bool knows = writer && !writer->holds(0, 0, 64) &&
                            writer->write(piece_of(all, 0, 64, 128)) && writer->holds(0, 64, 128) &&

@@ -14,6 +14,7 @@ public:
     storage_power_cuts(Places& places, Report& report) : places_(&places), report_(&report) {}
 
     void run() {
+        a_new_identity();
         an_append();
         a_vote();
         a_compaction();
@@ -27,6 +28,23 @@ private:
 
     void say(const char* name, bool ok, const char* why) { (*report_)(name, ok, ok ? "" : why); }
 
+    // The check is repeated, because a power cut may keep unsynced data by chance.
+    void a_new_identity() {
+        bool kept = true;
+        for (int round = 0; round < 8 && kept; ++round) {
+            u64 incarnation = 0;
+            {
+                user first(places_->fresh(), *places_);
+                if (const auto found = first.open()) incarnation = found->self.incarnation;
+                places_->crash(0);
+            }
+            const auto found = user(places_->again(), *places_).open();
+            kept = found && found->self.incarnation == incarnation;
+        }
+        say("the identity of a new storage survives a power cut", kept,
+            "open() failed or reported a different incarnation");
+    }
+
     // The last batch is in the hands of the disk when the power fails.
     void an_append() {
         bool kept = true, whole = true;
@@ -38,7 +56,7 @@ private:
                        first.append(storage_run(5, 5, 2, 79));
                 places_->crash(moment);
                 last = first.try_append(storage_run(7, 7, 2, 80), {{7}, {3}, {}});
-                for (int i = 0; i < 3; ++i) first.turn();
+                first.run_briefly();
                 durable = first.seen().upto;
             }
             user again(places_->again(), *places_);
@@ -139,7 +157,7 @@ private:
             if (!first.open() || !first.vote_and_append(86)) return false;
             places_->crash(moment);
             const ticket asked = begin(first);
-            for (int i = 0; i < 3; ++i) first.turn();
+            first.run_briefly();
             told = first.seen().upto >= asked;
         }
         user again(places_->again(), *places_);

@@ -114,6 +114,15 @@ public:
         end_turn();
         take_events();
     }
+    // Runs a few iterations, and lets a storage with a background thread make progress.
+    void run_briefly() {
+        for (int i = 0; i < 3; ++i) {
+            turn();
+            (void)tick();
+            places_->wait();
+        }
+        take_events();
+    }
     // Ends the turn once, and then waits as a node does that has nothing more to write.
     bool told_unasked(ticket asked) {
         end_turn();

@@ -183,7 +183,7 @@ private:
         } else {
             states.push_back(model_);
             submit(random_kind());
-            for (int i = 0; i < 3; ++i) user_->turn();
+            user_->run_briefly();
         }
         if (user_->seen().upto >= first) states.erase(states.begin());
         if (user_->seen().upto >= submitted_) states.clear();
@@ -201,7 +201,7 @@ private:
         if (!user_->seen().status) note("persisted::status carried no error");
         places_.mend();
         for (u64 kind = 0; kind < batch_kinds; ++kind) submit(batch_kind(kind));
-        for (int i = 0; i < 3; ++i) user_->turn();
+        user_->run_briefly();
         if (user_->seen().upto != before) note("the failed batch or a later one was acknowledged");
     }
 
