@@ -68,6 +68,18 @@ if(TARGET raftkit_rocksdb AND faults)
         "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
     set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60
         ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
+
+    # CI runs each case of the fault model in one configuration, and tests/run.sh --long runs all four.
+    add_executable(ledger ledger.cpp)
+    target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb)
+    set(run_cells bash "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" fault_model "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>"
+        "${faults}")
+    add_test(NAME e2e/fault_model COMMAND ${run_cells})
+    add_test(NAME e2e/fault_model/all CONFIGURATIONS Long COMMAND ${run_cells})
+    set_tests_properties(e2e/fault_model e2e/fault_model/all PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77
+        COST 100 ENVIRONMENT
+        "LEDGER=$<TARGET_FILE:ledger>;RAFTCTL=$<TARGET_FILE:raftctl>;KVD_PROXY=$<TARGET_FILE:kvd_proxy>")
+    set_property(TEST e2e/fault_model/all APPEND PROPERTY ENVIRONMENT FAULT_MODEL_CELLS=all)
 endif()
 if(TARGET kvd_judge)
     add_executable(remote_texts remote_texts.cpp)

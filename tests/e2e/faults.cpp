@@ -1,7 +1,9 @@
 // A disk that fails when it is told to: preloaded before libc. While the file that KVD_FAULTS names
 // exists, the calls that it names fail: "fdatasync 5" (EIO), "write 5", "read 5", or "extend 28"
 // (ENOSPC, only where a file would grow: as on a full disk, where what was prepared before can
-// still be written). "slow 30" lets every sync take 30 ms more, "slow_read 30" every read.
+// still be written). "slow 30" lets every sync take 30 ms more, "slow_read 30" every read. "hang 0"
+// blocks writes and syncs until the file is gone. A third word limits a fault to the paths that
+// contain it. "clock -60" sets the wall clock back by 60 seconds.
 //
 // KVD_POWER names a directory in which everything is written down that a power cut could take back,
 // for power.py: the old bytes below each write, and names that were made, moved or removed; and
@@ -20,6 +22,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <string>
@@ -31,18 +34,49 @@ Function real(const char* name) {
     return reinterpret_cast<Function>(dlsym(RTLD_NEXT, name));
 }
 
+ssize_t real_write(int fd, const void* from, size_t size) {
+    static const auto next = real<ssize_t (*)(int, const void*, size_t)>("write");
+    return next(fd, from, size);
+}
+
+struct fault {
+    char name[32] = "";
+    int number = 0;
+    char path_part[256] = "";
+};
+
+// Returns the contents of the control file. Without that file, it uses no descriptor.
+fault current_fault() {
+    fault found;
+    const int errno_before = errno;
+    const char* path = getenv("KVD_FAULTS");
+    if (FILE* file = path != nullptr && access(path, F_OK) == 0 ? fopen(path, "r") : nullptr) {
+        if (fscanf(file, "%31s %d %255s", found.name, &found.number, found.path_part) < 2)
+            found = {};
+        fclose(file);
+    }
+    errno = errno_before;
+    return found;
+}
+
+bool path_contains(int fd, const char* part) {
+    char path[4096] = "";
+    const std::string link = "/proc/self/fd/" + std::to_string(fd);
+    return *part == 0 ||
+           (readlink(link.c_str(), path, sizeof path - 1) > 0 && strstr(path, part) != nullptr);
+}
+
 // 0, or the error with which a call of this kind has to fail on this descriptor; `end` is where the
 // file would end afterwards. Sockets and pipes are spared.
 int fault_of(const char* kind, int fd, off_t end) {
-    const char* path = getenv("KVD_FAULTS");
-    FILE* file = path != nullptr ? fopen(path, "r") : nullptr;
-    if (file == nullptr) return 0;
-    char named[32] = "";
-    int number = 0;
-    const bool read = fscanf(file, "%31s %d", named, &number) == 2;
-    fclose(file);
     struct stat what {};
-    if (!read || fstat(fd, &what) != 0 || !S_ISREG(what.st_mode) || fd <= 2) return 0;
+    if (fd <= 2 || fstat(fd, &what) != 0 || !S_ISREG(what.st_mode)) return 0;
+    const auto [named, number, path_part] = current_fault();
+    if (!path_contains(fd, path_part)) return 0;
+    if (strcmp(named, "hang") == 0 && strcmp(kind, "read") != 0) {
+        while (strcmp(current_fault().name, "hang") == 0) usleep(50'000);
+        return 0;
+    }
     const bool late = (strcmp(named, "slow") == 0 && strcmp(kind, "fdatasync") == 0) ||
                       (strcmp(named, "slow_read") == 0 && strcmp(kind, "read") == 0);
     if (late) {
@@ -96,7 +130,7 @@ public:
     void write() {
         const uint64_t size = bytes_.size();
         bytes_.insert(0, reinterpret_cast<const char*>(&size), sizeof size);
-        if (::write(journal(), bytes_.data(), bytes_.size()) < 0) abort();
+        if (real_write(journal(), bytes_.data(), bytes_.size()) < 0) abort();
     }
 
 private:
@@ -220,6 +254,31 @@ RAFTKIT_FAULTY(ssize_t, pwritev, "write", at, at + bytes_of(from, count),
 RAFTKIT_FAULTY(ssize_t, pwritev64, "write", at, at + bytes_of(from, count),
                (int fd, const iovec* from, int count, off64_t at), (fd, from, count, at))
 
+// RocksDB appends to its files with write().
+extern "C" ssize_t write(int fd, const void* from, size_t size) {
+    struct stat what {};
+    if (fd > 2 && fstat(fd, &what) == 0 && S_ISREG(what.st_mode)) {
+        const bool appends = (fcntl(fd, F_GETFL) & O_APPEND) != 0;
+        const off_t at = appends ? what.st_size : lseek(fd, 0, SEEK_CUR);
+        if (const int error = fault_of("write", fd, at + static_cast<off_t>(size)); error != 0) {
+            errno = error;
+            return -1;
+        }
+        keep_old(fd, at, at + static_cast<off_t>(size));
+    }
+    return real_write(fd, from, size);
+}
+
+extern "C" int clock_gettime(clockid_t clock, timespec* now) {
+    static const auto next = real<int (*)(clockid_t, timespec*)>("clock_gettime");
+    const int done = next(clock, now);
+    if (done == 0 && clock == CLOCK_REALTIME) {
+        const fault found = current_fault();
+        if (strcmp(found.name, "clock") == 0) now->tv_sec += found.number;
+    }
+    return done;
+}
+
 // What a shrinking file loses stands behind its new end: it is kept like what a write covers.
 extern "C" int ftruncate(int fd, off_t size) {
     static const auto next = real<int (*)(int, off_t)>("ftruncate");
@@ -254,6 +313,13 @@ extern "C" int mkdir(const char* path, mode_t mode) {
     static const auto next = real<int (*)(const char*, mode_t)>("mkdir");
     const int done = next(path, mode);
     if (done == 0 && power() != nullptr) entry('C').number(folder_of(path)).text(path).write();
+    return done;
+}
+extern "C" int linkat(int from_folder, const char* from, int to_folder, const char* to, int flags) {
+    static const auto next = real<int (*)(int, const char*, int, const char*, int)>("linkat");
+    const int done = next(from_folder, from, to_folder, to, flags);
+    if (done == 0 && power() != nullptr && to_folder == AT_FDCWD)
+        entry('C').number(folder_of(to)).text(to).write();
     return done;
 }
 extern "C" int rename(const char* from, const char* to) {

@@ -97,8 +97,8 @@ class Disk:
             file.write(words)
         os.rename(self.switch + ".new", self.switch)
 
-    def fill(self):
-        """Takes all the room that there is, to the last byte."""
+    def fill(self, bytes_left=0):
+        """Takes all free space except for `bytes_left`."""
         self.last_fault, self.active = time.monotonic(), True
         with open(os.path.join(self.mount, "ballast"), "wb", buffering=0) as file:
             size, step = 0, 1 << 27
@@ -108,6 +108,7 @@ class Disk:
                     size += step
                 except OSError:
                     step //= 2
+            file.truncate(max(size - bytes_left, 0))
 
     def heal(self):
         if self.active:

@@ -1,0 +1,526 @@
+"""The fault model of docs/start/guarantees.md as a table of tests. README.md explains the table."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Callable
+
+import ledger_faults as faults
+from ledger import Ledger
+from mounts import enter_mount_namespace
+from support import NotRun, print_line, run
+
+# The rows, as the page words them. tests/docs/fault_model_test.py compares the two.
+CRASH = "A process crashes, or a host loses power."
+PAUSE = "A process is paused for any length of time."
+NETWORK = "Messages are lost, delayed, duplicated or reordered, or the network is partitioned."
+CLOCKS = "Clocks jump or run at different speeds."
+FULL_DISK = "A disk is full."
+STALLED_DISK = "The leader's disk stalls."
+STUCK_APPLY = "The leader's state machine is stuck."
+SLOW_LINKS = "The links into the leader are slow."
+DESCRIPTORS = "The process runs out of file descriptors."
+IO_ERROR = "A write or `fsync` fails with an I/O error."
+BAD_SECTOR = "A sector is unreadable, or contains zeros, garbage, old data or another sector's data."
+EMPTY_DISK = "A node restarts with an empty disk."
+
+# The faults that real processes cannot be given here: the row, the fault, and the file and name of its test.
+NODES = "testing/cluster_test.cpp", "a cluster of real nodes keeps its promises under every seed and comes to rest"
+HOSTS = "testing/hosts_test.cpp", "hosts keep every group safe and available under every seed"
+SIMULATED = [
+    (NETWORK, "TCP neither duplicates nor reorders messages", *NODES),
+    (NETWORK, "TCP neither duplicates nor reorders messages", *HOSTS),
+    (CLOCKS, "the kernel's timers cannot run at another speed", *NODES),
+    (CLOCKS, "the kernel's timers cannot run at another speed", *HOSTS),
+    (BAD_SECTOR, "a sector has old data only after a write that the disk has lost",
+     "node/crash_test.cpp", "one bad sector in any file of a node is refused by name or repaired, never believed"),
+]
+
+CONFIGURATIONS = {"memory_node": {"state": "memory", "groups": 0}, "memory_host": {"state": "memory", "groups": 2},
+                  "rocksdb_node": {"state": "rocksdb", "groups": 0}, "rocksdb_host": {"state": "rocksdb", "groups": 2}}
+MANUAL_SNAPSHOTS = {"snapshot_entries": 10**9}
+LONGER_THAN_AN_ELECTION = 3  # In seconds. The members have the default timeouts.
+
+
+@dataclass
+class Case:
+    row: str
+    scenario: Callable
+    in_ci: str  # The configuration in which CI runs the case.
+    options: dict
+
+
+CASES = []
+
+
+def case(row, in_ci, **options):
+    """Adds a scenario to the table. `options` are those of Ledger."""
+    return lambda scenario: CASES.append(Case(row, scenario, in_ci, options))
+
+
+class Disturbed(Exception):
+    """The fault has missed its target, for example because a stall of the host has caused an election first."""
+
+
+class Cell(Ledger):
+    """A cluster under load whose `victim` leads every group, and the checks that the scenarios share."""
+
+    def start(self):
+        super().start()
+        self.victim, *self.others = self.nodes
+        self.in_rocksdb = self.arguments["state"] == "rocksdb"
+        self.is_host = self.arguments["groups"] != 0
+        self.start_load()
+        self.wait_for_service(20)
+        self.make_leader(self.victim)
+
+    @contextlib.contextmanager
+    def surviving(self, fault):
+        """Holds a fault of the victim until the block has ended and the other members have served and are ready."""
+        with fault:
+            yield
+            self.check_quorum_serves()
+        self.check_recovery()
+
+    def check_quorum_serves(self):
+        self.wait_for_service()
+        self.wait_until_ready(self.others)
+
+    def check_recovery(self):
+        self.wait_until_ready()
+        self.wait_for_service()
+
+    def check_unready(self, member, answers=True):
+        """Checks /readyz and raftctl. A member that `answers` must give its status server's own verdict."""
+        def is_unready():
+            status, _ = member.get("/readyz", timeout=1)
+            return (status == 503 if answers else status != 200) and self.raftctl(
+                "--timeout", 1, "status", members=[member]).returncode in (1, 3)
+        self.wait(is_unready, f"{member} to be reported as not ready")
+
+    def check_health(self, member, expected):
+        def has_health():
+            node = json.loads(self.raftctl("--json", "status", members=[member]).stdout)["nodes"][0]
+            return any(replica["health"] == expected for replica in node["groups"])
+        self.wait(has_health, f"{member} to report {expected}")
+
+    def check_logs(self, member, pattern):
+        self.wait(lambda: re.search(pattern, member.log_since_start()), f"{member} to log '{pattern}'")
+
+    def check_leader_is_replaced(self):
+        def is_replaced():
+            leaders = [replica["leader"] for replica in self.others[0].replicas().values()]
+            return all(leader not in (None, self.victim.id) for leader in leaders)
+        self.wait(is_replaced, "another leader")
+
+    def check_leader_steps_down(self, cause):
+        self.check_leader_is_replaced()
+        deadline = time.monotonic() + LONGER_THAN_AN_ELECTION
+        while not re.search(f"stepped down as leader.*({cause})", self.victim.log_since_start()):
+            if time.monotonic() > deadline:
+                raise Disturbed(f"the leader was replaced without logging '{cause}'")
+            time.sleep(0.1)
+
+    def writes_within(self, seconds):
+        before = len(self.history.update().positions)
+        time.sleep(seconds)
+        return len(self.history.update().positions) - before
+
+    def check_writes_stop(self):
+        self.wait(lambda: self.writes_within(LONGER_THAN_AN_ELECTION) == 0, "the writes to stop")
+
+    def newest_row(self):
+        """Returns the last acknowledged row of group 1."""
+        return max(row for row, (group, _) in self.history.update().positions.items() if group == 1)
+
+    def replace_victim(self):
+        """Follows the runbook's procedure for a member whose directory is lost or corrupt."""
+        victim = self.victim
+        for group in self.groups:
+            self.operate("--group", group, "remove", victim.id, members=self.others)
+        if victim.process:
+            victim.kill()
+        shutil.rmtree(victim.data)
+        status = json.loads(self.raftctl("--json", "status", members=self.others).stdout)
+        assert victim.start(join=int(status["nodes"][0]["groups"][0]["cluster"], 16))
+        for group in self.groups:
+            self.operate("--group", group, "add", victim.id, f"127.0.0.1:{victim.peer}", "--voter", members=self.others)
+
+    def check_start_fails(self, pattern):
+        """A node exits. A host also may keep running without the affected groups."""
+        if self.victim.start():
+            self.check_unready(self.victim)
+            self.check_logs(self.victim, pattern)
+        else:
+            assert self.victim.process.wait() == 1
+            self.victim.kill()
+            assert re.search(pattern, self.victim.log_since_start())
+            self.check_unready(self.victim, answers=False)
+
+
+# ---- processes ----
+
+@case(CRASH, "rocksdb_host")
+def killed_leader(cell):
+    """the other members serve while the leader is down, and it recovers when it restarts"""
+    for _ in range(2):
+        cell.make_leader(cell.victim)
+        with cell.surviving(faults.crash(cell.victim)):
+            cell.check_unready(cell.victim, answers=False)
+            cell.wait_for_service(30)
+
+
+@case(CRASH, "rocksdb_node", can_lose_power=True)
+def power_cut(cell):
+    """all members recover from losing power at once"""
+    for _ in range(3):
+        cell.wait_for_service(20)
+        with faults.power_cut(*cell.nodes):
+            assert cell.raftctl("status").returncode in (1, 3)
+        cell.check_recovery()
+
+
+@case(PAUSE, "memory_host")
+def paused_leader(cell):
+    """the other members elect a leader and compact their logs, and the paused member then catches up"""
+    with cell.surviving(faults.pause(cell.victim)):
+        cell.check_leader_is_replaced()
+        cell.check_unready(cell.victim, answers=False)
+        cell.wait_for_service(100)
+
+
+@case(STUCK_APPLY, "rocksdb_host")
+def stuck_apply(cell):
+    """a leader that applies off the event loop transfers leadership, and any other one is replaced by an election"""
+    with cell.surviving(faults.blocked_apply(cell.victim)):
+        if cell.in_rocksdb:
+            cell.check_leader_steps_down("state machine")
+            cell.check_health(cell.victim, "slow_apply")
+        cell.check_leader_is_replaced()
+        cell.check_unready(cell.victim)
+
+
+@case(CLOCKS, "memory_node")
+def clock_jumps(cell):
+    """the cluster serves while the leader's wall clock is a year ahead or behind, and across an election"""
+    for days in 365, -365:
+        cell.make_leader(cell.victim)
+        with cell.surviving(faults.clock_jump(cell.victim, days * 86400)):
+            reported = json.loads(cell.victim.get("/overview.json")[1])["time"]
+            assert not reported.startswith(time.strftime("%Y-%m", time.gmtime())), reported
+            cell.check_recovery()
+            cell.make_leader(cell.others[0])
+
+
+@case(DESCRIPTORS, "memory_host")
+def descriptors_taken(cell):
+    """a member without a free descriptor keeps creating log segments"""
+    with cell.surviving(faults.descriptors_taken(cell.victim)):
+        segments = set()
+
+        def has_rotated():
+            segments.update(cell.victim.files("wal-*"))
+            return len(segments) > goal
+        goal = len(cell.victim.files("wal-*")) + 5
+        cell.wait(has_rotated, "new segments")
+        cell.wait_for_service(40)  # RocksDB flushes.
+
+
+@case(DESCRIPTORS, "rocksdb_node")
+def no_descriptors(cell):
+    """writes wait while no member can open a file, and resume without a restart"""
+    with faults.no_descriptors(*cell.nodes):
+        cell.check_writes_stop()
+        cell.check_unready(cell.victim, answers=False)
+    cell.check_recovery()
+
+
+# ---- the network ----
+
+@case(NETWORK, "memory_node")
+def isolated_leader(cell):
+    """the side with the quorum continues, and the isolated leader is not ready"""
+    with cell.surviving(faults.isolation(cell.victim)):
+        cell.check_unready(cell.victim)
+
+
+@case(NETWORK, "memory_host")
+def unreliable_links(cell):
+    """the cluster serves while connections are reset, corrupt, delayed, misrouted or unread"""
+    leader, follower, third = cell.nodes
+    for rules, counter in [([("*", "*", "reset", 50, 400)], "resets"),
+                           ([("*", "*", "corrupt", 30000)], "corrupted"),
+                           ([("*", "*", "delay", 20, 40)], "bytes"),
+                           ([(leader.id, follower.id, "route", third.peer),
+                             (follower.id, leader.id, "route", third.peer)], "astray"),
+                           ([("*", follower.id, "slow", 2000)], "bytes"),
+                           ([("*", follower.id, "stall")], "bytes"),
+                           ([("*", leader.id, "stall")], "bytes")]:
+        cell.make_leader(leader)
+        before = cell.wires.counts().get(counter, 0)
+        with faults.network_rules(cell, *rules):
+            cell.wait(lambda: cell.wires.counts().get(counter, 0) > before + 2, f"the proxy to count {counter}")
+            cell.wait_for_service()
+        cell.check_recovery()
+
+
+@case(SLOW_LINKS, "rocksdb_node")
+def slow_inbound_links(cell):
+    """a leader whose followers' replies are late gives up leadership, and says why"""
+    with cell.surviving(faults.slow_inbound_links(cell.victim)):
+        cell.check_leader_steps_down("network")
+
+
+# ---- disks ----
+
+@case(FULL_DISK, "rocksdb_host", small_disks=True)
+def full_leader(cell):
+    """a leader with a full disk transfers leadership, reports the lack of space, and resumes without a restart"""
+    with cell.surviving(faults.full_disk(cell.victim)):
+        cell.check_leader_is_replaced()
+        cell.check_health(cell.victim, "no_space")
+        cell.check_unready(cell.victim)
+
+
+@case(FULL_DISK, "rocksdb_node", small_disks=True)
+def all_disks_full(cell):
+    """reads continue while every disk is full, and writes resume without a restart"""
+    with faults.full_disk(*cell.nodes):
+        cell.check_writes_stop()
+        cell.wait_for_calls("length", 3)
+        cell.wait(lambda: "no_space" in cell.raftctl("status").stdout, "a report of the lack of space")
+    cell.check_recovery()
+
+
+@case(FULL_DISK, "memory_host", small_disks=True, **MANUAL_SNAPSHOTS)
+def log_fills_disk(cell):
+    """members whose logs fill their disks take snapshots that no trigger has asked for, and keep serving"""
+    if not cell.disks[cell.victim.id].mount:
+        raise NotRun("this host allows no mount namespace")
+    bytes_left, padding = 4 << 20, 30000
+    cell.stop_load()
+    with faults.full_disk(*cell.nodes, bytes_left=bytes_left):
+        cell.start_load(padding)
+        cell.wait_for_service(bytes_left * 3 // 2 // padding // len(cell.groups))
+        cell.check_recovery()
+
+
+@case(STALLED_DISK, "memory_host")
+def stalled_disk(cell):
+    """a leader whose disk hangs is replaced, and is not ready until the disk responds"""
+    with cell.surviving(faults.stalled_disk(cell.victim)):
+        if cell.is_host:  # A node may sync a fast disk on its event loop, which then cannot transfer leadership.
+            cell.check_leader_steps_down("disk|log")
+            cell.check_health(cell.victim, "slow_log")
+        cell.check_leader_is_replaced()
+        cell.check_unready(cell.victim)
+
+
+def check_stops_until_restarted(cell, fault):
+    with fault:
+        cell.check_logs(cell.victim, "stopped.*Input/output error")
+        cell.check_unready(cell.victim)
+        cell.check_quorum_serves()
+    cell.wait_for_service()
+    assert not cell.victim.is_ready(), "the member has resumed, although it cannot know what its disk contains"
+    with faults.crash(cell.victim):
+        pass
+    cell.check_recovery()
+
+
+@case(IO_ERROR, "memory_node")
+def log_io_error(cell):
+    """a failed write or fsync of the log stops the member until it is restarted"""
+    for call in "write", "fdatasync":
+        cell.make_leader(cell.victim)
+        check_stops_until_restarted(cell, faults.io_errors(cell.victim, call, "/wal-"))
+
+
+@case(IO_ERROR, "rocksdb_host")
+def state_io_error(cell):
+    """a failed write or fsync of the database stops the member, whereas a failed snapshot is only repeated"""
+    for call in "write", "fdatasync":
+        cell.make_leader(cell.victim)
+        if cell.in_rocksdb:
+            check_stops_until_restarted(cell, faults.io_errors(cell.victim, call, ".sst"))
+            continue
+        with cell.surviving(faults.io_errors(cell.victim, call, "/snap")):
+            cell.wait(lambda: "Input/output error" in cell.raftctl("snapshot", members=[cell.victim]).stderr,
+                      "a failed snapshot")
+            cell.check_recovery()
+        cell.operate("snapshot", members=[cell.victim])
+
+
+@case(EMPTY_DISK, "rocksdb_host")
+def empty_disk(cell):
+    """a wiped member is not ready and completes no quorum, until it has been removed and added again"""
+    with faults.crash(cell.victim):
+        shutil.rmtree(cell.victim.data)
+    cell.check_logs(cell.victim, "rejected|data directory")
+    cell.check_quorum_serves()
+    with faults.crash(cell.others[0]):
+        cell.check_writes_stop()
+        cell.check_unready(cell.others[1])
+    cell.check_quorum_serves()
+    cell.check_unready(cell.victim)
+    cell.replace_victim()
+    cell.check_recovery()
+
+
+# ---- corruption ----
+
+def kill_and_corrupt_log(cell, contents):
+    """Returns the file in which an entry that the victim has stored, and not as its last write, is now corrupt."""
+    cell.wait_for_service(3)
+    row = cell.newest_row()
+    for _ in range(2):
+        cell.wait_for_service(3)
+        goal = max(member.replicas()[1]["commit_index"] for member in cell.nodes)
+        cell.wait(lambda: cell.victim.replicas()[1]["applied_index"] >= goal, "the victim to apply the entry")
+    cell.victim.kill()
+    path = faults.corrupt_row(cell.victim, "wal-*", row, contents)
+    if path is None:
+        raise Disturbed("the victim has received the row in a snapshot")
+    return path
+
+
+@case(BAD_SECTOR, "memory_node", **MANUAL_SNAPSHOTS)
+def corrupt_log(cell):
+    """a member refuses to start on a corrupt log, names the file, and can be replaced"""
+    path = kill_and_corrupt_log(cell, "garbage")
+    cell.check_start_fails(path.name)
+    cell.check_quorum_serves()
+    cell.replace_victim()
+    cell.check_recovery()
+
+
+@case(BAD_SECTOR, "rocksdb_host", repair="yes", **MANUAL_SNAPSHOTS)
+def repaired_log(cell):
+    """with corruption::repair, a member fetches the entries of a bad sector from its peers"""
+    for contents in faults.SECTOR_CONTENTS:
+        kill_and_corrupt_log(cell, contents)
+        assert cell.victim.start()
+        cell.check_logs(cell.victim, "corrupt")
+        cell.check_recovery()
+
+
+@case(BAD_SECTOR, "memory_host")
+def unreadable_log(cell):
+    """a member that cannot read its log does not serve, and starts once it can"""
+    cell.victim.kill()
+    with faults.io_errors(cell.victim, "read", "/wal-"):
+        cell.check_start_fails("wal-")
+        cell.check_quorum_serves()
+    if cell.victim.process:
+        cell.victim.kill()
+    assert cell.victim.start()
+    cell.check_recovery()
+
+
+def corrupt_state(cell):
+    """Stops the load, and corrupts the victim's snapshot, or a table file that no snapshot has linked yet."""
+    row = cell.newest_row()
+    cell.wait_for_service(100)  # RocksDB flushes.
+    cell.stop_load()
+    cell.make_leader(cell.victim)
+    if not cell.in_rocksdb:
+        cell.operate("snapshot", members=[cell.victim])
+    path = faults.corrupt_row(cell.victim, "db/*.sst" if cell.in_rocksdb else "snap-*/*", row)
+    if path is None:
+        raise Disturbed("no file has the row")
+    return path
+
+
+def has_logged_corruption(cell):
+    return "corrupt" in cell.victim.log_since_start().lower()
+
+
+@case(BAD_SECTOR, "rocksdb_node", repair="yes", **MANUAL_SNAPSHOTS)
+def corrupt_state_is_read(cell):
+    """a member that reads its corrupt state returns no wrong row, and repairs the state"""
+    path = corrupt_state(cell)
+    if cell.in_rocksdb:
+        listed = cell.list_rows(1)
+        if listed.returncode != 0:
+            assert "corrupt" in listed.stderr.lower(), listed
+        else:
+            answered_by, *rows = map(int, listed.stdout.split())
+            cell.history.check_rows(1, rows, f"member {answered_by}")
+            if not has_logged_corruption(cell):
+                raise Disturbed(f"nothing has read {path}")
+    else:
+        with faults.crash(cell.victim):
+            pass
+    cell.wait(lambda: has_logged_corruption(cell), "a log line about the corruption")
+    cell.start_load()
+    cell.check_quorum_serves()
+    cell.check_recovery()
+
+
+@case(BAD_SECTOR, "rocksdb_host", repair="yes", **MANUAL_SNAPSHOTS)
+def corrupt_state_is_sent(cell):
+    """a leader's corrupt state does not reach a member that needs a snapshot"""
+    with faults.crash(cell.others[1]):
+        cell.wait_for_service()
+        cell.operate("snapshot", members=[cell.victim])  # The next snapshot compacts the log at least up to here.
+        path = corrupt_state(cell)
+        if cell.in_rocksdb:
+            cell.raftctl("snapshot", members=[cell.victim])
+    cell.wait(lambda: has_logged_corruption(cell) or cell.others[1].is_ready(), "the transfer of a snapshot")
+    if not has_logged_corruption(cell):
+        cell.check_state_of(cell.others[1], 1)
+        raise Disturbed(f"nothing has read {path}")
+    cell.start_load()
+    cell.check_recovery()
+
+
+@case(BAD_SECTOR, "rocksdb_node", repair="yes", **MANUAL_SNAPSHOTS)
+def corrupt_state_is_backed_up(cell):
+    """a backup of a member with a corrupt state is intact, or else it fails and the member recovers"""
+    corrupt_state(cell)
+    backup = Path(cell.folder, "backup")
+    done = cell.raftctl("--group", 1, "backup", backup, members=[cell.victim])
+    if done.returncode == 0:
+        garbage = faults.garbage_sector(cell)[:64]
+        assert not [path for path in backup.rglob("*") if path.is_file() and garbage in path.read_bytes()]
+    else:
+        assert not backup.exists()
+        cell.wait(lambda: has_logged_corruption(cell), f"a log line about the corruption, after '{done.stderr}'")
+    cell.start_load()
+    cell.check_recovery()
+
+
+# ---- running the table ----
+
+def run_cell(scenario, options):
+    with Cell(**options) as cell:
+        cell.start()
+        scenario(cell)
+        cell.check_states()
+        assert not cell.history.failures, list(cell.history.failures.items())[:5]
+
+
+def make_test(entry, configuration, may_mount):
+    options = entry.options | CONFIGURATIONS[configuration] | ({} if may_mount else {"small_disks": False})
+
+    def test():
+        for _ in range(3):
+            try:
+                return run_cell(entry.scenario, options)
+            except Disturbed as why:
+                print_line(f"repeating {test.__name__}: {why}")
+        run_cell(entry.scenario, options)
+    test.__name__, test.__doc__ = f"{entry.scenario.__name__}/{configuration}", entry.scenario.__doc__
+    return test
+
+
+if __name__ == "__main__":
+    may_mount = enter_mount_namespace()
+    runs_all = os.environ.get("FAULT_MODEL_CELLS") == "all"
+    run([make_test(entry, configuration, may_mount) for entry in CASES for configuration in CONFIGURATIONS
+         if runs_all or configuration == entry.in_ci], together=3)

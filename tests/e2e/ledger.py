@@ -1,0 +1,243 @@
+"""Runs three members of ledger.cpp under load, and checks what its clients saw."""
+
+import http.client
+import json
+import os
+import subprocess
+from collections import Counter
+from pathlib import Path
+
+from support import DEADLINE, FAULTS, Node, case_seed, free_port, spawn, wait_until
+from wires import FaultyCluster
+
+PROGRAM, RAFTCTL = os.environ.get("LEDGER", ""), os.environ.get("RAFTCTL", "")
+
+# A busy host can cause an election at any moment. raftctl then exits with 1 and one of these texts.
+ELECTION_ERRORS = ("did not win", "did not take over", "is already in progress", "is transferring leadership",
+                   "another membership change", "was just elected", "without a quorum", "no quorum")
+
+
+def command_line(**arguments):
+    return [PROGRAM, *(f"{name}={value}" for name, value in arguments.items())]
+
+
+class Member(Node):
+    def __init__(self, cluster, number):
+        super().__init__(cluster, number)
+        self.status_port = free_port()
+
+    def __repr__(self):
+        return f"member {self.id}"
+
+    def start(self, **arguments):
+        """Starts the process. Returns True once it serves its ports, or False if it exits instead."""
+        cluster = self.cluster
+        environment = os.environ | {"LD_PRELOAD": FAULTS, "KVD_FAULTS": cluster.disks[self.id].switch}
+        if cluster.can_lose_power:
+            environment["KVD_POWER"], environment["KVD_POWER_KEPT"] = cluster.power_of(self)
+        words = command_line(mode="serve", id=self.id, directory=self.data, listen=f"127.0.0.1:{self.client}",
+                             status=f"127.0.0.1:{self.status_port}",
+                             peers=",".join(map(self.address_of, cluster.nodes)), **cluster.arguments, **arguments)
+        with open(self.log, "a") as log:
+            print("--- start", file=log, flush=True)
+            self.process = spawn(["prlimit", "--core=0", "--nofile=256", *words], stdin=subprocess.PIPE,
+                                 stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
+        return self.process.stdout.readline() == "serving\n"
+
+    def kill(self):
+        super().kill()
+        self.process = None
+
+    def has_crashed(self):
+        return self.process is not None and self.dead()
+
+    def tell(self, line):
+        print(line, file=self.process.stdin, flush=True)
+        assert self.process.stdout.readline() == "ok\n", f"{self} has exited with {self.process.wait()}"
+
+    def log_since_start(self):
+        return self.log_text().rpartition("--- start\n")[2]
+
+    def get(self, path, timeout=DEADLINE):
+        """Returns the HTTP status and the body, or None and the error if the status server does not answer."""
+        connection = http.client.HTTPConnection("127.0.0.1", self.status_port, timeout=timeout)
+        try:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        except (OSError, http.client.HTTPException) as why:
+            return None, str(why)
+        finally:
+            connection.close()
+
+    def is_ready(self):
+        return self.get("/readyz")[0] == 200
+
+    def replicas(self):
+        """Returns the `term`, `leader`, `commit_index` and `applied_index` of each open group."""
+        status, body = self.get("/overview.json")
+        assert status == 200, (self, body)
+        overview = json.loads(body)
+        return {each["number"]: each for each in overview["groups"]} if "groups" in overview else {1: overview["node"]}
+
+    def files(self, pattern):
+        return sorted(path for path in Path(self.data).rglob(pattern) if path.is_file())
+
+
+class History:
+    """The calls of all loads. Reading it fails at the first reply that is not linearizable."""
+
+    def __init__(self, path):
+        self.path = path
+        path.touch()
+        self.offset = 0
+        self.pending = {}  # The kind, the group and the known length at the start of each call.
+        self.length = Counter()  # The greatest length of each group that any reply has shown.
+        self.completed = Counter()  # The successful calls of each kind and group.
+        self.positions = {}  # The group and the position of each acknowledged row.
+        self.failures = {}  # The outcome and the error of each failed call.
+
+    def update(self):
+        with open(self.path, "rb") as file:
+            file.seek(self.offset)
+            lines = [line for line in file if line.endswith(b"\n")]
+        self.offset += sum(map(len, lines))
+        for line in lines:
+            call, event, rest = line.decode().rstrip("\n").split(" ", 2)
+            self.record(int(call), event, rest)
+        return self
+
+    def record(self, call, event, rest):
+        if event in ("append", "length"):
+            self.pending[call] = event, int(rest), self.length[int(rest)]
+            return
+        kind, group, length_before = self.pending.pop(call)
+        if event != "done":
+            self.failures[call] = event, rest
+            return
+        length = int(rest)
+        assert length >= length_before + (kind == "append"), (
+            f"call {call} ({kind}) returned {length}, but group {group} had {length_before} rows before it began")
+        self.length[group] = max(self.length[group], length)
+        self.completed[kind, group] += 1
+        if kind == "append":
+            self.positions[call] = group, length
+
+    def check_rows(self, group, rows, member):
+        """Requires that the loads have ended."""
+        where = f"group {group} on {member}"
+        assert 0 not in rows, f"{where} has a corrupt row at position {rows.index(0) + 1}"
+        repeated = [row for row, count in Counter(rows).items() if count > 1]
+        assert not repeated, f"{where} has repeated the rows {repeated[:10]}"
+        found = {row: (group, position) for position, row in enumerate(rows, 1)}
+        lost = [row for row, place in self.positions.items() if place[0] == group and found.get(row) != place]
+        assert not lost, f"{where} has lost or moved the acknowledged rows {lost[:10]}"
+        extra = [row for row in rows if row not in self.positions and self.failures.get(row, [""])[0] != "unknown"]
+        assert not extra, f"{where} has the rows {extra[:10]}, which were rejected or never sent"
+        assert len(rows) >= self.length[group], f"{where} has fewer rows than a query has counted"
+
+
+class Ledger(FaultyCluster):
+    """`arguments` are those of ledger.cpp. With `small_disks`, each member has a file system that can be filled."""
+
+    node_type = Member
+
+    def __init__(self, can_lose_power=False, small_disks=False, **arguments):
+        self.seed = case_seed()
+        super().__init__(3, (), None, self.seed)
+        self.can_lose_power, self.arguments = can_lose_power, {"snapshot_entries": 50} | arguments
+        self.groups = range(1, max(arguments["groups"], 1) + 1)
+        self.history, self.load, self.loads = History(Path(self.folder, "history")), None, 0
+        for member in self.nodes if small_disks else ():
+            self.mount(member, megabytes=48)
+
+    def start(self):
+        for member in self.nodes:
+            assert member.start(), f"{member} did not start"
+        self.wait_until_ready()
+
+    def wait(self, condition, what):
+        """Waits like wait_until(), but fails at once if a process has exited that the test has not killed."""
+        def check():
+            for member in self.nodes:
+                assert not member.has_crashed(), f"{member} has exited with {member.process.returncode}"
+            assert self.load is None or self.load.poll() is None, "the load has crashed"
+            return condition()
+        return wait_until(check, what)
+
+    # ---- operating ----
+
+    def raftctl(self, *words, members=None):
+        endpoints = ",".join(member.data for member in members or self.nodes)
+        return subprocess.run([RAFTCTL, "-e", endpoints, *map(str, words)], text=True, capture_output=True,
+                              timeout=4 * DEADLINE, env=os.environ | {"RAFTCTL_ENDPOINTS": ""})
+
+    def operate(self, *words, members=None):
+        """Repeats a change, as the manual allows, while raftctl reports no leader or an unknown outcome."""
+        def succeeds():
+            done = self.raftctl(*words, members=members)
+            assert done.returncode in (0, 4, 5) or any(text in done.stderr for text in ELECTION_ERRORS), done
+            return done.returncode == 0
+        self.wait(succeeds, f"raftctl {words}")
+
+    def wait_until_ready(self, members=None):
+        members = members or self.nodes
+        self.wait(lambda: all(each.is_ready() for each in members)
+                  and self.raftctl("status", members=members).returncode == 0, f"{members} to be ready")
+
+    def make_leader(self, member):
+        for group in self.groups:
+            self.operate("--group", group, "transfer", member.id, members=self.alive())
+
+    # ---- the load ----
+
+    def start_load(self, padding=2000):
+        self.loads += 1
+        with open(self.history.path, "a") as history:
+            self.load = spawn(command_line(mode="load", servers=self.addresses(), groups=self.arguments["groups"],
+                                           first=self.loads * 10**9, padding=padding),
+                              stdin=subprocess.PIPE, stdout=history)
+
+    def stop_load(self):
+        """Waits until every call has completed."""
+        self.load.stdin.close()
+        assert self.load.wait(DEADLINE) == 0
+        self.load = None
+        assert not self.history.update().pending
+
+    def wait_for_calls(self, kind, count):
+        """Waits until `count` calls that have not begun yet have succeeded in every group."""
+        history = self.history.update()
+        goals = {group: history.completed[kind, group] + count
+                 + sum(call[:2] == (kind, group) for call in history.pending.values()) for group in self.groups}
+        self.wait(lambda: all(history.update().completed[kind, group] >= goal for group, goal in goals.items()),
+                  f"{count} calls of {kind}")
+
+    def wait_for_service(self, writes=10):
+        self.wait_for_calls("append", writes)
+        self.wait_for_calls("length", 1)
+
+    def list_rows(self, group):
+        """Returns the finished process of a client that has asked the group's leader for all rows."""
+        return subprocess.run(command_line(mode="list", servers=self.addresses(), group=group), text=True,
+                              capture_output=True, timeout=4 * DEADLINE)
+
+    def check_state_of(self, member, group):
+        """Makes the member the leader, and compares its rows with the history."""
+        def pages_from_member():
+            self.operate("--group", group, "transfer", member.id)
+            listed = self.list_rows(group)
+            assert listed.returncode == 0, listed.stderr
+            pages = [[int(word) for word in line.split()] for line in listed.stdout.splitlines()]
+            return all(page[0] == member.id for page in pages) and pages
+        pages = self.wait(pages_from_member, f"{member} to answer as the leader of group {group}")
+        rows = [row for page in pages for row in page[1:]]
+        self.history.check_rows(group, rows, member)
+        return rows
+
+    def check_states(self):
+        """Stops the load, and checks that every member has each acknowledged row exactly once."""
+        self.stop_load()
+        for group in self.groups:
+            first, *others = (self.check_state_of(member, group) for member in self.nodes)
+            assert all(rows == first for rows in others), f"the members of group {group} differ"

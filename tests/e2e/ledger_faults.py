@@ -1,0 +1,151 @@
+"""The faults that a Ledger can suffer. Each is a context manager, which injects the fault and later removes it.
+
+A fault checks nothing, and removing it repairs only the cause. A member that has stopped stays stopped."""
+
+import contextlib
+import os
+import random
+import resource
+import signal
+import time
+
+
+@contextlib.contextmanager
+def crash(*members):
+    """Kills the members, and restarts them at the end."""
+    for member in members:
+        member.process.kill()
+    for member in members:
+        member.kill()
+    yield
+    for member in members:
+        assert member.start(), f"{member} did not restart"
+
+
+@contextlib.contextmanager
+def power_cut(*members):
+    """Crashes the members, and undoes some of what they had not synced. Requires `can_lose_power`."""
+    with crash(*members):
+        for member in members:
+            member.cluster.lose_power(member, random.Random(member.cluster.seed + member.id))
+        yield
+
+
+@contextlib.contextmanager
+def pause(member):
+    member.pause()
+    yield
+    member.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def network_rules(cluster, *rules):
+    """Each rule is a command of proxy.cpp."""
+    for rule in rules:
+        cluster.wires.rule(*rule)
+    yield
+    cluster.wires.heal()
+
+
+def isolation(member):
+    return network_rules(member.cluster, (member.id, "*", "drop"), ("*", member.id, "drop"))
+
+
+@contextlib.contextmanager
+def slow_inbound_links(member):
+    """Raises the delay in steps, because a sudden delay of a whole election timeout would look like a partition."""
+    with network_rules(member.cluster):
+        for milliseconds in range(300, 2500, 300):
+            member.cluster.wires.rule("*", member.id, "delay", milliseconds, milliseconds)
+            time.sleep(0.4)
+        yield
+
+
+@contextlib.contextmanager
+def system_calls(words, *members):
+    """`words` are the contents of the control file of faults.cpp."""
+    for member in members:
+        member.cluster.disks[member.id].set(words)
+    yield
+    for member in members:
+        member.cluster.disks[member.id].heal()
+
+
+def clock_jump(member, seconds):
+    return system_calls(f"clock {seconds}", member)
+
+
+def stalled_disk(member):
+    return system_calls("hang 0", member)
+
+
+def io_errors(member, call, path_part=""):
+    """`call` is "read", "write" or "fdatasync". The last one includes fsync."""
+    return system_calls(f"{call} 5 {path_part}", member)
+
+
+@contextlib.contextmanager
+def full_disk(*members, bytes_left=0):
+    """Fills the members' file systems. Without `small_disks`, their files merely cannot grow."""
+    disks = [member.cluster.disks[member.id] for member in members]
+    for disk in disks:
+        if disk.mount:
+            disk.fill(bytes_left)
+        else:
+            disk.set("extend 28")
+    yield
+    for disk in disks:
+        disk.heal()
+
+
+@contextlib.contextmanager
+def blocked_apply(member):
+    member.tell("block apply")
+    yield
+    member.tell("unblock apply")
+
+
+@contextlib.contextmanager
+def descriptors_taken(member):
+    """The application takes every free descriptor, which leaves those that raftkit has reserved."""
+    member.tell("take descriptors")
+    yield
+    member.tell("release descriptors")
+
+
+@contextlib.contextmanager
+def no_descriptors(*members):
+    """Lowers the limit so far that even closing a reserved descriptor frees none."""
+    limits = [resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE) for member in members]
+    for member, (_, hard) in zip(members, limits):
+        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, (3, hard))
+    yield
+    for member, limit in zip(members, limits):
+        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, limit)
+
+
+SECTOR_BYTES = 512
+SECTOR_CONTENTS = ("zeros", "garbage", "another sector")
+
+
+def garbage_sector(cluster):
+    return random.Random(cluster.seed).randbytes(SECTOR_BYTES)
+
+
+def corrupt_row(member, pattern, row, contents="garbage"):
+    """Overwrites a sector that holds the row, in the last file that matches `pattern`, and returns that file.
+
+    Returns None if no such file has the row. This fault cannot be removed."""
+    for path in reversed(member.files(pattern)):
+        with contextlib.suppress(FileNotFoundError), open(path, "r+b") as file:
+            data = file.read()
+            marker = data.find(b"<row %d>" % row)
+            if marker < 0:
+                continue
+            at = marker // SECTOR_BYTES * SECTOR_BYTES
+            other = at - SECTOR_BYTES if at else SECTOR_BYTES
+            sector = {"zeros": bytes(SECTOR_BYTES), "another sector": data[other:other + SECTOR_BYTES],
+                      "garbage": garbage_sector(member.cluster)}[contents]
+            os.pwrite(file.fileno(), sector[:len(data) - at], at)
+            return path
+    return None

@@ -1,0 +1,23 @@
+"""Gives a test a private mount namespace, in which it can mount a small file system and fill it."""
+
+import os
+import subprocess
+import sys
+
+
+def enter_mount_namespace():
+    """Restarts the script in a namespace that ends with it. Returns False if this host allows none.
+
+    Call it before the script starts any thread or process."""
+    if "KVD_MOUNTS" in os.environ:
+        return os.environ["KVD_MOUNTS"] == "yes"
+    words = ["unshare", "-m" if os.geteuid() == 0 else "-Urm"]
+    trial = 'd=$(mktemp -d) && mount -t tmpfs -o size=1m kvd "$d" && umount "$d"; s=$?; rmdir "$d"; exit $s'
+    try:
+        able = subprocess.run(words + ["sh", "-c", trial], stderr=subprocess.DEVNULL).returncode == 0
+    except OSError:
+        able = False
+    os.environ["KVD_MOUNTS"] = "yes" if able else "no"
+    if able:
+        os.execvp(words[0], words + [sys.executable] + sys.argv)
+    return False
