@@ -1,7 +1,8 @@
 #pragma once
 // Directory snapshots, for a durable state machine that keeps its state in a directory of files.
 // Instead of `capture` and `restore`, it has `state_directory`, `checkpoint` or `begin_checkpoint`,
-// `adopt`, and optionally `is_immutable`. See docs/guides/directory-snapshots.md.
+// `adopt`, and optionally `is_immutable` and `file_verifier`.
+// See docs/guides/directory-snapshots.md.
 
 #include <string>
 #include <utility>
@@ -33,6 +34,12 @@ bool declares_immutable([[maybe_unused]] const std::string& path) {
             "docs/guides/directory-snapshots.md");
         return false;
     }
+}
+
+template <class Machine>
+file_check file_check_of([[maybe_unused]] const Machine& machine) {
+    if constexpr (verifies_files<Machine>) return machine.file_verifier();
+    return {};
 }
 
 }  // namespace detail
@@ -75,7 +82,8 @@ class writer : public detail::directory_builder<detail::state_files<Machine>> {
 public:
     writer(Machine& machine, snapshot_meta meta)
         : detail::directory_builder<files_type>(detail::make_work_directory(machine),
-                                                &detail::declares_immutable<Machine>),
+                                                &detail::declares_immutable<Machine>,
+                                                detail::file_check_of(machine)),
           machine_(&machine),
           meta_(std::move(meta)) {}
 
@@ -118,8 +126,8 @@ auto capture(Machine& machine) {
     using made =
         detail::directory_image<detail::state_files<Machine>, need::unwrap_t<decltype(job)>>;
     if (!job) return result<made>(job.why());
-    return result<made>(
-        made(std::move(work), std::move(*job), &detail::declares_immutable<Machine>));
+    return result<made>(made(std::move(work), std::move(*job), &detail::declares_immutable<Machine>,
+                             detail::file_check_of(machine)));
 }
 /// The image that capture() returns.
 template <class Machine>

@@ -16,6 +16,7 @@
 
 #include <raftkit/groups.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/node/detail/machines/storage_hooks.hpp>
 #include <raftkit/node/hosting/detail/replica_steps.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 
@@ -198,7 +199,15 @@ private:
 
     void close(u64 group) {
         const handle replica = find(group);
-        if (replica) replica->stop();
+        if (replica) {
+            replica->stop();
+            // The application may keep its handle, and with it the state machine, for any time.
+            using adapted = detail::adapted_machine<Machine>;
+            const detail::storage_hooks hooks = detail::storage_hooks_of(
+                *static_cast<const adapted*>(detail::ref_of(*replica).machine));
+            if (hooks.close_storage != nullptr && replica->status().stopped)
+                hooks.close_storage(hooks.machine);
+        }
         const std::lock_guard hold(mutex_);
         handles_.erase(group);
         wanted_.erase(group);

@@ -36,6 +36,7 @@ INDIRECT = [
     ("propose($|: applied)|replace_member: begun|change_members: committed", "outcome_unknown"),
     ("(propose|replace_state): no space", "busy"),
     ("node: no space", "no_space"),
+    ("node: no space for the state machine", "busy"),
     ("group: (over the log's budget|too large for the disk)", "busy no_space"),
     ("read: the leader speaks", "not_leader"),
     ("request$", REQUEST_CODES),

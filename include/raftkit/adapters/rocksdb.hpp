@@ -73,7 +73,8 @@ public:
     static result<state_machine> open(const std::string& directory,
                                       const rocksdb::Options& options = {}, Logic logic = {}) {
         result<std::unique_ptr<store>> opened =
-            store::open(directory, options, raftkit::detail::digests_rows<Logic>);
+            store::open(directory, options, raftkit::detail::digests_rows<Logic>,
+                        raftkit::detail::schema_written_by<Logic>);
         if (!opened) return opened.why();
         return state_machine(std::move(logic), std::move(*opened));
     }
@@ -128,15 +129,22 @@ public:
     }
 
     result<void> commit_batch(const transactional::batch& batch) { return store_->commit(batch); }
+    result<void> retry_commit() { return store_->retry_commit(); }
     result<void> load_records(transactional::record_sink& records) const {
         return store_->load_records(records);
     }
     log_id durable_index() const noexcept { return store_->flushed_position(); }
+    std::optional<u32> stored_schema() const { return store_->database().schema(); }
+    result<void> check_storage() { return store_->check(); }
+    u64 unflushed_bytes() const { return store_->database().unflushed_bytes(); }
+    void request_flush() { store_->request_flush(); }
+    void close_storage() { store_->close(); }
 
     const std::string& state_directory() const noexcept { return store_->database().directory(); }
     static bool is_immutable(std::string_view name) noexcept {
         return name.ends_with(".sst") || name.ends_with(".blob");
     }
+    raftkit::detail::rocksdb_verifier file_verifier() const { return store_->verifier(); }
     result<store::checkpoint_job> begin_checkpoint() { return store_->begin_checkpoint(); }
     result<void> adopt(checkpoints::incoming& snapshot) {
         due_.reset();

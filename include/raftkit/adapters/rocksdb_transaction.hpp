@@ -4,8 +4,10 @@
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <concepts>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -73,15 +75,18 @@ public:
     template <class Value = std::string>
     std::vector<row<Value>> scan(std::string_view prefix, std::size_t limit,
                                  std::string_view from = {}) const {
-        if (failure_ || limit == 0) return {};
-        std::vector<row<Value>> rows;
-        visit(prefix, from < prefix ? prefix : from, [&](std::string_view key, std::string bytes) {
-            if (std::optional<Value> value = decode<Value>(std::move(bytes)))
-                rows.push_back({std::string(key), std::move(*value)});
-            return !failure_ && rows.size() < limit;
-        });
-        if (failure_) rows.clear();
-        return rows;
+        const std::string begin = stored_key(std::max(prefix, from));
+        return collect<Value>(begin, end_of_prefix(stored_key(prefix)), limit, false);
+    }
+
+    /// Returns the last `limit` rows, in descending bytewise order, whose keys start with `prefix`
+    /// and are less than `before`, unless that is empty.
+    template <class Value = std::string>
+    std::vector<row<Value>> scan_reverse(std::string_view prefix, std::size_t limit,
+                                         std::string_view before = {}) const {
+        std::string end = end_of_prefix(stored_key(prefix));
+        if (!before.empty()) end = std::min(end, stored_key(before));
+        return collect<Value>(std::string(stored_key(prefix)), end, limit, true);
     }
 
     /// Sets `key` to `value`.
@@ -105,25 +110,50 @@ private:
 
     explicit transaction(const database& source) : database_(source) {}
 
-    // Merges the stored rows with the pending writes, until `wants_more` returns false.
-    void visit(std::string_view prefix, std::string_view from, const auto& wants_more) const {
-        if (!from.starts_with(prefix)) return;
-        const std::string end = end_of_prefix(stored_key(prefix));
-        const rocksdb::Slice bound(end);
+    // Returns up to `limit` rows whose stored keys are at least `begin` and less than `end`.
+    template <class Value>
+    std::vector<row<Value>> collect(const std::string& begin, const std::string& end,
+                                    std::size_t limit, bool is_reverse) const {
+        if (failure_ || limit == 0 || begin >= end) return {};
+        const rocksdb::Slice lower(begin), upper(end);
         rocksdb::ReadOptions options = database::scan_options();
-        options.iterate_upper_bound = &bound;
+        options.iterate_lower_bound = &lower;
+        options.iterate_upper_bound = &upper;
         const std::unique_ptr<rocksdb::Iterator> stored(database_.engine().NewIterator(options));
-        auto written = writes_.lower_bound(from);
-        for (stored->Seek(stored_key(from)); succeeded(stored->status()); stored->Next()) {
-            const bool at_end = !stored->Valid();
-            const std::string_view key = at_end ? "" : stored->key().ToStringView().substr(1);
+        const auto first = writes_.lower_bound(std::string_view(begin).substr(1));
+        const auto last = end.front() == database::data_prefix
+                              ? writes_.lower_bound(std::string_view(end).substr(1))
+                              : writes_.end();
+        std::vector<row<Value>> rows;
+        const auto add = [&](std::string_view key, std::string bytes) {
+            if (std::optional<Value> value = decode<Value>(std::move(bytes)))
+                rows.push_back({std::string(key), std::move(*value)});
+            return !failure_ && rows.size() < limit;
+        };
+        if (is_reverse) {
+            stored->SeekToLast();
+            merge(*stored, std::reverse_iterator(last), std::reverse_iterator(first), true, add);
+        } else {
+            stored->Seek(lower);
+            merge(*stored, first, last, false, add);
+        }
+        if (failure_) rows.clear();
+        return rows;
+    }
+
+    // Merges the stored rows with the pending writes, until `wants_more` returns false.
+    void merge(rocksdb::Iterator& stored, auto written, auto written_end, bool is_reverse,
+               const auto& wants_more) const {
+        for (; succeeded(stored.status()); is_reverse ? stored.Prev() : stored.Next()) {
+            const bool at_end = !stored.Valid();
+            const std::string_view key = at_end ? "" : stored.key().ToStringView().substr(1);
             bool is_replaced = false;
-            for (; written != writes_.end() && written->first.starts_with(prefix); ++written) {
-                if (!at_end && written->first > key) break;
+            for (; written != written_end; ++written) {
+                if (!at_end && (is_reverse ? written->first < key : written->first > key)) break;
                 is_replaced = written->first == key;
                 if (written->second && !wants_more(written->first, *written->second)) return;
             }
-            if (at_end || (!is_replaced && !wants_more(key, stored->value().ToString()))) return;
+            if (at_end || (!is_replaced && !wants_more(key, stored.value().ToString()))) return;
         }
     }
 
@@ -138,7 +168,7 @@ private:
         return prefix;
     }
     bool succeeded(const auto& status) const {
-        if (!status.ok() && !failure_) failure_ = database_.error_of(status);
+        if (!status.ok() && !failure_) failure_ = database_.read_error_of(status);
         return status.ok();
     }
     template <class Value>

@@ -50,6 +50,36 @@ concept reloads_records = transactional_machine<Machine> && requires(Machine& ma
     { machine.reload_wrappers(traits) } -> std::same_as<error>;
 };
 
+// The optional members with which a durable state machine reports on its storage engine.
+template <class Machine>
+concept checks_storage = durable_machine<Machine> && requires(Machine& machine) {
+    { machine.check_storage() } -> std::same_as<result<void>>;
+};
+template <class Machine>
+concept retries_commits = transactional_machine<Machine> && requires(Machine& machine) {
+    { machine.retry_commit() } -> std::same_as<result<void>>;
+};
+template <class Machine>
+concept flushes_on_request = durable_machine<Machine> && requires(Machine& machine) {
+    { machine.request_flush() } -> std::same_as<void>;
+};
+template <class Machine>
+concept closes_storage = durable_machine<Machine> && requires(Machine& machine) {
+    { machine.close_storage() } -> std::same_as<void>;
+};
+template <class Machine>
+concept stores_schema = durable_machine<Machine> && requires(const Machine& machine) {
+    { machine.stored_schema() } -> std::same_as<std::optional<u32>>;
+};
+template <class Machine>
+concept reserves_space = directory_machine<Machine> && requires(const Machine& machine) {
+    { machine.unflushed_bytes() } -> std::same_as<u64>;
+};
+template <class Machine>
+concept verifies_files = requires(const Machine& machine, const std::string& path) {
+    { machine.file_verifier()(path) } -> std::same_as<result<void>>;
+};
+
 template <class Machine>
 concept names_its_sections = sectioned_image<image_of<Machine>>;
 

@@ -13,6 +13,9 @@
 // The two contexts alternate: while a step runs, the raft context fills staged_ and looks at
 // nothing else. Every operation of a node finishes here, so that callbacks are totally ordered
 // (known bug 100). A step ends when the queue is empty or its time slice is over.
+//
+// A range whose commit is postponed (detail/apply/storage_keeper.hpp) stays at the head of the
+// queue. Reads wait for it, but timeouts and the completions of other operations do not.
 
 #include <optional>
 #include <utility>
@@ -26,6 +29,7 @@
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/delta_states.hpp>
 #include <raftkit/node/detail/apply/replay_marker.hpp>
+#include <raftkit/node/detail/apply/storage_keeper.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
 #include <raftkit/node/state_digest.hpp>
 #include <raftkit/node/waiting_reads.hpp>
@@ -64,6 +68,7 @@ public:
         // the log: what it has synced.
         index_t last_command, synced;
         detail::timer_state timer;  // As of the last range or restore.
+        bool has_flushed = false;   // A requested flush has raised `synced`.
     };
 
     // `keeps_states`: an incremental machine gives what later deltas are made from.
@@ -85,6 +90,12 @@ public:
     /// Lets `marker` follow the replay. Call it before the first step.
     void mark_replay(detail::owned<detail::replay_marker> marker) noexcept {
         marker_ = std::move(marker);
+    }
+    /// Lets `keeper` look after the state machine's storage. Call it before the first step.
+    void use_storage(detail::storage_keeper& keeper) noexcept { storage_ = &keeper; }
+    /// Passes `request` to the storage keeper, if there is one, in the next step.
+    void ask_storage(detail::storage_keeper::request request) noexcept {
+        if (has_storage()) staged_.storage_requests |= request;
     }
     // The operations of the range that is added next: position `index - first` of `count`.
     // `digests`: entries that ask for one are looked for.
@@ -117,13 +128,16 @@ public:
     void commit(restore_writer& filled, index_t upto) {
         staged_.items.push_back({.what = item::what_t::commit, .writer = &filled, .upto = upto});
     }
-    bool has_work() const noexcept { return !taken_.empty() || !staged_.empty(); }
+    bool has_work() const noexcept {
+        return (!taken_.empty() && !is_postponed()) || !staged_.empty();
+    }
 
     // Raft context, between steps: what was filled in belongs to the next step. If ranges of the
     // last one are left over, only reads join them: they go by their index, not by their place.
     void take_staged() noexcept {
         if (taken_.empty()) return std::swap(staged_, taken_);
         taken_.take_reads(staged_);
+        if (is_postponed()) taken_.take_rest(staged_);
     }
     // Raft context, between steps: the earliest deadline of a read that waits. May be too early.
     instant reads_due() const noexcept {
@@ -143,6 +157,7 @@ public:
     /// Tells the watches that have missed entries, such as a new one, about the current state. Call
     /// it on the apply thread.
     void update_watches() noexcept {
+        if (has_storage() && storage_->hides_state()) return;
         if (is_watched() && !awaits_state_ && !half_restored_ && !failed_ && applied_ >= stored_)
             listeners_->report_state(applied_);
     }
@@ -156,6 +171,7 @@ public:
         progress_.bytes = 0;
         progress_.captured = progress_.restoring = progress_.committed = progress_.commit_failed =
             false;
+        progress_.has_flushed = false;
         progress_.captured_image.reset();
         progress_.state.reset();
         progress_.new_writer.reset();
@@ -188,19 +204,28 @@ private:
         std::size_t next_item = 0, next_operation = 0;
         instant reads_due = never;  // of `reads`
         bool sweeps = false;
+        u8 storage_requests = 0;
         instant sweep_at{};
 
         bool empty() const noexcept {
-            return items.empty() && reads.empty() && ended.empty() && !sweeps;
+            return items.empty() && reads.empty() && ended.empty() && !sweeps &&
+                   storage_requests == 0;
         }
         void take_reads(queue& from) {
             reads.append(from.reads.begin(), from.reads.end());
             reads_due = earliest(reads_due, std::exchange(from.reads_due, never));
             from.reads.clear();
+            storage_requests |= std::exchange(from.storage_requests, {});
             if (std::exchange(from.sweeps, false)) {
                 sweeps = true;
                 sweep_at = from.sweep_at;
             }
+        }
+        void take_rest(queue& from) {
+            items.append(from.items.begin(), from.items.end());
+            operations.append(from.operations.begin(), from.operations.end());
+            for (ended_operation& each : from.ended) ended.push_back(std::move(each));
+            from.clear();
         }
         void clear() noexcept {
             items.clear();
@@ -218,6 +243,16 @@ private:
     template <operation::finish_fn Expected>
     void apply(const item& next, clock_fn clock) noexcept;
     bool is_watched() const noexcept { return listeners_ != nullptr && listeners_->has_watches(); }
+    bool has_storage() const noexcept { return durable_machine<Machine> && storage_ != nullptr; }
+    bool is_postponed() const noexcept { return has_storage() && storage_->is_postponed; }
+    bool has_lost_state() const noexcept { return has_storage() && storage_->has_lost_state; }
+    // Returns whether the first of `entries` were applied before a commit was postponed.
+    bool is_resumed(const run_view& entries) const noexcept {
+        return has_storage() && entries.first <= storage_->postponed_at;
+    }
+    void handle_failure(error why) noexcept;
+    void check_storage() noexcept;
+    void expire_proposals(instant now) noexcept;
     void await_replies(const item& next) noexcept {
         replies_.await_only(next.entries.first, {taken_.operations.data() + taken_.next_operation,
                                                  next.with_operations ? next.entries.count : 0});
@@ -229,12 +264,14 @@ private:
     void capture_now(const item& next) noexcept;
     void begin_restore_now(const snapshot_meta& of) noexcept;
     void note_durable(const run_view& entries) noexcept;
+    void update_synced() noexcept;
     void take_reads() noexcept;
     void serve_reads() noexcept;
 
     Machine* machine_;
     const bool keeps_states_;
     detail::listener_list* listeners_;
+    detail::storage_keeper* storage_ = nullptr;
     queue staged_, taken_;
     waiting_reads reads_;
     reply_sink replies_;
@@ -265,14 +302,21 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     if (marker_ && !marker_->covers(applied_.next())) marker_.reset();
     take_reads();
     serve_reads();
-    if (std::exchange(taken_.sweeps, false)) reads_.sweep(taken_.sweep_at);
+    if (std::exchange(taken_.sweeps, false)) {
+        reads_.sweep(taken_.sweep_at);
+        if (is_postponed()) expire_proposals(taken_.sweep_at);
+    }
+    if (has_storage()) {
+        if (const error why = storage_->begin_step(std::exchange(taken_.storage_requests, {})))
+            handle_failure(why);
+    }
 
     progress_.took = {};
     const instant began = clock != nullptr ? clock() : instant{};
     instant now = began;
     detail::signal_receiver* const outer_receivers = std::exchange(
         detail::signal_receivers, listeners_ != nullptr ? listeners_->receivers() : nullptr);
-    while (taken_.next_item < taken_.items.size()) {
+    while (taken_.next_item < taken_.items.size() && !is_postponed()) {
         const item& next = taken_.items[taken_.next_item++];
         run<Expected>(next, clock);
         serve_reads();
@@ -285,19 +329,57 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
         detail::send_signal(nullptr);
     detail::signal_receivers = outer_receivers;
     if (marker_) marker_->clear();
+    if (has_storage() && !failed_ && !half_restored_) check_storage();
     progress_.applied = applied_;
     progress_.replacing = log_.incoming().open() || applied_ < stored_;
     progress_.replaced = log_.incoming().at();
     progress_.gone = log_.incoming().take_gone();
-    if (taken_.next_item < taken_.items.size()) return true;
+    if (taken_.next_item < taken_.items.size() && !is_postponed()) return true;
 
     // After the ranges: what was refused because of an applied entry is refused when it is applied.
     for (std::size_t i = 0; i < taken_.ended.size(); ++i) {
         const ended_operation& each = taken_.ended[i];
         each.who->finish(*each.who, each.how, each.reply.bytes());
     }
-    taken_.clear();
+    is_postponed() ? taken_.ended.clear() : taken_.clear();
     return false;
+}
+
+// Handles an error of `apply` or of a commit.
+template <class Machine>
+[[gnu::cold]] void applier<Machine>::handle_failure(error why) noexcept {
+    const bool is_commit = log_.failed().advice == detail::advice::database;
+    if (has_storage() && storage_->tolerates(why, is_commit)) {
+        if (is_postponed()) storage_->postponed_at = log_.failed().last;
+        if (has_lost_state()) lost_ = why;
+        return;
+    }
+    detail::print_failure_message(detail::describe_failure(log_.failed(), why));
+    progress_.failed = failed_ = why;
+}
+
+template <class Machine>
+void applier<Machine>::check_storage() noexcept {
+    progress_.failed = failed_ = storage_->end_step(progress_.last_command);
+    if (!storage_->flush_target || storage_->hides_state()) return;
+    const index_t before = progress_.synced;
+    update_synced();
+    progress_.has_flushed = before < progress_.synced;
+    if (progress_.synced >= storage_->flush_target || !detail::capabilities_of(*machine_).cuts_log)
+        storage_->flush_target = {};
+}
+
+// Completes the late and the cancelled proposals whose entries wait for a postponed commit.
+template <class Machine>
+void applier<Machine>::expire_proposals(instant now) noexcept {
+    for (std::size_t i = taken_.next_operation; i < taken_.operations.size(); ++i) {
+        operation* const who = taken_.operations[i];
+        if (who == nullptr || (who->deadline > now && !who->cancel_asked.load())) continue;
+        taken_.operations[i] = nullptr;
+        const errc cause = who->deadline > now ? errc::cancelled : errc::timed_out;
+        who->finish(*who, {errc::outcome_unknown, 0, detail::request_errors.postponed, u64(cause)},
+                    {});
+    }
 }
 
 template <class Machine>
@@ -328,6 +410,7 @@ void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
             progress_.synced = {};
             awaits_state_ = half_restored_ = false;
             lost_ = {};
+            if (has_storage()) storage_->on_restored();
             log_.incoming().drop();
             progress_.committed = true;
             progress_.digests.clear();
@@ -344,16 +427,17 @@ template <class Machine>
 template <operation::finish_fn Expected>
 void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
     const run_view& entries = next.entries;
-    if (!failed_) {
+    if (!failed_ && !has_lost_state()) {
         RAFTKIT_ASSERT(!half_restored_);
         RAFTKIT_ASSERT(entries.first == applied_.next());  // known bug 32: gapless, once each
         awaits_state_ = false;
-        replies_.clear();
+        if (!is_resumed(entries)) replies_.clear();
         await_replies(next);
-        failed_ = is_watched() || marker_ ? apply_watched(next, clock) : apply_entries(next);
+        const error why =
+            is_watched() || marker_ ? apply_watched(next, clock) : apply_entries(next);
         RAFTKIT_ASSERT(replies_.ordered());
-        if (failed_) {
-            progress_.failed = failed_;
+        if (why) {
+            handle_failure(why);
         } else {
             applied_ = entries.last();
             progress_.bytes += entries.bytes;
@@ -361,6 +445,12 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
             if (detail::capabilities_of(*machine_).is_durable) note_durable(entries);
             update_timer();
         }
+    }
+    if (is_postponed()) return void(--taken_.next_item);
+    if (has_lost_state()) {
+        // The core allows an install only after it has got all of its entries back.
+        applied_ = entries.last();
+        if (!progress_.first) progress_.first = entries.first;
     }
     if (!next.with_operations) return;
     // A finish adds to the staged queue alone, so this list stays where it is.
@@ -370,7 +460,7 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
         operation* who = all[offset];
         if (who == nullptr) continue;
         const index_t at{entries.first.value + offset};
-        if (failed_) {
+        if (failed_ || has_lost_state()) {
             who->finish(*who,
                         {errc::outcome_unknown, failed_.os, detail::request_errors.apply_failed,
                          static_cast<u64>(errc::io)},
@@ -388,17 +478,20 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
 // Applies the largest batches that the watches and the replay marker allow, and reports them.
 template <class Machine>
 error applier<Machine>::apply_watched(const item& next, clock_fn clock) noexcept {
-    update_watches();
-    item batch = next;
-    for (run_view rest = next.entries; !rest.empty();
+    run_view rest = next.entries;
+    is_resumed(rest) ? void(rest = rest.slice(storage_->postponed_first, rest.last()))
+                     : update_watches();
+    for (item batch = next; !rest.empty();
          rest = rest.slice(batch.entries.end_index(), rest.last())) {
+        const bool resumes = is_resumed(rest);
         batch.entries = rest;
         if (is_watched()) {
             batch.entries = rest.slice(
                 rest.first, stored_ < rest.first ? listeners_->batch_end(rest) : rest.first);
             replies_.await_all();
         }
-        if (marker_) batch.entries = marker_->mark_next(batch.entries, clock);
+        if (resumes) batch.entries = rest.slice(rest.first, storage_->postponed_last);
+        if (marker_ && !resumes) batch.entries = marker_->mark_next(batch.entries, clock);
         if (const error why = apply_entries(batch)) return why;
         if (!is_watched()) continue;
         const index_t last = batch.entries.last();
@@ -407,8 +500,10 @@ error applier<Machine>::apply_watched(const item& next, clock_fn clock) noexcept
             listeners_->report_state(rest.first);
         } else if (stored_ < rest.first) {
             for (const entry_view entry : batch.entries)
-                listeners_->report_entry(entry, replies_.given_for(entry.at.index), last);
+                listeners_->report_entry(entry, replies_.given_for(entry.at.index), last, resumes);
         }
+        // A watch that was added while the commit was postponed begins after the batch.
+        if (resumes) listeners_->report_state(last);
         await_replies(next);
         replies_.discard_unawaited();
     }
@@ -429,6 +524,8 @@ template <class Machine>
 error applier<Machine>::apply_entries(const item& next) noexcept {
     const auto apply = [&]() -> error {
         run_view rest = next.entries;
+        if (is_resumed(rest)) rest = rest.slice(storage_->postponed_at.next(), rest.last());
+        if (rest.empty()) return {};
         if (rest.first <= stored_) {
             if (const error why = skip_stored(rest); why || rest.empty()) return why;
         }
@@ -441,7 +538,10 @@ error applier<Machine>::apply_entries(const item& next) noexcept {
         return log_.apply(*machine_, rest, replies_);
     };
     const error why = detail::call_machine(apply, [this] { return log_.failed(); });
-    if (why) detail::print_failure_message(detail::describe_failure(log_.failed(), why));
+    if (why && has_storage()) {
+        storage_->postponed_first = next.entries.first;
+        storage_->postponed_last = next.entries.last();
+    }
     return why;
 }
 
@@ -471,6 +571,11 @@ void applier<Machine>::note_durable(const run_view& entries) noexcept {
     } else {
         for (const command each : command_range(entries)) progress_.last_command = each.at.index;
     }
+    update_synced();
+}
+
+template <class Machine>
+void applier<Machine>::update_synced() noexcept {
     if (!detail::capabilities_of(*machine_).cuts_log) return;
     // More than was applied can only be of a state that a restore has replaced.
     const index_t synced = detail::durable_index_of(*machine_).index;
@@ -482,6 +587,7 @@ void applier<Machine>::capture_now(const item& next) noexcept {
     const replacement<Machine>& incoming = log_.incoming();
     progress_.captured = true;
     progress_.captured_at = applied_;
+    if (has_lost_state()) return void(progress_.capture_failed = storage_->corruption);
     if (failed_ || half_restored_ || incoming.open() || applied_ < stored_) {
         progress_.capture_failed =
             failed_ ? failed_
@@ -531,12 +637,13 @@ template <class Machine>
 void applier<Machine>::take_reads() noexcept {
     const error stale =
         failed_ ? error{errc::stopped, 0, detail::request_errors.read_after_failure} : lost_;
+    const bool is_hidden = half_restored_ || is_postponed();
     for (std::size_t i = 0; i < taken_.reads.size(); ++i) {
         waiting_read each = taken_.reads[i];
-        if (half_restored_ && !lost_)
+        if (is_hidden && !lost_)
             each.at = std::max({each.at, applied_, index_t{1}});  // a stale one, too
         // One within its bound must not stand behind those that wait.
-        if (!half_restored_ && each.at <= applied_) each.at = {};
+        if (!is_hidden && each.at <= applied_) each.at = {};
         reads_.add(each, stale);
     }
     taken_.reads.clear();
@@ -548,7 +655,7 @@ void applier<Machine>::serve_reads() noexcept {
     if (failed_)
         return reads_.end_all({errc::stopped, 0, detail::request_errors.read_after_failure});
     if (lost_) return reads_.end_all(lost_);
-    if (!half_restored_) reads_.serve(applied_);
+    if (!half_restored_ && !is_postponed()) reads_.serve(applied_);
 }
 
 RAFTKIT_NAMESPACE_END

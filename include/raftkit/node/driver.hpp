@@ -18,6 +18,7 @@
 #include <raftkit/node/detail/driver/recovery_tracker.hpp>
 #include <raftkit/node/detail/driver/shutdown_sequence.hpp>
 #include <raftkit/node/detail/driver/status_reporter.hpp>
+#include <raftkit/node/detail/driver/storage_monitor.hpp>
 #include <raftkit/node/detail/leader/leader_duties.hpp>
 #include <raftkit/node/detail/peers/message_router.hpp>
 #include <raftkit/node/detail/peers/peer_capabilities.hpp>
@@ -99,7 +100,7 @@ public:
         const instant next =
             std::min({requests_.deadline(), duties_.deadline(), apply_.next_read_timeout(),
                       background_.deadline(), log_.deadline(), shutdown_.deadline(),
-                      messages_.rivals.deadline()});
+                      messages_.rivals.deadline(), has_monitor() ? monitor_->deadline() : never});
         return parts_.core ? std::min({next, parts_.core->deadline(), snapshots_->deadline()})
                            : next;
     }
@@ -206,6 +207,10 @@ private:
         return idempotent::attempt_finish();
     }
 
+    bool has_monitor() const noexcept {
+        return durable_machine<typename types::machine> && monitor_;
+    }
+
     // A host polls an idle group about once a second, when the group has left the CPU's caches.
     // Prefetching lets the cache misses overlap, which poll() would otherwise take one by one.
     void prefetch_if_cold([[maybe_unused]] instant now) const noexcept {
@@ -238,6 +243,7 @@ private:
             more_work_ = true;
         }
         if (parts_.core) {
+            if (const error why = has_monitor() ? monitor_->advance() : error{}) fail(why);
             advance_phase();
             snapshots_->advance();
             background_.advance(*this);
@@ -470,6 +476,7 @@ private:
             notify_(apply_batch{progress.first, progress.applied, progress.took});
         }
         parts_.timer = progress.timer;
+        if (has_monitor()) monitor_->on_step(corruption_);
         const bool installed = progress.committed;
         if (installed) {
             requests_.proposals.on_snapshot_installed(
@@ -484,7 +491,7 @@ private:
             for (const state_digest& each : progress.digests) duties_.on_digest(each);
         }
         if (progress.first || progress.captured || progress.restoring || installed ||
-            progress.commit_failed)
+            progress.commit_failed || progress.has_flushed)
             snapshots_->applier_stepped(progress);
         if (installed && snapshots_->installer.watches_stable())
             snapshots_->installer.stable_reached(parts_.core->status().stable);
@@ -547,6 +554,7 @@ private:
         admission_, duties_,          requests_,          notify_};
 
     detail::state_owner_record owner_record_;
+    detail::owned<detail::storage_monitor<Parts>> monitor_;  // Null without storage hooks.
     detail::lean_vector<event> events_;
     std::size_t next_event_ = 0;
     u32 event_budget_ = 0;

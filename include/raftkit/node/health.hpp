@@ -13,9 +13,10 @@ enum class state : u8 {
     slow_log,      ///< A write to the log does not complete.
     slow_apply,    ///< The state machine does not finish applying committed entries.
     slow_network,  ///< The replies to this leader's heartbeats arrive late.
-    no_space,      ///< The log rejects entries for lack of space.
+    no_space,      ///< The log or the state machine lacks space.
     no_quorum,     ///< This leader's followers reply, but too few of them store its entries.
-    blocked        ///< The node's event loop does not run. Only another thread can observe this.
+    blocked,       ///< The node's event loop does not run. Only another thread can observe this.
+    corrupt_state  ///< The files of a durable state machine are corrupt.
 };
 
 /// Returns the name of the enumerator, for machine-readable output.
@@ -28,6 +29,7 @@ constexpr const char* name_of(state now) noexcept {
         case state::no_space: return "no_space";
         case state::no_quorum: return "no_quorum";
         case state::blocked: return "blocked";
+        case state::corrupt_state: return "corrupt_state";
     }
     return "?";
 }

@@ -55,7 +55,7 @@ public:
         if (!failure_) failure_ = source_->error_of(source_->engine().DisableFileDeletions());
         if (!failure_) {
             const error staged = stage_live_files();
-            const error enabled = source_->error_of(source_->engine().EnableFileDeletions());
+            const error enabled = source_->error_of(enable_deletions(source_->engine()));
             failure_ = staged ? staged : enabled;
         }
         source_ = nullptr;
@@ -69,13 +69,21 @@ public:
     }
 
 private:
-    // This polls, because a subclass of rocksdb::EventListener would have to be compiled with the
-    // same RTTI setting as the library.
+    // Older versions of RocksDB would by default also cancel their own DisableFileDeletions(),
+    // which protects the files of a failed write to the MANIFEST.
+    static rocksdb::Status enable_deletions(auto& engine) {
+        if constexpr (requires { engine.EnableFileDeletions(false); }) {
+            return engine.EnableFileDeletions(false);
+        } else {
+            return engine.EnableFileDeletions();
+        }
+    }
+
     error wait_for_flush() {
         for (;;) {
             const result<log_id> flushed = source_->flushed_position();
             if (!flushed || flushed->index >= position_.index) return flushed.why();
-            if (const error why = source_->background_error()) return why;
+            if (const error why = source_->is_stopped() ? source_->resume() : error{}) return why;
             sleep_until(monotonic_now() + milliseconds(1));
         }
     }

@@ -6,21 +6,30 @@
 //   'd' key   the application's data
 //   'h'       the optional digest (see rocksdb_digest.hpp)
 //   'p'       the log position: u64 index, u64 term (little-endian)
+//   's'       u32 schema, u64 index. It is valid only if the index is that of the position, because
+//             version 0.4 does not update it.
 //   'j', 'r'  the replicated clock and the deduplication table (see rocksdb_records.hpp)
 
 #include <rocksdb/comparator.h>
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
 #include <rocksdb/slice_transform.h>
+#include <rocksdb/table.h>
+#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <cstdlib>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include <raftkit/adapters/detail/rocksdb_observers.hpp>
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/detail/errors/adapters.hpp>
 #include <raftkit/base/result.hpp>
@@ -30,8 +39,27 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
+inline constexpr int rocksdb_version = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR;
+// RocksDB's threads and clock are static objects. Creating them before the application's static
+// objects keeps them alive for the last snapshot of a node with a static handle.
+inline const rocksdb::Env* const rocksdb_statics = rocksdb::Env::Default();
+
+/// Converts the status of a RocksDB call on the file or directory `path`.
+inline error rocksdb_error(const rocksdb::Status& status, const std::string& path) {
+    if (status.ok()) return {};
+    const int os = errno_of_rocksdb(status);
+    const bool is_rejected = status.IsInvalidArgument() || status.IsNotSupported();
+    const errc code = os == ENOSPC || os == EDQUOT ? errc::no_space
+                      : status.IsCorruption()      ? errc::corrupt
+                      : is_rejected                ? errc::incompatible
+                                                   : errc::io;
+    const std::string subject = path + ": " + status.ToString();
+    return about({code, os, rocksdb_errors.failed}, subject.substr(0, subject_bytes_max));
+}
+
 /// Returns the name of an option that would break replication or checkpoints, or null.
-inline const char* unsupported_rocksdb_option(const rocksdb::Options& options) {
+template <class Options>
+const char* unsupported_rocksdb_option(const Options& options) {
     if (options.comparator != rocksdb::BytewiseComparator()) return "comparator";
     // These three delete data at a different time on each replica.
     if (options.compaction_filter != nullptr) return "compaction_filter";
@@ -47,6 +75,21 @@ inline const char* unsupported_rocksdb_option(const rocksdb::Options& options) {
     // A checkpoint must control which memtables are flushed.
     if (options.allow_2pc) return "allow_2pc";
     if (options.experimental_mempurge_threshold > 0) return "experimental_mempurge_threshold";
+    // The adapter writes no write-ahead log, and its checkpoints contain none.
+    if (rocksdb_version >= 901 && options.recycle_log_file_num != 0) return "recycle_log_file_num";
+    if constexpr (requires { options.track_and_verify_wals; }) {
+        if (options.track_and_verify_wals) return "track_and_verify_wals";
+    }
+    // The other table formats have no checksums.
+    using tables = rocksdb::BlockBasedTableOptions;
+    const tables* const format = options.table_factory->template GetOptions<tables>();
+    if (format == nullptr) return "table_factory";
+    // A hash needs a prefix of every key, and the adapter's own keys can have a single byte.
+    if (options.prefix_extractor && !options.prefix_extractor->InDomain("p")) {
+        if (format->index_type == tables::kHashSearch) return "index_type";
+        if (std::string_view(options.memtable_factory->Name()).starts_with("Hash"))
+            return "memtable_factory";
+    }
     return nullptr;
 }
 
@@ -80,27 +123,45 @@ public:
         // Batches are sorted, so each insertion should start its search at the previous one.
         auto& hints = options.memtable_insert_with_hint_prefix_extractor;
         if (!hints) hints.reset(rocksdb::NewFixedPrefixTransform(1));
+        options.listeners.push_back(listener_ = std::make_shared<rocksdb_shortage_listener>());
+        if (rocksdb_version < 802 && !options.info_log && options.db_log_dir.empty()) {
+            options.info_log =
+                std::make_shared<rocksdb_log_file>(directory_ + "/LOG", options.info_log_level);
+        }
+        recovered_failures_ = 0;
+        is_corrupt_ = false;
         if (const error why = error_of(open_rocksdb(options, directory_, db_))) return why;
+        [[maybe_unused]] static const int once = std::atexit([] { is_exiting_ = true; });
         memtable_bytes_ = db_->GetOptions().write_buffer_size;
 
         const result<log_id> stored = flushed_position();
         if (!stored) return stored.why();
         position_ = *stored;
-        if (position_.index) return {};
+        if (position_.index) return read_schema();
         const std::unique_ptr<rocksdb::Iterator> keys(db_->NewIterator(scan_options()));
         keys->SeekToFirst();
         return keys->Valid() ? foreign() : error_of(keys->status());
     }
     /// Discards the writes that have not been flushed.
-    void close() noexcept { db_.reset(); }
+    void close() noexcept {
+        // The first open() creates a static timer, without which no database can be closed.
+        if (is_exiting_ && db_) (void)db_.release()->PauseBackgroundWork();
+        db_.reset();
+    }
     bool is_open() const noexcept { return db_ != nullptr; }
 
-    /// Writes `batch` and the position `at` atomically, to memory only.
-    error write(rocksdb::WriteBatch& batch, log_id at) {
+    /// Adds the position `at` and the `schema` of the state to `batch`.
+    error seal(rocksdb::WriteBatch& batch, log_id at, u32 schema) const {
         std::array<std::byte, position_bytes> encoded{};
         store_le(encoded.data(), at.index.value);
         store_le(encoded.data() + sizeof(u64), at.term.value);
         if (const error why = error_of(batch.Put(position_key, as_text(encoded)))) return why;
+        store_le(encoded.data(), schema);
+        store_le(encoded.data() + sizeof(u32), at.index.value);
+        return error_of(batch.Put(schema_key, as_text(encoded).substr(0, schema_bytes)));
+    }
+    /// Writes a batch that was sealed at `at` atomically, to memory only.
+    error write(rocksdb::WriteBatch& batch, log_id at) {
         rocksdb::WriteOptions options;
         options.disableWAL = true;
         if (const error why = error_of(db_->Write(options, &batch))) return why;
@@ -116,15 +177,32 @@ public:
     bool is_memtable_nearly_full() const {
         return property(rocksdb::DB::Properties::kCurSizeActiveMemTable) > memtable_bytes_ / 4 * 3;
     }
-    /// Returns the error that has stopped RocksDB's background work, if any. Only a waiting flush
-    /// reports that error, so one is started after each new failure.
-    error background_error() {
-        const u64 failures = property(rocksdb::DB::Properties::kBackgroundErrors);
-        if (failures == recovered_failures_) return {};
-        if (const error why = flush()) return why;
-        recovered_failures_ = failures;
-        return {};
+    u64 unflushed_bytes() const { return property(rocksdb::DB::Properties::kCurSizeAllMemTables); }
+
+    /// Returns whether a flush or a compaction has failed since the last successful resume().
+    bool is_stopped() const { return failures() != recovered_failures_; }
+    /// Flushes a stopped database and lets it continue, or returns the error that prevents that.
+    error resume() const {
+        const u64 before = failures();
+        const rocksdb::Status status = db_->Resume();
+        if (status.ok()) recovered_failures_ = before;
+        return status.IsBusy() ? error{} : error_of(status);  // Another thread is resuming it.
     }
+    /// Returns `no_space` while the compaction that has stopped the database would fail again.
+    error check_compaction_fits() const {
+        u64 free = 0;
+        if (!db_->GetEnv()->GetFreeSpace(directory_, &free).ok()) return {};
+        if (free >= listener_->compaction_bytes) return {};
+        return error_of(rocksdb::Status::NoSpace("a compaction does not fit"));
+    }
+    /// Returns the first corruption that any call has found since open().
+    error corruption() const {
+        if (!is_corrupt_) return {};
+        const std::lock_guard lock(mutex_);
+        return rocksdb_error(corruption_, directory_);
+    }
+    /// Returns the schema that the database had when it was opened, if one was stored.
+    std::optional<u32> schema() const noexcept { return schema_; }
 
     /// Returns the position of the last write. Only the writing thread may call it.
     log_id position() const noexcept { return position_; }
@@ -148,15 +226,17 @@ public:
         return options;
     }
     /// Converts the status of a RocksDB call.
-    error error_of(const auto& status) const {
-        if (status.ok()) return {};
-        const bool is_rejected = status.IsInvalidArgument() || status.IsNotSupported();
-        const errc code = status.IsNoSpace()      ? errc::no_space
-                          : status.IsCorruption() ? errc::corrupt
-                          : is_rejected           ? errc::incompatible
-                                                  : errc::io;
-        const std::string subject = directory_ + ": " + status.ToString();
-        return about({code, 0, rocksdb_errors.failed}, subject.substr(0, subject_bytes_max));
+    error error_of(const rocksdb::Status& status) const {
+        if (status.IsCorruption()) {
+            const std::lock_guard lock(mutex_);
+            if (!is_corrupt_.exchange(true)) corruption_ = status;
+        }
+        return rocksdb_error(status, directory_);
+    }
+    /// Converts the status of a read, for which an unreadable sector counts as corruption.
+    error read_error_of(const rocksdb::Status& status) const {
+        const bool is_unreadable = !status.ok() && errno_of_rocksdb(status) == EIO;
+        return error_of(is_unreadable ? rocksdb::Status::Corruption(status.ToString()) : status);
     }
     /// Returns the error for contents that the adapter cannot have written.
     error foreign() const { return about({errc::foreign, 0, rocksdb_errors.foreign}, directory_); }
@@ -165,10 +245,20 @@ public:
     const std::string& directory() const noexcept { return directory_; }
 
 private:
-    static constexpr std::string_view position_key = "p";
-    static constexpr std::size_t position_bytes = 2 * sizeof(u64);
+    static constexpr std::string_view position_key = "p", schema_key = "s";
+    static constexpr std::size_t position_bytes = 2 * sizeof(u64), schema_bytes = 12;
 
+    error read_schema() {
+        std::string value;
+        const auto status = db_->Get(rocksdb::ReadOptions(), schema_key, &value);
+        byte_reader stored(as_bytes(value));
+        schema_ = stored.take_u32();
+        if (stored.take_u64() != position_.index.value) schema_.reset();
+        return status.IsNotFound() ? error{} : error_of(status);
+    }
+    u64 failures() const { return property(rocksdb::DB::Properties::kBackgroundErrors); }
     error flush_memtables(bool wait) const {
+        if (const error why = is_stopped() ? resume() : error{}) return why;
         rocksdb::FlushOptions options;
         options.wait = wait;
         options.allow_write_stall = true;  // Otherwise the call itself may wait for a compaction.
@@ -179,10 +269,18 @@ private:
         return db_->GetIntProperty(name, &value) ? value : 0;
     }
 
+    static inline std::atomic<bool> is_exiting_{false};
+
     std::string directory_;
     std::unique_ptr<rocksdb::DB> db_;
     log_id position_;
-    u64 memtable_bytes_ = 0, recovered_failures_ = 0;
+    std::shared_ptr<rocksdb_shortage_listener> listener_;
+    std::optional<u32> schema_;
+    u64 memtable_bytes_ = 0;
+    mutable std::atomic<u64> recovered_failures_{0};
+    mutable std::atomic<bool> is_corrupt_{false};
+    mutable std::mutex mutex_;  // Protects `corruption_`.
+    mutable rocksdb::Status corruption_;
 };
 
 }  // namespace detail

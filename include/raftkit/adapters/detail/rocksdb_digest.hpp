@@ -68,7 +68,7 @@ private:
     result<bool> read(std::string_view key) {
         const auto status = database_.engine().Get(rocksdb::ReadOptions(), key, &value_);
         if (status.ok() || status.IsNotFound()) return status.ok();
-        return database_.error_of(status);
+        return database_.read_error_of(status);
     }
 
     const rocksdb_database& database_;

@@ -5,11 +5,13 @@
 //   lock       excludes other processes, also while the database is being replaced
 //   db/        the database
 //   db.owner   the cluster that the database belongs to (see node/detail/startup/state_owner.hpp)
+//   db.reserve free space for one flush (see node/detail/apply/storage_keeper.hpp)
 //   db.work/   the snapshots that the node is saving or restoring (see checkpoints.hpp)
 //   staging/   the checkpoints that the node has not taken over yet
 
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <type_traits>
@@ -19,6 +21,7 @@
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
 #include <raftkit/adapters/detail/rocksdb_digest.hpp>
 #include <raftkit/adapters/detail/rocksdb_records.hpp>
+#include <raftkit/adapters/detail/rocksdb_verifier.hpp>
 #include <raftkit/adapters/rocksdb_transaction.hpp>
 #include <raftkit/checkpoints.hpp>
 #include <raftkit/io/files.hpp>
@@ -28,7 +31,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-/// Use it only on the apply thread. After a failed commit or adoption, every operation fails.
+/// Use it only on the apply thread. After a failed commit or adoption, every operation fails,
+/// until retry_commit() ends a shortage or adopt() replaces a corrupt database.
 class rocksdb_store {
 public:
     struct checkpoint_job {
@@ -38,22 +42,27 @@ public:
 
     static result<std::unique_ptr<rocksdb_store>> open(const std::string& directory,
                                                        const rocksdb::Options& options,
-                                                       bool keeps_digest = false) {
+                                                       bool keeps_digest = false, u32 schema = 0) {
         if (const char* const name = unsupported_rocksdb_option(options))
             return about({errc::invalid_option, 0, rocksdb_errors.option}, name);
         std::error_code code;
         const std::filesystem::path root = std::filesystem::absolute(directory, code);
         if (code) return rocksdb_file_error(code, directory);
         std::unique_ptr<rocksdb_store> store(new rocksdb_store(root, options));
+        store->schema_ = schema;
         if (keeps_digest) store->digest_.emplace(store->database_);
         if (const error why = store->prepare_directory(root)) return why;
         if (const error why = store->open_database()) return why;
         return store;
     }
-    ~rocksdb_store() {
+    ~rocksdb_store() { close(); }
+    void close() {
         collect_checkpoint();
         // The flush only shortens the next start, which replays the log otherwise.
         if (database_.is_open() && !options_.avoid_flush_during_shutdown) (void)database_.flush();
+        database_.close();
+        lock_ = {};
+        transaction_.failure_ = {errc::stopped};
     }
 
     rocks::transaction& transaction() noexcept { return transaction_; }
@@ -70,10 +79,37 @@ public:
         }
         if (digest_ && !failure()) transaction_.failure_ = digest_->store(writes, batch.at().index);
         if (!failure()) transaction_.failure_ = records_.write(batch, writes);
+        if (!failure()) transaction_.failure_ = database_.seal(writes, batch.at(), schema_);
         if (!checkpoint_.expired() && database_.is_memtable_nearly_full()) collect_checkpoint();
-        if (!failure()) transaction_.failure_ = database_.write(writes, batch.at());
+        if (failure()) return failure();
+        transaction_.failure_ = database_.write(writes, batch.at());
+        if (!failure()) return {};
+        unwritten_.emplace(std::move(writes), batch.at());
         return failure();
     }
+    /// A shortage that has failed a read is final, because `apply` has seen a wrong result.
+    error retry_commit() {
+        if (!unwritten_) return {errc::io, 0, failure().where, failure().detail};
+        transaction_.failure_ = database_.resume();
+        if (!failure())
+            transaction_.failure_ = database_.write(unwritten_->first, unwritten_->second);
+        if (!failure()) unwritten_.reset();
+        return failure();
+    }
+
+    /// Reports corruption and failures of background work, and recovers from a shortage.
+    error check() {
+        if (failure()) return failure();
+        if (const error why = database_.corruption(); why || !database_.is_stopped()) return why;
+        const error why = database_.check_compaction_fits();
+        return why ? why : database_.resume();
+    }
+    /// check() reports a failure, and its recovery flushes too.
+    void request_flush() {
+        collect_checkpoint();
+        if (!failure() && !database_.is_stopped()) (void)database_.start_flush();
+    }
+    rocksdb_verifier verifier() const { return {options_}; }
 
     error load_records(transactional::record_sink& records) const {
         return failure() ? failure() : records_.load(records);
@@ -115,7 +151,10 @@ public:
     }
 
     error adopt(checkpoints::incoming& snapshot) {
-        if (!failure()) transaction_.failure_ = replace_database(snapshot);
+        if (failure() && failure().code != errc::corrupt) return failure();
+        transaction_.writes_.clear();
+        unwritten_.reset();
+        transaction_.failure_ = replace_database(snapshot);
         return failure();
     }
 
@@ -145,6 +184,8 @@ private:
         if (!locked) return locked.why();
         lock_ = std::move(*locked);
         std::error_code code;
+        // After a crash on a full disk, opening the database needs the reserved space.
+        std::filesystem::remove(root / "db.reserve", code);
         std::filesystem::remove_all(staging_, code);
         return code ? rocksdb_file_error(code, staging_) : create_directories(staging_);
     }
@@ -179,6 +220,8 @@ private:
         if (const error why = incoming.open(std::move(options))) return why;
         if (incoming.position() == snapshot.position()) return {};
         rocksdb::WriteBatch empty;
+        const u32 schema = snapshot.meta().schema.value_or(schema_);
+        if (const error why = incoming.seal(empty, snapshot.position(), schema)) return why;
         if (const error why = incoming.write(empty, snapshot.position())) return why;
         return incoming.flush();
     }
@@ -191,7 +234,9 @@ private:
     rocksdb_records records_{database_};
     std::optional<rocksdb_digest> digest_;
     std::weak_ptr<rocksdb_checkpoint> checkpoint_;
+    std::optional<std::pair<rocksdb::WriteBatch, log_id>> unwritten_;  // Of a failed commit.
     log_id flushed_;
+    u32 schema_ = 0;
 };
 
 }  // namespace detail

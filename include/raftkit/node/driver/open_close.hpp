@@ -96,6 +96,8 @@ void driver<Parts>::start_core() noexcept {
     if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
+    if (const detail::storage_hooks hooks = detail::storage_hooks_of(parts_.machine); hooks.machine)
+        monitor_ = detail::make_owned<detail::storage_monitor<Parts>>(parts_, hooks);
     if (to_restore || parts_.core->status().needs_install) parts_.queue.await_state();
     // A position that is not in the log comes from another cluster, and must not skip commands.
     // A restore cancels the skip, but a corrupt snapshot may lead to a replay of the whole log.
@@ -164,6 +166,7 @@ void driver<Parts>::close(instant deadline) noexcept {
     const instant close_at = shutdown_.limit_to(deadline);
     if (std::exchange(parts_.closing, true)) return background_.close(close_at);
     const instant until = shutdown_.last_snapshot_deadline();
+    parts_.queue.ask_storage(detail::storage_keeper::close);
     background_.close(until);
     if (parts_.core) snapshots_->close(until);
     shutdown_.transfer_leadership();

@@ -116,7 +116,7 @@ inline constexpr metric metrics[] = {
      unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.can_supply_snapshot}))},
     {"health",
      "What holds up the node's pending work: 0 nothing, 1 slow_log, 2 slow_apply, 3 slow_network, "
-     "4 no_space, 5 no_quorum, 6 blocked.",
+     "4 no_space, 5 no_quorum, 6 blocked, 7 corrupt_state.",
      gauge, unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(of.node.health))},
     {"foreign_peer_id",
      "Id of a node of an unrelated cluster that this node met in the last 30 seconds, or 0.", gauge,

@@ -10,14 +10,6 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-/// Returns the object behind a handle.
-inline node_ref& ref_of(const node_handle& handle) noexcept {
-    struct access : node_handle {
-        static auto member() noexcept { return &access::node_; }
-    };
-    return *(handle.*access::member());
-}
-
 class node_link {
 public:
     explicit node_link(const node_handle& handle) : node_link(ref_of(handle)) {}

@@ -26,6 +26,7 @@ inline const char* why_behind(node_health::state cause) {
         case no_space: return "its log has no space for writes; free some disk space";
         case no_quorum: return "too few followers store its entries; check their disks";
         case blocked: return "its event loop is blocked; check for a slow command or disk";
+        case corrupt_state: return "its state machine's files are corrupt; see its log";
     }
     return "";
 }

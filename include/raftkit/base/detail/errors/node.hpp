@@ -86,6 +86,9 @@ inline constexpr struct request_error_group : error_group {
     message no_space{"propose: no space for the log",
         "the node's disk has no space left for the log, and nothing was executed",
         "Free some disk space, enough for the next snapshot too. No acknowledged write is lost"};
+    message postponed{"propose: the state machine waits for space",
+        "the command is in the log, but the state machine lacks the disk space or the file "
+        "descriptors to store it", "Free some. The node then resumes, and applies the command"};
     message overloaded{"propose: overloaded",
         "the leader has too many uncommitted commands to commit this one before its deadline, and "
         "nothing was executed",
@@ -222,6 +225,9 @@ inline constexpr struct node_error_group : error_group {
     cause leadership_lost{"node: leadership lost", "the node lost leadership"};
     message no_space{"node: no space for the log", "the disk has no space left for the log",
         "Free some disk space. No acknowledged write is lost"};
+    message state_no_space{"node: no space for the state machine",
+        "the state machine lacks disk space or file descriptors, so the node accepts no commands",
+        "Free some, and the node resumes by itself. No acknowledged write is lost"};
     message too_many_operations{"node: operations_max",
         "too many requests are pending on this node (operations_max), and nothing was executed",
         "Try again in a moment"};

@@ -61,6 +61,8 @@ RAFTKIT_MISDECLARED(
     capture_delta,
     "result<Image> capture_delta(const Image&)` and the image has `section_meta section() const");
 RAFTKIT_MISDECLARED(applies_off_loop, "static constexpr bool applies_off_loop");
+RAFTKIT_MISDECLARED(check_storage, "result<void> check_storage()");
+RAFTKIT_MISDECLARED(close_storage, "void close_storage()");
 RAFTKIT_MISDECLARED(commands, "static constexpr u32 commands");
 RAFTKIT_MISDECLARED(commit_batch,
                     "result<void> commit_batch(const transactional::batch&)` together with `log_id "
@@ -69,12 +71,19 @@ RAFTKIT_MISDECLARED(cuts_log_at_durable_index,
                     "static constexpr bool` together with `log_id durable_index() const noexcept");
 RAFTKIT_MISDECLARED(digest, "u64 digest() const noexcept");
 RAFTKIT_MISDECLARED(durable_index, "log_id durable_index() const noexcept");
+RAFTKIT_MISDECLARED(file_verifier,
+                    "Verifier file_verifier() const` and the Verifier is callable "
+                    "as `result<void>(const std::string&)");
 RAFTKIT_MISDECLARED(needs_time, "static constexpr bool needs_time");
 RAFTKIT_MISDECLARED(on_membership, "void on_membership(log_id, const configuration&)");
+RAFTKIT_MISDECLARED(request_flush, "void request_flush()");
 RAFTKIT_MISDECLARED(restores_in_place, "static constexpr bool restores_in_place");
+RAFTKIT_MISDECLARED(retry_commit, "result<void> retry_commit()` together with `commit_batch");
 RAFTKIT_MISDECLARED(schema,
                     "static constexpr u32 schema` together with `static bool reads(u32) noexcept");
 RAFTKIT_MISDECLARED(section, "section_meta section() const");
+RAFTKIT_MISDECLARED(stored_schema, "std::optional<u32> stored_schema() const");
+RAFTKIT_MISDECLARED(unflushed_bytes, "u64 unflushed_bytes() const` together with `checkpoint");
 RAFTKIT_WARNING(timers,
                 "the state machine has `next_due` or `on_due`, but no timer fires without `void "
                 "on_due(const command&)`. Correct the members, or make them private if they are "
@@ -132,6 +141,21 @@ constexpr void check_common_members() noexcept {
             (RAFTKIT_NAMES_FUNCTION(M, on_membership) && !membership_machine<M>)>();
 }
 
+// Checks the members with which a durable state machine reports on its storage engine.
+template <class M>
+constexpr void check_storage_members() noexcept {
+#define RAFTKIT_CHECK(name, holds) \
+    warn_if<misdeclared::name, M, (RAFTKIT_NAMES_FUNCTION(M, name) && !holds<M>)>()
+    RAFTKIT_CHECK(check_storage, checks_storage);
+    RAFTKIT_CHECK(close_storage, closes_storage);
+    RAFTKIT_CHECK(file_verifier, verifies_files);
+    RAFTKIT_CHECK(request_flush, flushes_on_request);
+    RAFTKIT_CHECK(retry_commit, retries_commits);
+    RAFTKIT_CHECK(stored_schema, stores_schema);
+    RAFTKIT_CHECK(unflushed_bytes, reserves_space);
+#undef RAFTKIT_CHECK
+}
+
 /// Checks the optional members of a state machine with capture(), and of its image. Returns true.
 template <class M>
 constexpr bool check_members_with_capture() noexcept {
@@ -140,6 +164,7 @@ constexpr bool check_members_with_capture() noexcept {
         constexpr bool cuts =
             RAFTKIT_FLAG_IS(M, cuts_log_at_durable_index, true) && durable_machine<M>;
         check_common_members<M>();
+        if constexpr (durable_machine<M>) check_storage_members<M>();
         warn_if<misdeclared::cuts_log_at_durable_index, M,
                 (RAFTKIT_MAY_SET(M, cuts_log_at_durable_index) && !cuts)>();
         warn_if<misdeclared::commit_batch, M,
@@ -160,6 +185,7 @@ constexpr bool check_members_with_capture() noexcept {
 template <class M>
 constexpr bool check_members_with_checkpoint() noexcept {
     check_common_members<M>();
+    check_storage_members<M>();
     warn_if<misdeclared::commit_batch, M,
             (RAFTKIT_NAMES_FUNCTION(M, commit_batch) && !transactional_machine<M>)>();
     warn_if<misdeclared::cuts_log_at_durable_index, M,

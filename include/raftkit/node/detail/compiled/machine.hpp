@@ -13,6 +13,7 @@
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/detail/compiled/erased_ptr.hpp>
 #include <raftkit/node/detail/machines/owner_file.hpp>
+#include <raftkit/node/detail/machines/storage_hooks.hpp>
 #include <raftkit/node/simple_machine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -99,6 +100,7 @@ struct machine_calls {
     error (*reload_wrappers)(void*, u32 traits) = nullptr;
     result<image_proxy> (*capture_delta)(void*, const void* since) = nullptr;
     owned<owner_file> (*find_owner_file)(const void*) = nullptr;
+    storage_hooks (*find_storage_hooks)(const void*) = nullptr;
 };
 
 // A non-owning, type-erased reference to a state machine. The proxy has every optional member
@@ -125,6 +127,9 @@ public:
     u64 digest() const noexcept { return calls_->digest != nullptr ? calls_->digest(machine_) : 0; }
     log_id durable_index() const noexcept { return calls_->durable_index(machine_); }
     owned<owner_file> find_owner_file() const { return calls_->find_owner_file(machine_); }
+    storage_hooks find_storage_hooks() const {
+        return capabilities().is_durable ? calls_->find_storage_hooks(machine_) : storage_hooks{};
+    }
     log_id stored_position() const noexcept {
         return calls_->stored_position != nullptr ? calls_->stored_position(machine_) : log_id{};
     }
@@ -265,6 +270,9 @@ struct machine_table {
             };
             calls.find_owner_file = [](const void* self) {
                 return detail::owner_file_of(of(self));
+            };
+            calls.find_storage_hooks = [](const void* self) {
+                return detail::storage_hooks_of(of(self));
             };
         }
         if constexpr (transactional_machine<Machine>) {

@@ -89,9 +89,12 @@ public:
     /// applied the entries up to there, so watches receive them as a replay.
     void set_recovered(log_id last) noexcept { recovered_ = last; }
     /// Reports `entry` to every watch. The state machine has applied the log up to `applied`.
-    void report_entry(const entry_view& entry, byte_span reply, index_t applied) noexcept {
+    /// `omits_new` leaves out the watches that have not seen the previous entry.
+    void report_entry(const entry_view& entry, byte_span reply, index_t applied,
+                      bool omits_new = false) noexcept {
         const bool replay = entry.at.index <= recovered_.index && entry.at.term <= recovered_.term;
         for (listener* each : all_) {
+            if (omits_new && each->seen.next() < entry.at.index) continue;
             each->seen = entry.at.index;
             if (each->on_entry != nullptr) each->on_entry(*each, entry, reply, replay, applied);
         }

@@ -118,6 +118,7 @@ struct node_state {
     detail::succession succession{core};
     // At startup, a corrupt snapshot shared files with the state machine. A save verifies them.
     bool has_unverified_files = false;
+    bool started_empty = true;     // False if a durable state machine held a state at startup.
     bool keeps_snapshots = false;  // The store keeps the state, and not only metadata.
 
     // Constant properties of the state machine.

@@ -278,6 +278,14 @@ protected:
     node_ref* node_;
 };
 
+/// Returns the object behind a handle.
+inline node_ref& ref_of(const node_handle& handle) noexcept {
+    struct access : node_handle {
+        static auto member() noexcept { return &access::node_; }
+    };
+    return *(handle.*access::member());
+}
+
 }  // namespace detail
 
 RAFTKIT_NAMESPACE_END

@@ -76,6 +76,7 @@ private:
     using problem = node_health::state;
 
     problem health() const noexcept {
+        if (state_.troubles.is_corrupt()) return problem::corrupt_state;
         return state_.space.lacks_space() ? problem::no_space : monitor_.health();
     }
 

@@ -9,6 +9,8 @@
 #include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/files.hpp>
 #include <raftkit/node/detail/machines/owner_file.hpp>
+#include <raftkit/node/detail/machines/storage_hooks.hpp>
+#include <raftkit/snapshot/store/durable_files.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -41,12 +43,33 @@ error write_owner_file(const owner_file& to, byte_span record, bool syncs) {
 }
 
 template <class Machine>
-    requires requires(Machine& machine) { std::string(machine.state_directory()); }
-void locate_owner_file(Machine& machine, owned<owner_file>& into) {
+std::string state_path_of(Machine& machine) {
     std::string path = anchored_path<state_files<Machine>>(std::string(machine.state_directory()));
     while (path.ends_with('/')) path.pop_back();
-    into = make_owned<owner_file>(owner_file{path + ".owner", &machine, &read_owner_file<Machine>,
-                                             &write_owner_file<Machine>});
+    return path;
+}
+
+template <class Machine>
+    requires requires(Machine& machine) { std::string(machine.state_directory()); }
+void locate_owner_file(Machine& machine, owned<owner_file>& into) {
+    into =
+        make_owned<owner_file>(owner_file{detail::state_path_of(machine) + ".owner", &machine,
+                                          &read_owner_file<Machine>, &write_owner_file<Machine>});
+}
+
+// If the file system cannot preallocate, the file stays empty, and all `bytes` must be free.
+template <class Machine>
+error resize_reserve_file(storage_hooks, Machine& machine, u64 bytes) {
+    auto files = detail::state_files_of(machine);
+    const std::string path = detail::state_path_of(machine) + ".reserve";
+    if (bytes == 0) return files.remove(path).why();
+    auto file = files.open(path, {.write = true, .create = true});
+    if (!file) return file.why();
+    const result<u64> free = files.free_bytes(snapshot_disk::directory_above(path));
+    if (free && *free + files.size(*file).value_or(0U) < bytes) return {errc::no_space};
+    if constexpr (requires { files.allocate_blocks(*file, bytes); })
+        (void)files.allocate_blocks(*file, bytes);
+    return {};
 }
 
 }  // namespace detail

@@ -39,8 +39,9 @@ public:
         return !state_.space.snapshot_needs_space() && storage_is_ready_for(bytes);
     }
     /// Returns the `where` of the error for `bytes` that has_space_for() has rejected. That is
-    /// `disk_full`, unless a host's disk is too small or only its budget rejects the bytes.
+    /// `disk_full`, unless the state machine or a host's budget or capacity rejects the bytes.
     const char* shortage_cause(u64 bytes, const char* disk_full) const noexcept {
+        if (state_.space.has_state_shortage()) return node_errors.state_no_space;
         if (exceeds_capacity(bytes)) return host_errors.exceeds_capacity;
         const u64 total = batch_bytes_ + bytes;
         if (fits_on_disk(bytes) && !storage_can_hold(total)) return host_errors.over_budget;

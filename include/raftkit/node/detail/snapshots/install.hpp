@@ -494,7 +494,7 @@ private:
         }
         // A replay of the whole log must start with an empty state machine. A durable state machine
         // may already hold state, and a failed in-place restore may have left partial state.
-        if (detail::capabilities_of(parts_.machine).is_durable || in_place()) return false;
+        if (!parts_.started_empty || in_place()) return false;
         if (!parts_.core->restore_instead(nullptr)) return false;
         at_startup_ = false;
         return true;

@@ -197,6 +197,7 @@ private:
             has_merged_ = false;
             shared_.cost.saved();
             shared_.shared_bytes = job_->shared_bytes();
+            shared_.copies_files = shared_.shared_bytes == 0;
             const u64 bytes = published->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
             const u64 before = std::exchange(shared_.newest_bytes, bytes);
             const duration write = shared_.progress.complete(bulk_use::save, job_->saved_bytes());

@@ -18,6 +18,7 @@
 #include <raftkit/node/detail/snapshots/ship.hpp>
 #include <raftkit/policy/compaction/combine.hpp>
 #include <raftkit/policy/compaction/keep.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -237,8 +238,9 @@ private:
         input.snapshot_at = newest != nullptr ? newest->published_at : serving_since_;
         if (newest != nullptr) {
             input.snapshot = newest->manifest.meta.id.at;
-            input.snapshot_bytes = newest->manifest.meta.bytes;
-            input.restore_cost = cost.restore_time(input.snapshot_bytes, newest->manifest.took);
+            input.snapshot_bytes = bytes_to_rewrite(newest->manifest);
+            input.restore_cost =
+                cost.restore_time(newest->manifest.meta.bytes, newest->manifest.took);
         }
         if (uses_marks()) marks_.describe(input);
         input.applied = {now.applied, parts_.core->term_at(now.applied)};
@@ -263,6 +265,18 @@ private:
         }
         input.peer_capturing = parts_.pauses().is_any_peer_paused(parts_.now);
         return input;
+    }
+
+    // Returns the part of a snapshot that every save has to write. A file that the store links is
+    // read only once, however often the node saves.
+    u64 bytes_to_rewrite(const snapshot_manifest& newest) const noexcept {
+        if (shared_.copies_files) return newest.meta.bytes;
+        if (std::exchange(measured_, newest.meta.id) != newest.meta.id) {
+            linked_bytes_ = 0;
+            for (const section_meta& each : newest.sections)
+                linked_bytes_ += is_shared_file(each) ? each.bytes : 0;
+        }
+        return newest.meta.bytes - linked_bytes_;
     }
 
     log_shape compaction_input() const noexcept {
@@ -353,6 +367,7 @@ private:
     void set_mark() {
         const index_t applied = parts_.core->status().applied;
         if (!marks_.mark({applied, parts_.core->term_at(applied)}, parts_.now)) return;
+        parts_.queue.ask_storage(storage_keeper::flush);
         shared_.cost.captured();
         shared_.cost.saved();
         shared_.actions.next.compact.ask();
@@ -381,6 +396,8 @@ private:
     index_t corrupt_upto_;  // The last corrupt log entry, or 0.
     index_t last_command_;  // The last command that a durable state machine has applied, or 0.
     durable_marks marks_;
+    mutable snapshot_id measured_;  // The snapshot that has `linked_bytes_`.
+    mutable u64 linked_bytes_ = 0;
 };
 
 }  // namespace detail

@@ -6,6 +6,7 @@
 //   Shortage                              Way out
 //   The storage has rejected an append.   Save, and compact beyond the policy's wishes.
 //   The next snapshot needs the space.    Save early, and reject commands until the log shrinks.
+//   The state machine lacks space.        Reject commands, save, and compact as for a full log.
 //   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
 //   A leader's shortage lasts a second.   Give up leadership until the rejected command would fit.
 //
@@ -95,6 +96,10 @@ public:
         return now_ < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
     }
 
+    /// Records whether a durable state machine lacks disk space or file descriptors.
+    void set_state_shortage(bool is_short) noexcept { has_state_shortage_ = is_short; }
+    bool has_state_shortage() const noexcept { return has_state_shortage_; }
+
     // ---- The reserve for the next snapshot ----
 
     /// Compares the free space with the reserve, which is 9/8 of the newest snapshot plus the
@@ -156,7 +161,7 @@ public:
     /// Returns true if ordinary entries must be rejected even though the storage has space. A
     /// running save may delay the measurement of the store, so that save is protected meanwhile.
     bool snapshot_needs_space() const noexcept {
-        return is_reached_ && shares_disk_.value_or(is_saving_);
+        return has_state_shortage_ || (is_reached_ && shares_disk_.value_or(is_saving_));
     }
     /// Returns the reserve that an entry may use if the ordinary space is exhausted.
     static constexpr log_reserve reserve_for(entry_class kind) noexcept {
@@ -275,7 +280,7 @@ private:
     // smallest rejected proposal does. Both sizes are 0 if there is no such rejection.
     u64 largest_rejected_ = 0, smallest_rejected_ = 0;
     instant rejected_at_ = core::long_ago, drops_until_;
-    bool has_new_rejection_ = false;
+    bool has_new_rejection_ = false, has_state_shortage_ = false;
 
     u64 wanted_bytes_ = 0;
     bool is_low_ = false, is_reached_ = false, is_disk_small_ = false;

@@ -13,6 +13,7 @@
 
 #include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/core/detail/annotations.hpp>
+#include <raftkit/node/detail/machines/storage_hooks.hpp>
 #include <raftkit/node/detail/startup/corruption_handler.hpp>
 #include <raftkit/node/detail/startup/plan.hpp>
 #include <raftkit/node/parts.hpp>
@@ -153,6 +154,7 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
     std::optional<log_id> machine_applied;
     if (detail::capabilities_of(parts_.machine).is_durable)
         machine_applied = durable_index_of(parts_.machine);
+    parts_.started_empty = !machine_applied || !machine_applied->index;
     if (log.found) {
         if (const error why = repair_log(found, machine_applied)) return why;
     }
@@ -186,6 +188,10 @@ result<core::recovered> startup<Parts>::plan(disk_contents& found) {
         if (const error why = check_readable(each); why.code == errc::incompatible) return why;
     }
     if (state.restore_skipped && state.machine_applied) {
+        const storage_hooks hooks = detail::storage_hooks_of(parts_.machine);
+        const auto schema = hooks.stored_schema ? hooks.stored_schema(hooks.machine) : std::nullopt;
+        if (schema && !detail::capabilities_of(parts_.machine).reads_schema(*schema))
+            return error{errc::incompatible, 0, service_errors.stored_schema, *schema};
         if (const error why = reload_records(parts_.machine, traits_of_stored_state(state)))
             return why;
     }

@@ -23,8 +23,9 @@ namespace detail {
 template <class Files>
 class directory_builder {
 public:
-    directory_builder(owned<work_directory<Files>> work, immutable_test is_immutable) noexcept
-        : work_(std::move(work)), is_immutable_(is_immutable) {}
+    directory_builder(owned<work_directory<Files>> work, immutable_test is_immutable,
+                      file_check verify) noexcept
+        : work_(std::move(work)), is_immutable_(is_immutable), verify_(std::move(verify)) {}
 
     /// Links the next file if both the snapshot and this state machine declare it immutable.
     bool link_stored_file(const std::string& stored) {
@@ -42,6 +43,9 @@ public:
         const error why = section_ == 0 ? write_index(part, ends) : write_file(part, ends);
         if (why || !ends) return why;
         if (part.end != (section_ == index_.files.size())) return invalid;
+        if (section_ != 0 && verify_) {
+            if (const error rejected = verify_(file_path()).why()) return rejected;
+        }
         if (const error unsynced = part.end ? sync_directories() : error{}) return unsynced;
         is_linked_ = false;
         ++section_;
@@ -95,6 +99,7 @@ private:
 
     owned<work_directory<Files>> work_;
     immutable_test is_immutable_;
+    file_check verify_;
     std::string encoded_index_;
     directory_index index_;
     std::size_t section_ = 0;

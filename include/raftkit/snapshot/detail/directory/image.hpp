@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/detail/directory/index.hpp>
@@ -26,8 +27,12 @@ template <class Files, class Job>
 class directory_image {
 public:
     /// The first call to next() runs `job`.
-    directory_image(owned<work_directory<Files>> work, Job job, immutable_test is_immutable)
-        : work_(std::move(work)), job_(new Job(std::move(job))), is_immutable_(is_immutable) {}
+    directory_image(owned<work_directory<Files>> work, Job job, immutable_test is_immutable,
+                    file_check verify)
+        : work_(std::move(work)),
+          job_(new Job(std::move(job))),
+          is_immutable_(is_immutable),
+          verify_(std::move(verify)) {}
 
     section_meta section() const {
         section_meta meta;
@@ -50,6 +55,7 @@ public:
         const image_step step{static_cast<u32>(into.size()), offset_ == size,
                               offset_ == size && section_ == index_.files.size()};
         if (step.end_of_section) handle_.reset();
+        if (const error why = step.end_of_section ? verify_file() : error{}) return why;
         if (step.end_of_section && !step.end) {
             ++section_;
             offset_ = 0;
@@ -59,7 +65,10 @@ public:
 
     // The next two functions implement the image_of_files concept.
     std::string immutable_file() const { return file_path(); }
-    u64 skip_immutable_file() noexcept { return offset_ = file().bytes; }
+    u64 skip_immutable_file() noexcept {
+        is_skipped_ = true;
+        return offset_ = file().bytes;
+    }
 
 private:
     const directory_index::file& file() const noexcept { return index_.files[section_ - 1]; }
@@ -75,7 +84,27 @@ private:
         if (!index) return index.why();
         index_ = std::move(*index);
         encoded_index_ = encode_directory_index(index_);
+        for (const directory_index::file& each : index_.files) {
+            if (!each.is_immutable && is_in_live_state(each))
+                return about({errc::invalid_option, 0, checkpoint_errors.shared_file}, each.path);
+        }
         return {};
+    }
+    // A file that has another name counts as shared if the live state cannot be searched.
+    bool is_in_live_state(const directory_index::file& own) {
+        Files& files = work_->files();
+        if (files.link_count(work_->path() + "/" + own.path).value_or(1U) == 1) return false;
+        const auto live = detail::index_directory(files, work_->state_path(), is_immutable_);
+        return !live || some_of(live->files, [&](const auto& each) { return each.id == own.id; });
+    }
+    // The engine verifies a file after it has been read, so that no corruption can arise between
+    // the two checks. A skipped file keeps the checksums of an earlier snapshot.
+    error verify_file() {
+        if (std::exchange(is_skipped_, false) || section_ == 0 || !verify_) return {};
+        const error why = verify_(file_path()).why();
+        if (why.code != errc::corrupt || !file().is_immutable) return why;
+        return about({errc::corrupt, 0, checkpoint_errors.file_corrupt},
+                     work_->state_path() + "/" + file().path);
     }
     error read_file(std::span<std::byte> into) {
         if (!handle_) {
@@ -95,6 +124,8 @@ private:
     owned<work_directory<Files>> work_;
     owned<Job> job_;  // Null once the checkpoint is written.
     immutable_test is_immutable_;
+    file_check verify_;
+    bool is_skipped_ = false;
     directory_index index_;
     std::string encoded_index_;
     std::size_t section_ = 0;

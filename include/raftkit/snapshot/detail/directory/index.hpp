@@ -5,6 +5,7 @@
 //   index   "raftkit directory 1\n" | entry ...
 //   entry   'd' (directory), 'i' (immutable file) or 'm' (mutable file) | relative path | '\0'
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,12 +26,15 @@ inline constexpr std::size_t directory_index_bytes_max =
     directory_index_magic.size() + directory_entries_max * (relative_path_bytes_max + 2);
 
 using immutable_test = bool (*)(const std::string& path);
+/// Checks a file against the storage engine's own checksums. Empty if the engine cannot do that.
+using file_check = std::function<result<void>(const std::string& path)>;
 
 struct directory_index {
     struct file {
         std::string path;
         bool is_immutable = false;
-        u64 bytes = 0;  // The encoding omits the size.
+        u64 bytes = 0;  // The encoding omits the size and the id.
+        file_id id{};
     };
     std::vector<std::string> directories;
     std::vector<file> files;
@@ -67,7 +71,8 @@ result<directory_index> index_directory(Files& files, const std::string& root,
             if (path.size() > relative_path_bytes_max || !(status->is_file || status->is_directory))
                 return about({errc::invalid_option, 0, checkpoint_errors.unsupported_entry}, path);
             if (status->is_directory) index.directories.push_back(path);
-            if (status->is_file) index.files.push_back({path, is_immutable(path), status->bytes});
+            if (status->is_file)
+                index.files.push_back({path, is_immutable(path), status->bytes, status->id});
         }
     }
     return index;

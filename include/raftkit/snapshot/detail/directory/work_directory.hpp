@@ -35,6 +35,7 @@ public:
     }
 
     Files& files() noexcept { return files_; }
+    const std::string& state_path() const noexcept { return state_; }
     /// Returns the directory to fill. The path is empty until create() has succeeded.
     const std::string& path() const noexcept { return path_; }
 

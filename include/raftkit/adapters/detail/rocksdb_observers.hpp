@@ -1,0 +1,91 @@
+#pragma once
+// The objects through which RocksDB's background threads call the adapter. Thread-safe.
+
+#include <rocksdb/env.h>
+#include <rocksdb/listener.h>
+
+#include <atomic>
+#include <cerrno>
+#include <cstdarg>
+#include <cstdio>
+#include <cstring>
+#include <ctime>
+#include <string>
+
+#include <raftkit/base/error.hpp>
+
+// RocksDB's default build has no RTTI. It then lacks these symbols, and never asks for the dynamic
+// type of a derived class, so the references to them may stay unresolved.
+#if defined(__ELF__)
+__asm__(".weak _ZTIN7rocksdb13EventListenerE\n.weak _ZTIN7rocksdb6LoggerE");
+#endif
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Returns the errno of a failed call if it is one that the adapter handles, or else 0. RocksDB
+/// keeps only the text of most values.
+inline int errno_of_rocksdb(const rocksdb::Status& status) {
+    if (status.IsNoSpace()) return ENOSPC;
+    const std::string text = status.IsIOError() ? status.ToString() : "";
+    for (const int number : {ENOSPC, EDQUOT, EMFILE, ENFILE, EIO}) {
+        if (text.ends_with(std::strerror(number))) return number;
+    }
+    return 0;
+}
+
+/// Makes every shortage stop the database until DB::Resume() is called. By default, a lack of
+/// descriptors is final, and a lack of space lasts until a whole memtable would fit uncompressed.
+struct rocksdb_shortage_listener : rocksdb::EventListener {
+    void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* failure) override {
+        if (is_shortage(*failure))
+            *failure = rocksdb::Status(*failure, rocksdb::Status::Severity::kHardError);
+    }
+    void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status failure,
+                              bool* is_automatic) override {
+        if (is_shortage(failure)) *is_automatic = false;
+    }
+    void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
+        compaction_bytes = job.status.IsNoSpace() ? job.stats.total_input_bytes : 0;
+    }
+    static bool is_shortage(const rocksdb::Status& failure) {
+        const int number = errno_of_rocksdb(failure);
+        return number != 0 && number != EIO;
+    }
+
+    std::atomic<u64> compaction_bytes{0};  ///< The size of the last compaction, if it did not fit.
+};
+
+/// Writes the file LOG for a RocksDB before 8.2. Its own logger fails an assertion after a failed
+/// write, and Debian's build has assertions.
+class rocksdb_log_file : public rocksdb::Logger {
+public:
+    rocksdb_log_file(const std::string& path, rocksdb::InfoLogLevel level) : Logger(level) {
+        (void)std::rename(path.c_str(), (path + ".old").c_str());
+        file_ = std::fopen(path.c_str(), "we");
+    }
+    ~rocksdb_log_file() override {
+        if (file_ != nullptr) (void)std::fclose(file_);
+    }
+
+    using Logger::Logv;
+    [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
+        if (file_ == nullptr) return;
+        const std::time_t now = std::time(nullptr);
+        std::tm parts{};
+        char stamp[32] = "";
+        (void)std::strftime(stamp, sizeof stamp, "%FT%TZ ", ::gmtime_r(&now, &parts));
+        ::flockfile(file_);
+        (void)std::fputs(stamp, file_);
+        (void)std::vfprintf(file_, format, arguments);
+        (void)std::fputc('\n', file_);
+        (void)std::fflush(file_);
+        ::funlockfile(file_);
+    }
+
+private:
+    std::FILE* file_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,113 @@
+#pragma once
+// Calls the storage hooks of a durable state machine during the applier's steps, and keeps the
+// results for storage_monitor, which reads them on the event loop between two steps.
+//
+//   healthy ─▶ shortage: the reserve is deleted, and the node rejects commands ─▶ reserve restored
+//                 └▶ a commit is postponed: the state is hidden until retry_commit() succeeds
+//
+// Invariant: while a commit is postponed, the state machine receives no call but retry_commit().
+
+#include <cerrno>
+#include <utility>
+
+#include <raftkit/node/detail/machines/storage_hooks.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Returns whether `why` reports a lack of disk space or of file descriptors.
+inline bool is_shortage(const error& why) noexcept {
+    return why && (why.code == errc::no_space || why.os == EMFILE || why.os == ENFILE);
+}
+
+class storage_keeper {
+public:
+    /// The requests of the event loop, which can be combined.
+    enum request : u8 { recheck = 1, flush = 2, close = 4 };
+
+    explicit storage_keeper(const storage_hooks& hooks) noexcept : hooks_(hooks) {}
+
+    /// Retries a postponed commit if that is due, and returns the error of that attempt.
+    error begin_step(u8 requests) noexcept {
+        is_due_ = (requests & recheck) != 0;
+        wants_flush_ |= (requests & flush) != 0;
+        if ((requests & close) != 0 && !std::exchange(is_closing_, true)) release_reserve();
+        if (!is_postponed || !(is_due_ || is_closing_)) return {};
+        is_postponed = false;
+        return call("retry_commit", hooks_.retry_commit);
+    }
+    /// Returns true if the node survives `why`, the failure of a commit or else of `apply`.
+    bool tolerates(error why, bool is_commit) noexcept {
+        if (why.code == errc::corrupt && hooks_.check_storage != nullptr) {
+            corruption = why;
+            return has_lost_state = true;
+        }
+        is_postponed =
+            is_commit && is_shortage(why) && hooks_.retry_commit != nullptr && !is_closing_;
+        if (is_postponed) set_shortage(why);
+        return is_postponed;
+    }
+    /// Checks the storage, and starts a requested flush of the state up to `applied`. Returns an
+    /// error if the node must stop.
+    error end_step(index_t applied) noexcept {
+        if (is_closing_ || hides_state() || (shortage && !is_due_)) return {};
+        error why = hooks_.check_storage ? call("check_storage", hooks_.check_storage) : error{};
+        corruption = why.code == errc::corrupt ? std::exchange(why, {}) : error{};
+        if (why && !is_shortage(why)) return why;
+        set_shortage(why ? why : grow_reserve());
+        if (std::exchange(wants_flush_, false) && hooks_.request_flush != nullptr) {
+            call("request_flush", hooks_.request_flush);
+            flush_target = applied;
+        }
+        return {};
+    }
+    void on_restored() noexcept {
+        corruption = {};
+        has_lost_state = false;
+        flush_target = postponed_at = {};
+    }
+    bool hides_state() const noexcept { return is_postponed || has_lost_state; }
+
+    error shortage, corruption;
+    bool is_postponed = false;
+    bool has_lost_state = false;  ///< Corruption has failed a batch, so no entry can be applied.
+    index_t flush_target;         ///< The index that a requested flush has yet to reach, or 0.
+    /// The last entry of the latest postponed commit, and the entries that were being applied.
+    index_t postponed_at, postponed_first, postponed_last;
+
+private:
+    template <class Result>
+    Result call(const char* name, Result (*hook)(void*)) noexcept {
+        return call_machine([&] { return hook(hooks_.machine); },
+                            [name] { return call_at({}, name, advice::database); });
+    }
+    void set_shortage(error why) noexcept {
+        if (why && !shortage) {
+            release_reserve();
+            wants_flush_ = true;
+        }
+        shortage = why;
+    }
+    // The wanted size never shrinks, so a shortage lasts until a flush of that size would fit.
+    error grow_reserve() noexcept {
+        if (hooks_.resize_reserve == nullptr) return {};
+        const u64 needed = call("unflushed_bytes", hooks_.unflushed_bytes);
+        if (needed > wanted_bytes_) wanted_bytes_ = needed + needed / 4 + (64U << 10);
+        if (reserved_bytes_ == wanted_bytes_) return {};
+        const error why = hooks_.resize_reserve(hooks_.machine, wanted_bytes_);
+        if (is_shortage(why)) return why;
+        reserved_bytes_ = wanted_bytes_;  // The node can work without the file.
+        return {};
+    }
+    void release_reserve() noexcept {
+        if (hooks_.resize_reserve != nullptr) (void)hooks_.resize_reserve(hooks_.machine, 0);
+        reserved_bytes_ = 0;
+    }
+
+    storage_hooks hooks_;
+    u64 wanted_bytes_ = 0, reserved_bytes_ = 0;
+    bool is_due_ = false, wants_flush_ = false, is_closing_ = false;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
