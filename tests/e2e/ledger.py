@@ -156,6 +156,13 @@ class Ledger(FaultyCluster):
             assert member.start(), f"{member} did not start"
         self.wait_until_ready()
 
+    def __exit__(self, kind, *rest):
+        if kind is not None:  # The runner prints this file with the members' logs.
+            reports = [self.raftctl("--timeout", 2, "--group", group, command).stdout
+                       for group in self.groups for command in ("status", "members")]
+            Path(self.folder, "last.log").write_text("".join(reports) + f"pending calls: {self.history.pending}")
+        super().__exit__(kind, *rest)
+
     def wait(self, condition, what):
         """Waits like wait_until(), but fails at once if a process has exited that the test has not killed."""
         def check():
