@@ -207,6 +207,25 @@ TEST_CASE("a client continues soon after the election, however the leader was lo
     }
 }
 
+TEST_CASE("the new leader's replies do not hide a command that is stuck at an isolated leader") {
+    // A leader that steps down rejects its queries, but cannot know the outcome of its commands.
+    for (i64 delay_ms = 0; delay_ms < 2500; delay_ms += 400) {
+        CAPTURE(delay_ms);
+        simulated_service site;
+        site.tick_length = milliseconds(5);
+        auto& user = site.add_user();
+        site.write(user);
+        site.cut_off(site.leader());
+        site.run(milliseconds(delay_ms));
+        auto& stuck = site.begin(user, false, seconds(30));
+        for (int query = 0; query < 20; ++query) {
+            REQUIRE(site.await(site.begin(user, true)).why.code == errc::ok);
+            site.run(milliseconds(100));
+        }
+        CHECK(stuck.reply == 2);
+    }
+}
+
 TEST_CASE("an idle client follows the replacement of all members") {
     simulated_service site;
     auto& user = site.add_user({"node1:1"});

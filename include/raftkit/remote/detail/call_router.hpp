@@ -93,6 +93,7 @@ public:
                 path.is_stalled = true;
                 retarget(path, timed_out);
             }
+            if (path.has_leader && now >= path.abandon_at) abandon_other_servers(path, true);
             if (path.has_leader && path.calls.waiting() != 0) probe(group, path);
             if (path.next_unsent != path.calls.end() || (path.is_stalled && path.in_flight != 0) ||
                 (!path.has_leader && path.calls.waiting() != 0)) {
@@ -132,6 +133,10 @@ private:
         bool is_draining = false;
         instant awaited_since = never;  // Since when a reply to any attempt is outstanding.
         bool is_stalled = false;
+        // The leader's replies would hide the silence of a former leader, so the attempts at other
+        // servers are abandoned `stall_timeout` after the route has moved.
+        instant abandon_at = never;
+        u64 confirmed_target = 0;
 
         u64 target = 1, rotation = 1;  // The server in use, and the last one tried without a hint.
         bool has_leader = false, is_locating = false;
@@ -265,16 +270,13 @@ private:
                 if (call.number != 0) fail(path, tag, {errc::foreign, 0, remote_errors.restored});
             });
         }
-        const bool was_stalled = std::exchange(path.is_stalled, false);
-        if (was_stalled || (!path.has_leader && path.calls.waiting() != 0)) {
-            path.calls.for_each([&](u64 tag, const client_call& call) {
-                if (call.server != 0 && call.server != server.id && !call.is_running &&
-                    (was_stalled || call.may_wait))
-                    on_attempt_failed(path, tag, unknown_after(path, call, {errc::leader_changed}));
-            });
-        }
-        path.awaited_since = path.in_flight != 0 ? now_ : never;
         path.target = server.id;
+        if (std::exchange(path.confirmed_target, server.id) != server.id)
+            path.abandon_at = now_ + stall_timeout;
+        const bool was_stalled = std::exchange(path.is_stalled, false);
+        if (was_stalled || (!path.has_leader && path.calls.waiting() != 0))
+            abandon_other_servers(path, was_stalled);
+        path.awaited_since = path.in_flight != 0 ? now_ : never;
         path.has_leader = true;
         path.is_locating = false;
         path.search_at = {};
@@ -291,6 +293,17 @@ private:
     }
 
     // ---- attempts
+
+    // Fails the attempts at servers other than the target: all of them, or only waiting queries.
+    void abandon_other_servers(route& path, bool all) {
+        if (all) path.abandon_at = never;
+        path.calls.for_each([&](u64 tag, const client_call& call) {
+            if (call.server != 0 && call.server != path.target && !call.is_running &&
+                (all || call.may_wait))
+                on_attempt_failed(path, tag, unknown_after(path, call, {errc::leader_changed}));
+        });
+        if (path.in_flight == 0) path.awaited_since = never;
+    }
 
     instant send_calls(route& path) {
         if (path.is_draining && path.numbered_in_flight != 0) return never;
