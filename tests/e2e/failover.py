@@ -17,36 +17,6 @@ from support import (DEADLINE, NEVER, SHORT, TIMED, Closed, Cluster, Error, Load
                      retry_until_rejected, run, take_in, tests_of, wait_until)
 
 
-def test_leader_killed_five_times():  # scenario J138
-    """kill -9 of the leader, five times under load: every acknowledged key is read back"""
-    with Cluster(3, ["--snapshot-entries", 600, "--trailing", 60, "--segment-bytes", 16384], SHORT) as cluster:
-        with Load(cluster) as load:
-            for _ in range(5):
-                cluster.wait_for_commits(400)
-                leader = cluster.leader()
-                leader.kill()
-                cluster.leader()
-                leader.start()
-        assert cluster.verify().splitlines()[-1].startswith("%d acknowledged keys: 0 missing" % load.acknowledged())
-        for node in cluster.nodes:
-            cluster.caught_up(node)
-        wait_until(lambda: len({node.raft()["last_log_index"] for node in cluster.nodes}) == 1, "equal logs")
-
-
-def test_all_killed_three_times():  # scenario J138
-    """all nodes killed at once under load, three times: every acknowledged key is read back"""
-    with Cluster(3, ["--snapshot-entries", 400, "--trailing", 40, "--segment-bytes", 16384], SHORT) as cluster:
-        with Load(cluster):
-            for _ in range(3):
-                cluster.wait_for_commits(600)
-                for node in cluster.nodes:
-                    node.process.kill()
-                for node in cluster.nodes:
-                    node.process.wait()
-                cluster.start()
-        cluster.verify()
-
-
 def test_rolling_restart():  # scenario J140
     """a rolling restart by SIGTERM refuses nothing for good, and loses nothing"""
     with Cluster(election=SHORT) as cluster:

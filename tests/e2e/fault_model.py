@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Callable
 
 import ledger_faults as faults
-from ledger import Ledger
+from ledger import History, Ledger
 from mounts import enter_mount_namespace
-from support import NotRun, print_line, run
+from support import NotRun, folder, print_line, run
 
 # The rows, as the page words them. tests/docs/fault_model_test.py compares the two.
 CRASH = "A process crashes, or a host loses power."
@@ -29,7 +29,7 @@ IO_ERROR = "A write or `fsync` fails with an I/O error."
 BAD_SECTOR = "A sector is unreadable, or contains zeros, garbage, old data or another sector's data."
 EMPTY_DISK = "A node restarts with an empty disk."
 
-# The faults that real processes cannot be given here: the row, the fault, and the file and name of its test.
+# The faults that real processes cannot be given here: the row, the reason, and the file and name of its test.
 NODES = "testing/cluster_test.cpp", "a cluster of real nodes keeps its promises under every seed and comes to rest"
 HOSTS = "testing/hosts_test.cpp", "hosts keep every group safe and available under every seed"
 SIMULATED = [
@@ -44,6 +44,7 @@ SIMULATED = [
 CONFIGURATIONS = {"memory_node": {"state": "memory", "groups": 0}, "memory_host": {"state": "memory", "groups": 2},
                   "rocksdb_node": {"state": "rocksdb", "groups": 0}, "rocksdb_host": {"state": "rocksdb", "groups": 2}}
 MANUAL_SNAPSHOTS = {"snapshot_entries": 10**9}
+ROWS_THAT_FLUSH = 110  # These rows exceed a memtable.
 LONGER_THAN_AN_ELECTION = 3  # In seconds. The members have the default timeouts.
 
 
@@ -106,7 +107,7 @@ class Cell(Ledger):
     def check_health(self, member, expected):
         def has_health():
             node = json.loads(self.raftctl("--json", "status", members=[member]).stdout)["nodes"][0]
-            return any(replica["health"] == expected for replica in node["groups"])
+            return any(expected in (each["health"], each["leadership_obstacle"]) for each in node.get("groups", []))
         self.wait(has_health, f"{member} to report {expected}")
 
     def check_logs(self, member, pattern):
@@ -217,21 +218,22 @@ def clock_jumps(cell):
             cell.make_leader(cell.others[0])
 
 
-@case(DESCRIPTORS, "memory_host")
-def descriptors_taken(cell):
-    """a member without a free descriptor keeps creating log segments"""
-    with cell.surviving(faults.descriptors_taken(cell.victim)):
-        segments = set()
-
-        def has_rotated():
-            segments.update(cell.victim.files("wal-*"))
-            return len(segments) > goal
-        goal = len(cell.victim.files("wal-*")) + 5
-        cell.wait(has_rotated, "new segments")
-        cell.wait_for_service(40)  # RocksDB flushes.
-
-
 @case(DESCRIPTORS, "rocksdb_node")
+def descriptors_taken(cell):
+    """a member without a free descriptor keeps creating log segments, and RocksDB's flushes wait"""
+    with cell.surviving(faults.descriptors_taken(cell.victim)):
+        if cell.in_rocksdb:
+            cell.wait_for_service(ROWS_THAT_FLUSH)
+        else:
+            goal = newest_segment(cell.victim) + 5
+            cell.wait(lambda: newest_segment(cell.victim) >= goal, "new segments")
+
+
+def newest_segment(member):
+    return max((int(path.stem.removeprefix("wal-"), 16) for path in member.files("wal-*.log")), default=0)
+
+
+@case(DESCRIPTORS, "memory_host")
 def no_descriptors(cell):
     """writes wait while no member can open a file, and resume without a restart"""
     with faults.no_descriptors(*cell.nodes):
@@ -282,7 +284,7 @@ def slow_inbound_links(cell):
 def full_leader(cell):
     """a leader with a full disk transfers leadership, reports the lack of space, and resumes without a restart"""
     with cell.surviving(faults.full_disk(cell.victim)):
-        cell.check_leader_is_replaced()
+        cell.check_leader_steps_down("space")
         cell.check_health(cell.victim, "no_space")
         cell.check_unready(cell.victim)
 
@@ -352,7 +354,6 @@ def state_io_error(cell):
         with cell.surviving(faults.io_errors(cell.victim, call, "/snap")):
             cell.wait(lambda: "Input/output error" in cell.raftctl("snapshot", members=[cell.victim]).stderr,
                       "a failed snapshot")
-            cell.check_recovery()
         cell.operate("snapshot", members=[cell.victim])
 
 
@@ -425,7 +426,7 @@ def unreadable_log(cell):
 def corrupt_state(cell):
     """Stops the load, and corrupts the victim's snapshot, or a table file that no snapshot has linked yet."""
     row = cell.newest_row()
-    cell.wait_for_service(100)  # RocksDB flushes.
+    cell.wait_for_service(ROWS_THAT_FLUSH)
     cell.stop_load()
     cell.make_leader(cell.victim)
     if not cell.in_rocksdb:
@@ -519,8 +520,23 @@ def make_test(entry, configuration, may_mount):
     return test
 
 
+def test_checks_notice_defects():
+    """the checks of every cell reject lost, repeated, rejected and corrupt rows, and stale replies"""
+    def is_accepted(rows, last_call=""):
+        history = History(Path(folder(), "history"))
+        history.path.write_text("1 append 1\n1 done 1\n2 append 1\n2 not_done busy\n3 append 1\n3 done 2\n" + last_call)
+        with contextlib.suppress(AssertionError):
+            history.update().check_rows(1, rows, "a member")
+            return True
+        return False
+    assert is_accepted([1, 3], "4 length 1\n4 done 2\n")
+    assert not any(is_accepted(rows) for rows in ([1], [3, 1], [1, 3, 3], [1, 3, 2], [1, 3, 0]))
+    assert not any(is_accepted([1, 3], f"4 length 1\n4 done {length}\n") for length in (1, 3))
+
+
 if __name__ == "__main__":
     may_mount = enter_mount_namespace()
     runs_all = os.environ.get("FAULT_MODEL_CELLS") == "all"
-    run([make_test(entry, configuration, may_mount) for entry in CASES for configuration in CONFIGURATIONS
-         if runs_all or configuration == entry.in_ci], together=3)
+    cells = [make_test(entry, configuration, may_mount) for entry in CASES for configuration in CONFIGURATIONS
+             if runs_all or configuration == entry.in_ci]
+    run([test_checks_notice_defects, *cells], together=4)

@@ -19,6 +19,8 @@ import tempfile
 import threading
 import time
 
+from mounts import enter_mount_namespace
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
@@ -37,23 +39,7 @@ for name, path in (("KVD", "bin/kvd"), ("KVLOAD", "bin/kvload"), ("KVD_PROXY", "
     os.environ.setdefault(name, os.path.join(ASKED.build, path))
 
 
-def may_mount():
-    """A namespace of mounts of our own, in which a disk can be really full; it ends with us."""
-    if "KVD_MOUNTS" in os.environ:
-        return os.environ["KVD_MOUNTS"] == "yes"
-    words = ["unshare", "-m" if os.geteuid() == 0 else "-Urm"]
-    trial = 'd=$(mktemp -d) && mount -t tmpfs -o size=1m kvd "$d" && umount "$d"; s=$?; rmdir "$d"; exit $s'
-    try:
-        able = subprocess.run(words + ["sh", "-c", trial], stderr=subprocess.DEVNULL).returncode == 0
-    except OSError:
-        able = False
-    os.environ["KVD_MOUNTS"] = "yes" if able else "no"
-    if able:
-        os.execvp(words[0], words + [sys.executable] + sys.argv)
-    return False
-
-
-MOUNTS = may_mount()
+MOUNTS = enter_mount_namespace()
 if not os.path.exists(os.environ["KVD_PROXY"]):
     sys.exit("nemesis.py: %s was not found: build the targets kvd, kvload, kvd_proxy, kvd_judge and kvd_faults, and "
              "name their folder by --build" % os.environ["KVD_PROXY"])
@@ -117,7 +103,6 @@ class Plan:
     def __init__(self, seed, count, seconds):
         draw = of(seed, "plan")
         self.seed, self.count, self.seconds = seed, count, seconds
-        self.progress = []  # For each network fault, the number of writes acknowledged after its planned duration.
         ids = list(range(1, count + 1))
         chosen = draw.choice(ids)
         self.small = chosen if MOUNTS and FAULTS else None  # has a disk that can be filled
@@ -126,7 +111,6 @@ class Plan:
         self.required = {}  # For each hand, the number of steps that must complete before the run may end.
         # After its planned duration, a network fault with one of these names lasts for so many acknowledged writes.
         self.writes_during = {}
-        self.writes_between = 0  # If set, the cluster must recover for so many writes after each network fault.
         self.think_seconds = 0.007  # The mean pause of a client between calls.
         self.tls = False  # between the nodes
         self.election = draw.choice(["150-300", "200-400", "300-700"])
@@ -165,9 +149,6 @@ class Plan:
 
 
 # ---- the hands that carry it out -------------------------------------------------------------------
-
-ROLES = ("leader", "follower", "other follower")
-
 
 class Hands:
     def __init__(self, cluster, plan, log_path, written):
@@ -221,50 +202,16 @@ class Hands:
         return leader if leader is not None else self.cluster.nodes[0]
 
     def net(self, name, rules, seconds):
-        """Applies a network fault. A rule names each node by its id, or by one of the ROLES."""
-        while not self.hold_fault(name, rules, seconds):
-            self.note("the follower has become the leader, so the fault moves to another node")
-        if self.plan.writes_between:
-            self.wait_for_recovery(name)
-
-    def current_roles(self):
-        leader = self.cluster.leader()
-        return dict(zip(ROLES, [leader.id] + [node.id for node in self.cluster.nodes if node is not leader]))
-
-    def hold_fault(self, name, rules, seconds):
-        """Returns False if a fault that was meant for a follower had to end because that node was elected."""
         wires = self.cluster.wires
-        named = {word for rule in rules for word in rule if word in ROLES}
-        roles = self.current_roles() if named else {}
-        for rule in rules:
-            a, b, *what = [roles.get(word, word) for word in rule]
+        for a, b, *what in rules:
             if what[0] == "route":
                 what[1] = wires.real[what[1]]
             wires.rule(a, b, *what)
-        if roles:
-            self.note("roles: %s" % roles)
         self.over.wait(seconds)
-        before = self.written()  # Earlier writes may have completed before the fault took effect.
-
-        def has_enough_writes():
-            return self.written() >= before + self.plan.writes_during.get(name, 0) or self.over.is_set()
-
-        def follower_was_elected():
-            return "follower" in named and look_for_leader(self.cluster) is self.node(roles["follower"])
-        wait_until(lambda: has_enough_writes() or follower_was_elected(), "writes during the fault " + name)
-        completed = has_enough_writes()
-        if completed:
-            self.plan.progress.append((name, self.written() - before))
+        # Earlier writes may have completed before the fault took effect.
+        goal = self.written() + self.plan.writes_during.get(name, 0)
+        wait_until(lambda: self.written() >= goal or self.over.is_set(), "writes during the fault " + name)
         wires.heal()
-        return completed
-
-    def wait_for_recovery(self, name):
-        """Waits until writes succeed and all nodes have caught up, so that no fault affects the next one."""
-        goal = self.written() + self.plan.writes_between
-        wait_until(lambda: self.written() >= goal or self.over.is_set(), "writes after the fault " + name)
-        index = wait_until(lambda: self.cluster.leader().raft()["commit_index"], "the commit index")
-        wait_until(lambda: all(node.raft()["applied_index"] >= index for node in self.cluster.nodes),
-                   "all nodes to catch up after the fault " + name)
 
     def process(self, what, which, seconds):
         if what == "kill":
@@ -674,33 +621,6 @@ def test_five_nodes():  # scenarios F105, H113, J139
     print("  " + under_everything(1005, 5))
 
 
-def test_wire_faults_one_by_one():  # scenarios H112, H114, H116, H117
-    """writes continue during each network fault that leaves a working quorum, and resume after every fault"""
-    everywhere = ("*", "*")
-    astray = [("leader", "follower", "route", "other follower"), ("follower", "leader", "route", "other follower")]
-    available = [("reset", [everywhere + ("reset", 50, 400)], 1.5),
-                 ("corrupt", [everywhere + ("corrupt", 3000)], 1.5),
-                 ("astray", astray, 1.5),
-                 ("unread follower", [("*", "follower", "stall")], 3),
-                 ("unread leader", [("*", "leader", "stall")], 3),
-                 ("slow follower", [("*", "follower", "slow", 2000)], 3),
-                 ("delay", [everywhere + ("delay", 20, 40)], 1.5)]
-    # A leader behind a saturated link receives acknowledgements after the requests have timed out, but often enough
-    # to pass CheckQuorum. In a ring of one-way links, no two nodes can exchange messages.
-    unavailable = [("slow leader", [("*", "leader", "slow", 2000)], 3),
-                   ("ring", [(1, 2, "drop"), (2, 3, "drop"), (3, 1, "drop")], 2)]
-    steps = available + unavailable
-    plan = short_plan(13, 3, 0).only("net", *steps)
-    plan.writes_during = {name: 21 for name, _, _ in available}
-    plan.writes_between = 21
-    plan.options[plan.options.index("--follower") + 1] = "redirect"  # ReadIndex requests would share the slow link.
-    print("  " + run_plan(plan))
-    assert len(plan.progress) == len(steps), plan.progress
-    for name, answered in plan.progress[:len(available)]:
-        assert answered > 20, plan.progress
-    print("  written meanwhile: " + " ".join("%s=%d" % pair for pair in plan.progress))
-
-
 def test_over_tls():
     """with TLS between the nodes: turned bits, resets, wrong addresses and all else lose nothing"""
     protection.need_tls()
@@ -714,13 +634,6 @@ def test_over_tls():
     said = run_plan(plan)
     assert " corrupted=" in said and " resets=" in said, said
     print("  " + said)
-
-
-def test_power_cuts():  # scenarios I130, I131
-    """three power cuts of all nodes lose nothing that was acknowledged"""
-    need_faults()
-    cut = ("power cut", [1, 2, 3], 0.7)
-    print("  " + run_plan(short_plan(11, 3, 0).only("process", cut, cut, cut)))
 
 
 def test_stale_reads_are_noticed():

@@ -107,6 +107,8 @@ def lose_names(changes, draw):
     for kind, rest in undone:
         names = texts(rest, 8)
         try:
+            if os.stat(os.path.dirname(names[1 if kind == "R" else 0])).st_ino != numbers(rest, 1)[0]:
+                continue  # Another directory has taken the place of the one that was changed.
             if kind == "C":
                 shutil.rmtree(names[0]) if os.path.isdir(names[0]) else os.unlink(names[0])
             elif kind == "R":

@@ -1,0 +1,28 @@
+"""Checks that each tolerated fault on guarantees.md has a case in tests/e2e/fault_model.py, and that the simulator
+tests which that table names exist."""
+
+import importlib
+import os
+import re
+import sys
+
+from pages import MANUAL, ROOT
+
+sys.path.append(str(ROOT / "tests/e2e"))
+os.environ.update(KVD="", KVLOAD="")  # The end-to-end fixtures require these variables.
+table = importlib.import_module("fault_model")
+
+page = (MANUAL / "start/guarantees.md").read_text(encoding="utf-8")
+tolerated = page.split("raftkit tolerates the following faults:")[1].split("raftkit does not protect against")[0]
+rows = re.findall(r"^\| *(.+?) *\|", tolerated, re.MULTILINE)[2:]
+tested = {case.row for case in table.CASES}
+
+problems = [f"guarantees.md: '{row}' has no case in tests/e2e/fault_model.py" for row in rows if row not in tested]
+problems += [f"fault_model.py: '{row}' is not a row of guarantees.md"
+             for row in tested.union(each[0] for each in table.SIMULATED).difference(rows)]
+problems += [f"fault_model.py: CI would not run {case.scenario.__name__}, because its configuration is unknown"
+             for case in table.CASES if case.in_ci not in table.CONFIGURATIONS]
+for _, _, file, name in table.SIMULATED:
+    if f'"{name}"' not in (ROOT / "tests" / file).read_text(encoding="utf-8"):
+        problems.append(f"fault_model.py: tests/{file} has no test case '{name}'")
+sys.exit("\n".join(problems) or None)
