@@ -142,10 +142,9 @@ class Cell(Ledger):
     def replace_victim(self):
         """Follows the runbook's procedure for a member whose directory is lost or corrupt."""
         victim = self.victim
+        victim.kill()
         for group in self.groups:
             self.operate("--group", group, "remove", victim.id, members=self.others)
-        if victim.process:
-            victim.kill()
         shutil.rmtree(victim.data)
         status = json.loads(self.raftctl("--json", "status", members=self.others).stdout)
         assert victim.start(join=int(status["nodes"][0]["groups"][0]["cluster"], 16))
@@ -294,7 +293,8 @@ def all_disks_full(cell):
     """reads continue while every disk is full, and writes resume without a restart"""
     with faults.full_disk(*cell.nodes):
         cell.check_writes_stop()
-        cell.wait_for_calls("length", 3)
+        if cell.disks[cell.victim.id].mount or not cell.in_rocksdb:  # Only a real disk returns RocksDB's reserve.
+            cell.wait_for_calls("length", 3)
         cell.wait(lambda: "no_space" in cell.raftctl("status").stdout, "a report of the lack of space")
     cell.check_recovery()
 
@@ -417,8 +417,7 @@ def unreadable_log(cell):
     with faults.io_errors(cell.victim, "read", "/wal-"):
         cell.check_start_fails("wal-")
         cell.check_quorum_serves()
-    if cell.victim.process:
-        cell.victim.kill()
+    cell.victim.kill()
     assert cell.victim.start()
     cell.check_recovery()
 

@@ -12,9 +12,10 @@ from wires import FaultyCluster
 
 PROGRAM, RAFTCTL = os.environ.get("LEDGER", ""), os.environ.get("RAFTCTL", "")
 
-# A busy host can cause an election at any moment. raftctl then exits with 1 and one of these texts.
-ELECTION_ERRORS = ("did not win", "did not take over", "is already in progress", "is transferring leadership",
-                   "another membership change", "was just elected", "without a quorum", "no quorum")
+# On a busy host, a member can lag, reconnect or be elected at any moment. raftctl then fails with one of these texts.
+TEMPORARY_ERRORS = ("did not win", "did not take over", "no new leader is known", "is not connected to the leader",
+                    "is already in progress", "is transferring leadership", "another membership change",
+                    "was just elected", "would leave no quorum", "cannot be promoted yet", "while it is installing")
 
 
 def command_line(**arguments):
@@ -45,7 +46,8 @@ class Member(Node):
         return self.process.stdout.readline() == "serving\n"
 
     def kill(self):
-        super().kill()
+        if self.process is not None:
+            super().kill()
         self.process = None
 
     def has_crashed(self):
@@ -180,10 +182,10 @@ class Ledger(FaultyCluster):
                               timeout=4 * DEADLINE, env=os.environ | {"RAFTCTL_ENDPOINTS": ""})
 
     def operate(self, *words, members=None):
-        """Repeats a change, as the manual allows, while raftctl reports no leader or an unknown outcome."""
+        """Repeats a change, as the manual allows, after a temporary error, no leader or an unknown outcome."""
         def succeeds():
             done = self.raftctl(*words, members=members)
-            assert done.returncode in (0, 4, 5) or any(text in done.stderr for text in ELECTION_ERRORS), done
+            assert done.returncode in (0, 4, 5) or any(text in done.stderr for text in TEMPORARY_ERRORS), done
             return done.returncode == 0
         self.wait(succeeds, f"raftctl {words}")
 
