@@ -53,6 +53,14 @@ inline result<pinned_snapshot> open_backup(const std::string& path) {
 
 namespace detail {
 
+// The node does not see the errors of a pinned_snapshot, and would supply the same corrupt data for
+// every later backup. A scrub finds the file, and the node then replaces it. Thread-safe.
+inline void scrub_if_corrupt(node_ref& node, error why) {
+    if (why.code != errc::corrupt) return;
+    const auto destroy = [](operation& self, error, byte_span) noexcept { delete &self; };
+    node.submit(*new operation(destroy), operation::kind::scrub_snapshots);
+}
+
 // Waits until the node has recovered its state, and then opens a snapshot.
 class open_snapshot_call : public basic_call<snapshot_opening> {
 public:
@@ -173,7 +181,9 @@ struct administration<Machine> {
         if (const error why = check_export_directory(directory)) return why;
         result<pinned_snapshot> snapshot = open_snapshot(node, timeout);
         if (!snapshot) return snapshot.why();
-        return write_export(*snapshot, directory);
+        result<std::string> written = write_export(*snapshot, directory);
+        scrub_if_corrupt(node, written.why());
+        return written;
     }
     template <class Reader>
     static auto replace_state(node_ref& node, Reader& reader, duration timeout, auto&... done) {

@@ -5,6 +5,9 @@
 #include <raftkit/remote/admin_client.hpp>
 #include <raftkit/replica_set.hpp>
 
+#include <fstream>
+#include <sstream>
+
 #include <groups/support/hosts.hpp>
 #include <support/table_files.hpp>
 
@@ -45,6 +48,15 @@ struct served_node {
 
 bool mentions(const remote::admin_reply& reply, std::string_view text) {
     return reply.text.find(text) != std::string::npos;
+}
+
+// Tolerates files that the node removes meanwhile.
+void corrupt_first_word(const std::string& snapshots) {
+    for (const auto& each : std::filesystem::directory_iterator(snapshots)) {
+        std::fstream file(each.path() / "section-000.snap");
+        const std::size_t at = (std::ostringstream() << file.rdbuf()).str().find("first");
+        if (at != std::string::npos) file.seekp(static_cast<std::streamoff>(at)).put('?');
+    }
 }
 
 // Stands in for a node, so that a test decides when and how each request completes.
@@ -90,6 +102,30 @@ TEST_CASE("an open snapshot is readable only within its sections, and only while
     served.node.reset();
     CHECK(served.call("read bytes=1").code == errc::stopped);
     CHECK(served.call("status").code == errc::stopped);
+}
+
+TEST_CASE("a backup that meets a corrupt snapshot makes the node replace that snapshot") {
+    served_node served;
+    int exports = 0;
+    const auto export_backup = [&] {
+        const std::string directory = served.places.directory(2) + std::to_string(++exports);
+        return served.node->export_snapshot(directory, hang_timeout).why().code;
+    };
+    const auto read_backup = [&] {
+        const errc opened = served.call("open").code;
+        return opened != errc::ok ? opened : served.call("read section=0 bytes=99").code;
+    };
+    const auto check_recovers = [&](const auto& back_up) {
+        // The node saves another snapshot if it has appended an entry of its own meanwhile.
+        REQUIRE(eventually([&] {
+            REQUIRE(back_up() == errc::ok);
+            corrupt_first_word(served.places.directory(1) + "/snap");
+            return back_up() == errc::corrupt;
+        }));
+        CHECK(eventually([&] { return back_up() == errc::ok; }));
+    };
+    check_recovers(export_backup);
+    check_recovers(read_backup);
 }
 
 TEST_CASE("the admin server or its node can be destroyed while a request waits") {

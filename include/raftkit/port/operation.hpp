@@ -31,7 +31,8 @@ struct operation {
         propose_keyed,
         replace_member,
         listen,
-        exclusive_job  // A job that does not overlap with the state machine or a callback.
+        exclusive_job,   // A job that does not overlap with the state machine or a callback.
+        scrub_snapshots  // Starts a scrub of the stored snapshots, and does not wait for it.
     };
 
     finish_fn finish = nullptr;

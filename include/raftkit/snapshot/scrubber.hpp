@@ -101,6 +101,11 @@ public:
     scrubber(scrubber&&) = delete;  // the executor holds a pointer to the job
 
     void every(duration interval, instant now) noexcept { schedule_.every(interval, now); }
+    /// Starts a cycle with the newest snapshot, as soon as the current job has ended.
+    void restart() noexcept {
+        last_.reset();
+        schedule_.at_once();
+    }
     void advance(instant now, const kept_snapshots& kept, u32 chunk_bytes, snapshot_actions& out) {
         if (running_ || now < schedule_.next_at()) return;
         const snapshot_id* next = nullptr;

@@ -116,6 +116,7 @@ public:
     void request_snapshot(snapshot_ticket& request) {
         shared_.saves.request(request, parts_.now, shared_.actions);
     }
+    void scrub_now() noexcept { scrubber_.restart(); }
     /// Completes the requests that their clients have cancelled.
     void finish_cancelled_requests() { shared_.saves.advance(parts_.now, shared_.actions); }
     /// Fails the snapshot requests for which the state machine has not been captured yet.

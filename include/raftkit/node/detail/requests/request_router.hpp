@@ -219,6 +219,7 @@ private:
                 if (apply_.is_running()) return waiting.put_off(request);
                 snapshots_->request_snapshot(static_cast<snapshot_ticket&>(request));
                 return fail_if_removed();
+            case scrub_snapshots: snapshots_->scrub_now(); return state_.complete(request, {});
             case wait_applied: {
                 auto& wait = static_cast<applied_wait&>(request);
                 const bool reached = state_.core && wait.at <= state_.core->status().applied;

@@ -57,6 +57,7 @@ public:
     void request_snapshot(snapshot_ticket& waiter) noexcept {
         parts_.complete(waiter, {errc::no_snapshot});
     }
+    void scrub_now() noexcept {}
     void peer_changed(node_id, bool) noexcept {}
     void job_stepped(const snapshot_step&) noexcept {}
     void applier_stepped(

@@ -39,6 +39,7 @@ struct snapshot_pin {
 
     std::mutex mutex;
     std::optional<pinned_snapshot> reader;
+    node_ref* node = nullptr;  // Valid while `reader` is set.
     bool is_released = false;
     std::optional<std::string> export_reply;  // Empty while inspect's snapshot is being saved.
 };

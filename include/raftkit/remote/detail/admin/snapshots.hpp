@@ -62,8 +62,9 @@ inline void release_pin_on_stop(node_ref& node, const admin_request& request) {
 template <class Done>
 void open_pinned(node_ref& node, const admin_request& request, instant deadline, Done done) {
     auto& opening = one_shot<snapshot_opening>(
-        deadline, [pin = request.pin, done](snapshot_opening& opened, error why) {
+        deadline, [&node, pin = request.pin, done](snapshot_opening& opened, error why) {
             const std::lock_guard hold(pin->mutex);
+            pin->node = &node;
             void* const reader = opened.reader.get();
             if (!why && pin->is_released) why = {errc::stopped};
             if (!why && reader == nullptr) why = {errc::no_snapshot};
@@ -116,6 +117,7 @@ inline std::string read_chunk(snapshot_pin& pin, const admin_record& fields) {
         return admin_failure(errc::invalid_option, "the range is outside the snapshot");
     const u64 bytes = std::min({wanted, bytes_max, sections[section].bytes - offset});
     const auto read = pin.reader->read(static_cast<u32>(section), offset, static_cast<u32>(bytes));
+    scrub_if_corrupt(*pin.node, read.why());
     return read ? admin_success(as_text(read->bytes.bytes()))
                 : admin_failure(read.why().code, text_of_error(read.why()));
 }
