@@ -2,10 +2,13 @@
 
 #include <doctest/doctest.h>
 
+#include <fstream>
+
 #include <raftkit/adapters/zstd_codec.hpp>
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/node/restore_to.hpp>
 #include <raftkit/open_custom.hpp>
+#include <raftkit/replica_set.hpp>
 #include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/object.hpp>
 #include <raftkit/testing/sim/bucket.hpp>
@@ -52,6 +55,27 @@ void push(replicated<service>& node, char letter, std::size_t bytes = 1) {
 auto compressed_store(testing::sim_bucket& bucket) {
     return coded<bucket_store, codec::zstd>(bucket_store(testing::sim_objects(bucket), {}));
 }
+
+// Overwrites a byte of the table block that holds a large job and the queue's cursors.
+void corrupt_largest_table(const std::string& state) {
+    std::filesystem::directory_entry largest;
+    for (const auto& file : std::filesystem::directory_iterator(state + "/db")) {
+        if (file.path().extension() == ".sst" && file.file_size() > 100'000) largest = file;
+    }
+    REQUIRE(std::fstream(largest.path()).seekp(50'000).put('!'));
+}
+
+struct queue_opener {
+    result<replicated<service>> operator()(group_host& host, const group_options& options) const {
+        return host.open<service>(options.with(compaction::to_snapshot{}), open_state(state));
+    }
+    void discard(u64) const { std::filesystem::remove_all(state); }
+    std::string state;
+};
+
+// These are destroyed after main() has returned.
+std::optional<hosts> static_places;
+std::optional<replicated<service>> static_node;
 
 }  // namespace
 
@@ -169,4 +193,50 @@ TEST_CASE("a replica rejects the database of another group, unless its record is
     CHECK(start(2, "/queue-2"));
     CHECK(start(1, "/queue-2").why().code == errc::foreign);
     CHECK(start(1, "/queue-1"));
+}
+
+TEST_CASE("a hosted replica replaces a database in which a command finds corruption") {
+    hosts cluster(3);
+    cluster.common.spread_leaders = false;
+    cluster.start_all();
+    replicas<service> queue;
+    const auto start = [&](u64 id) {
+        const auto options = group_options(1).members({1, 2, 3}).with(corruption::repair{});
+        queue.put(id, cluster[id].open<service>(options, open_state(cluster.directory(id) + "/q")));
+    };
+    for (const u64 id : {1U, 2U, 3U}) start(id);
+    push(queue[1], 'a', 200'000);
+    REQUIRE(comes_to_hold(queue[3], "a"));
+    queue.erase(3);
+    corrupt_largest_table(cluster.directory(3) + "/q");
+    start(3);
+    push(queue[1], 'b');
+    REQUIRE(eventually([&] { return queue[3].status().snapshots_installed != 0; }));
+    REQUIRE(eventually([&] { return queue[3].status().ready(); }));
+    push(queue[3], 'b');
+    push(queue[3], 'c');
+    CHECK(comes_to_hold(queue[3], "abc"));
+}
+
+TEST_CASE("a replica set closes the database of a replica whose handle is still in use") {
+    const hosts places(1);
+    hosting::replica_set<service, queue_opener> set({places.directory(1) + "/queue"});
+    must(set.start(places.options(1)));
+    must(set.open(group_options(1).members({1})));
+    const auto kept = set.find(1);
+    push(*kept, 'a');
+    must(set.remove(1, hang_timeout));
+    must(set.open(group_options(2).members({1})));
+    push(*set.find(2), 'b');
+    CHECK(comes_to_hold(*set.find(2), "b"));
+}
+
+TEST_CASE("a static handle takes its last snapshot and is destroyed while the process exits") {
+    const hosts& places = static_places.emplace(1);
+    open_options options;
+    options.self(1).member(1, places.address(1)).data_in(places.directory(1));
+    options.storage = &places.disk;
+    options.log = false;
+    static_node = must(open<service>(options, open_state(options.directory + "/state")));
+    push(*static_node, 'a');
 }

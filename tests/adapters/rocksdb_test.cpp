@@ -1,7 +1,11 @@
 #include <raftkit/adapters/rocksdb.hpp>
 
 #include <doctest/doctest.h>
+#include <rocksdb/file_system.h>
+#include <rocksdb/memtablerep.h>
+#include <sys/resource.h>
 
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -106,6 +110,39 @@ struct notebook_places : disk {
     int opened = 0;
 };
 
+// A file system that fails to create table files while `failure` is an errno.
+struct failing_tables : rocksdb::FileSystemWrapper {
+    failing_tables() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+    const char* Name() const override { return "failing_tables"; }
+    rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                      std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                      rocksdb::IODebugContext* context) override {
+        const int number = failure;
+        if (number == 0 || !path.ends_with(".sst") || spared-- > 0)
+            return target()->NewWritableFile(path, options, file, context);
+        return number == ENOSPC ? rocksdb::IOStatus::NoSpace(path)
+                                : rocksdb::IOStatus::IOError(path, std::strerror(number));
+    }
+    rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, u64* bytes,
+                                   rocksdb::IODebugContext*) override {
+        *bytes = free_bytes;
+        return rocksdb::IOStatus::OK();
+    }
+    std::atomic<int> failure{0}, spared{0};
+    std::atomic<u64> free_bytes{u64{1} << 40};
+};
+struct failing_disk : disk {
+    failing_disk() { options.env = env.get(); }
+    std::shared_ptr<failing_tables> files = std::make_shared<failing_tables>();
+    std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
+};
+
+template <u32 Schema>
+struct versioned_notebook : notebook {
+    static constexpr u32 schema = Schema;
+    static bool reads(u32) noexcept { return true; }
+};
+
 }  // namespace
 
 TEST_CASE("a state machine on RocksDB passes the conformance suite") {
@@ -174,10 +211,20 @@ TEST_CASE_FIXTURE(disk, "a transaction behaves like a map, wherever its batches 
             for (const auto& row : db.scan(key, limit, from))
                 found.emplace_back(row.key, row.value);
             REQUIRE(found == expected);
+            expected.clear();
+            found.clear();
+            for (auto row = model.rbegin(); row != model.rend() && expected.size() < limit; ++row) {
+                if (row->first.starts_with(key) && (from.empty() || row->first < from))
+                    expected.push_back(*row);
+            }
+            for (const auto& row : db.scan_reverse(key, limit, from))
+                found.emplace_back(row.key, row.value);
+            REQUIRE(found == expected);
         } else {
             transactional::batch batch(position(step));
             batch.add(key, "a record is not a row");
             REQUIRE_FALSE(store->commit(batch));
+            if (step % 64 == 0) REQUIRE_FALSE(store->database().flush());
         }
     }
 }
@@ -287,12 +334,156 @@ TEST_CASE_FIXTURE(disk, "a corrupt block is an error, and not a missing key") {
     for (const auto& file : fs::directory_iterator(root + "/state/db"))
         if (file.path().extension() == ".sst") std::fstream(file.path()).seekp(100).put('y');
     state = open();
+    CHECK(state->check_storage());
     CHECK(state->query([](auto& db) { return db.get("a"); }).why().code == errc::corrupt);
+    CHECK(state->check_storage().why().code == errc::corrupt);
     CHECK(state->query([](auto& db) { return db.scan("", 1); }).why().code == errc::corrupt);
     CHECK(state->commit_batch(transactional::batch(position(2))));
     CHECK(write(*state, 3, {"a", "x"}).why().code == errc::corrupt);
     state.reset();
     CHECK(open().durable_index() == position(2));
+}
+
+TEST_CASE_FIXTURE(disk, "the verifier finds a flipped bit in a table file or a blob file") {
+    options.enable_blob_files = true;
+    options.min_blob_size = 100;
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"table", std::string(99, 'x')}));
+    REQUIRE(write(state, 2, {"blob", std::string(100'000, 'x')}));
+    REQUIRE(state.flush());
+    const auto verify = state.file_verifier();
+    int checked = 0;
+    for (const auto& file : fs::directory_iterator(state.state_directory())) {
+        REQUIRE(verify(file.path()));
+        if (!stored_notebook::is_immutable(file.path().native())) continue;
+        const auto size = static_cast<std::streamoff>(file.file_size());
+        // In a blob file, these are in the header, a record's header, its data and the footer.
+        const bool is_blob = file.path().extension() == ".blob";
+        for (const std::streamoff at :
+             std::vector<std::streamoff>{1, 31, is_blob ? size / 2 : 100, size - 2}) {
+            const auto flip = [&] {
+                std::fstream bytes(file.path());
+                const int byte = bytes.seekg(at).get();
+                bytes.seekp(at).put(static_cast<char>(byte ^ 1));
+            };
+            flip();
+            CHECK_MESSAGE(verify(file.path()).why().code == errc::corrupt, file.path() << at);
+            flip();
+        }
+        fs::resize_file(file.path(), file.file_size() - 32);
+        CHECK(verify(file.path()).why().code == errc::corrupt);
+        ++checked;
+    }
+    CHECK(checked == 2);
+}
+
+TEST_CASE_FIXTURE(failing_disk,
+                  "a commit is retried after a shortage, but not after an I/O error") {
+    SUBCASE("space") { files->failure = ENOSPC; }
+    SUBCASE("descriptors") { files->failure = EMFILE; }
+    SUBCASE("I/O") { files->failure = EIO; }
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "1"}));
+    state.request_flush();
+    REQUIRE(testing_support::eventually([&] { return !state.check_storage(); }));
+    CHECK(rows_of(state) == rows{{"a", "1"}});
+    CHECK(write(state, 2, {"a", "2"}).why().os == files->failure);
+    CHECK(state.retry_commit().why().os == files->failure);
+    if (files->failure.exchange(0) == EIO) return void(CHECK_FALSE(state.retry_commit()));
+    CHECK(state.retry_commit());
+    CHECK(state.check_storage());
+    CHECK(state.durable_index() == position(1));
+    CHECK(rows_of(state) == rows{{"a", "12"}});
+}
+
+TEST_CASE_FIXTURE(failing_disk, "a compaction that does not fit is a shortage until it would fit") {
+    options.level0_file_num_compaction_trigger = 2;
+    stored_notebook state = open();
+    files->spared = 2;
+    files->failure = ENOSPC;
+    for (const u64 index : {1U, 2U}) {
+        REQUIRE(write(state, index, {"a", std::string(10'000, 'x')}));
+        files->free_bytes = 20'000;
+        (void)state.flush();
+    }
+    REQUIRE(testing_support::eventually([&] { return !state.check_storage(); }));
+    files->failure = 0;
+    CHECK(state.check_storage().why().code == errc::no_space);
+    files->free_bytes = u64{1} << 40;
+    CHECK(state.check_storage());
+    CHECK(write(state, 3, {"b", "x"}));
+}
+
+TEST_CASE_FIXTURE(disk, "a failed write to RocksDB's own log does not abort the process") {
+    stored_notebook state = open();
+    rlimit usual{};
+    REQUIRE(::getrlimit(RLIMIT_FSIZE, &usual) == 0);
+    const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+    const rlimit none{0, usual.rlim_max};
+    ::setrlimit(RLIMIT_FSIZE, &none);
+    bool is_flushed = true;
+    for (int count = 0; count < 2000; ++count) is_flushed &= bool(state.flush());
+    ::setrlimit(RLIMIT_FSIZE, &usual);
+    (void)std::signal(SIGXFSZ, handler);
+    CHECK(is_flushed);
+}
+
+TEST_CASE_FIXTURE(disk, "the stored schema is that of the last batch, unless 0.4 has written it") {
+    const auto commit_with_schema_3 = [&](u64 index) {
+        auto state = rocks::state_machine<versioned_notebook<3>>::open(root + "/state").value();
+        REQUIRE(state.commit_batch(transactional::batch(position(index))));
+    };
+    CHECK_FALSE(open().stored_schema());
+    commit_with_schema_3(1);
+    CHECK(open().stored_schema() == 3U);
+    {
+        const auto store = detail::rocksdb_store::open(root + "/state", {}).value();
+        std::string later_position(16, '\0');
+        later_position[0] = 2;
+        REQUIRE(store->database().engine().Put({}, "p", later_position).ok());
+    }
+    CHECK_FALSE(open().stored_schema());
+    commit_with_schema_3(3);
+    CHECK(open().stored_schema() == 3U);
+}
+
+TEST_CASE_FIXTURE(disk, "an option that cannot work is rejected by name") {
+    const auto rejects = [&](const char* name) {
+        const error why = stored_notebook::open(root, options).why();
+        return why.code == errc::invalid_option && to_string(why).find(name) != std::string::npos;
+    };
+    options.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(5));
+    SUBCASE("a hash index") {
+        rocksdb::BlockBasedTableOptions tables;
+        tables.index_type = rocksdb::BlockBasedTableOptions::kHashSearch;
+        options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+        CHECK(rejects("index_type"));
+        options.prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(5));
+        stored_notebook state = open();
+        REQUIRE(write(state, 1, {"a", "x"}));
+        CHECK(state.flush());
+    }
+    SUBCASE("a hash memtable") {
+        options.memtable_factory.reset(rocksdb::NewHashSkipListRepFactory());
+        CHECK(rejects("memtable_factory"));
+    }
+    SUBCASE("tables without checksums") {
+        options.table_factory.reset(rocksdb::NewPlainTableFactory());
+        CHECK(rejects("table_factory"));
+    }
+    SUBCASE("recycled logs") {
+        options.recycle_log_file_num = 2;
+        if (!rejects("recycle_log_file_num")) {
+            stored_notebook state = open();
+            CHECK(write(state, 1, {"a", "x"}));
+        }
+    }
+#if ROCKSDB_MAJOR >= 10
+    SUBCASE("verified logs") {
+        options.track_and_verify_wals = true;
+        CHECK(rejects("track_and_verify_wals"));
+    }
+#endif
 }
 
 TEST_CASE_FIXTURE(disk, "a value of another type is an error") {

@@ -16,6 +16,7 @@
 // warning: raftkit: the state machine has `next_due` or `on_due`, but no timer fires
 // warning: raftkit: the state machine declares a snapshot `schema`, but not the state types
 // warning: raftkit: `restore` takes a state of more than 1 MiB by value
+// warning: raftkit: the node ignores `check_storage` unless
 // modes: header_only precompiled
 #include <raftkit/concepts/archetypes.hpp>
 #include <raftkit/timers.hpp>
@@ -71,6 +72,13 @@ struct full : archetype::state_machine {
 #endif
 };
 
+struct durable : archetype::state_machine {
+    log_id durable_index() const noexcept;
+#ifndef FIXED
+    bool check_storage();
+#endif
+};
+
 struct full_with_timers : archetype::state_machine {
     instant next_due() const;
     void on_due(const command&);
@@ -82,4 +90,5 @@ struct full_with_timers : archetype::state_machine {
 static_assert(sizeof(timers::adapter<simple>) != 0);
 static_assert(sizeof(timers::adapter<full_with_timers>) != 0);
 static_assert(detail::diagnose_state_machine<full>::checked);
+static_assert(detail::diagnose_state_machine<durable>::checked);
 bool load(typed::adapter<with_types>& machine) { return machine.reads(0) && machine.restore({}); }

@@ -78,6 +78,31 @@ struct deferred_tables : tables {
     u32 extra_files = 0;
 };
 
+// A state machine whose own check is that all bytes of a table are equal.
+struct verifying_tables : tables {
+    auto file_verifier() const {
+        return [files = state_files(),
+                count = verified](const std::string& path) mutable -> result<void> {
+            if (!is_immutable(path)) return {};
+            ++*count;
+            std::string bytes(table_bytes, ' ');
+            auto file = files.open(path, {}).value();
+            files.read_at(file, 0, std::as_writable_bytes(std::span(bytes))).value();
+            if (bytes.find_first_not_of(bytes.front()) == std::string::npos) return {};
+            return error{errc::corrupt, 0, "a bad table"};
+        };
+    }
+    u64* verified;
+};
+
+// A state machine that links its mutable file, under another name.
+struct linking_tables : tables {
+    result<void> checkpoint(const std::string& into) {
+        return state_files().hard_link(source, into + "/renamed");
+    }
+    std::string source;
+};
+
 }  // namespace
 
 TEST_CASE("an immutable file is read once and never copied, even across a restart") {
@@ -185,6 +210,46 @@ TEST_CASE("a corrupt file invalidates the snapshots that share it, and gets no n
     const error why = node->save().why();
     CHECK(detail::is_corrupt_state_file(why));
     CHECK(to_string(why).find("tables/1.sst") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(two_replicas, "the engine verifies each new file once before a save accepts it") {
+    u64 verified = 0;
+    const auto save_verified = [&] {
+        verifying_tables state{leader.state, &verified};
+        return save(state, leader.store).why();
+    };
+    for (const char* letters : {"ab", "c"}) {
+        REQUIRE_FALSE(leader.add(letters, table_bytes));
+        REQUIRE_FALSE(save_verified());
+    }
+    CHECK(verified == 3);
+    REQUIRE_FALSE(leader.add("d", table_bytes));
+    REQUIRE(leader_disk.flip_bits("db/tables/3.sst", 9000));
+    const error why = save_verified();
+    CHECK(detail::is_corrupt_state_file(why));
+    CHECK(to_string(why).find("db/tables/3.sst") != std::string::npos);
+    CHECK(leader.store.list()->size() == 2);
+}
+
+TEST_CASE_FIXTURE(two_replicas, "a corrupt file with a valid checksum is not adopted") {
+    REQUIRE_FALSE(leader.add("ab", table_bytes));
+    REQUIRE(leader_disk.flip_bits("db/tables/1.sst", 9000));
+    const snapshot_meta meta = leader.save().value().meta;
+    REQUIRE(follower.receive(leader, meta.id));
+    u64 verified = 0;
+    verifying_tables state{follower.state, &verified};
+    CHECK(restore(state, follower.store, meta, true).code == errc::corrupt);
+    CHECK_FALSE(disk.exists("db/tables/0.sst"));
+}
+
+TEST_CASE_FIXTURE(two_replicas, "a checkpoint must not share a mutable file with the live state") {
+    REQUIRE_FALSE(leader.add("a", 1));
+    linking_tables state{leader.state, "db/head"};
+    const error why = save(state, leader.store).why();
+    CHECK(why.code == errc::invalid_option);
+    CHECK(to_string(why).find("renamed") != std::string::npos);
+    leader_disk.plant(state.source = "a copy", {});
+    CHECK(save(state, leader.store));
 }
 
 TEST_CASE_FIXTURE(two_replicas, "an immutable file that grows fails the save, but is not corrupt") {

@@ -145,7 +145,11 @@ public:
     /// Discards the writes that have not been flushed.
     void close() noexcept {
         // The first open() creates a static timer, without which no database can be closed.
-        if (is_exiting_ && db_) (void)db_.release()->PauseBackgroundWork();
+        if (is_exiting_ && db_) {
+            (void)db_->PauseBackgroundWork();
+            auto* const kept = new abandoned{db_.release()};
+            kept->older = newest_abandoned_.exchange(kept);
+        }
         db_.reset();
     }
     bool is_open() const noexcept { return db_ != nullptr; }
@@ -269,6 +273,12 @@ private:
         return db_->GetIntProperty(name, &value) ? value : 0;
     }
 
+    // The list keeps leak checkers from reporting the databases that stay open during exit().
+    struct abandoned {
+        rocksdb::DB* engine;
+        const abandoned* older = nullptr;
+    };
+    static inline std::atomic<const abandoned*> newest_abandoned_{nullptr};
     static inline std::atomic<bool> is_exiting_{false};
 
     std::string directory_;

@@ -87,9 +87,8 @@ public:
         unwritten_.emplace(std::move(writes), batch.at());
         return failure();
     }
-    /// A shortage that has failed a read is final, because `apply` has seen a wrong result.
     error retry_commit() {
-        if (!unwritten_) return {errc::io, 0, failure().where, failure().detail};
+        if (!unwritten_) return final_failure();
         transaction_.failure_ = database_.resume();
         if (!failure())
             transaction_.failure_ = database_.write(unwritten_->first, unwritten_->second);
@@ -99,7 +98,7 @@ public:
 
     /// Reports corruption and failures of background work, and recovers from a shortage.
     error check() {
-        if (failure()) return failure();
+        if (failure()) return unwritten_ ? failure() : final_failure();
         if (const error why = database_.corruption(); why || !database_.is_stopped()) return why;
         const error why = database_.check_compaction_fits();
         return why ? why : database_.resume();
@@ -163,6 +162,14 @@ private:
         : options_(std::move(options)), staging_(root / "staging"), database_(root / "db") {
         options_.create_if_missing = true;
         options_.error_if_exists = false;
+    }
+
+    // A read that has failed for lack of a descriptor has given its caller a wrong result, so the
+    // node must not wait for that shortage to end.
+    error final_failure() const noexcept {
+        error why = failure();
+        why.os = 0;
+        return why;
     }
 
     // Creates `path` and its missing parents durably.

@@ -88,8 +88,8 @@ inline constexpr struct service_error_group : error_group {
         "Check the path of the state machine's files. If they were wiped, start with "
         "corruption::repair to fetch the state from the leader. A single node needs a backup"};
     message stored_schema{"start: the schema of the stored state",
-        "the state machine's files have a schema[ (#)] that this version of the application "
-        "cannot read", "Start the node with a version whose reads() accepts that schema"};
+        "the state machine's files have schema #, which this version of the application cannot "
+        "read", "Start the node with a version whose reads() accepts that schema"};
     message watcher_type{"watch: another state machine type",
         "open_options::watch() was called for a different state machine type than open()",
         "Give both the same template argument, including exactly_once"};

@@ -28,7 +28,7 @@ class directory_image {
 public:
     /// The first call to next() runs `job`.
     directory_image(owned<work_directory<Files>> work, Job job, immutable_test is_immutable,
-                    file_check verify)
+                    file_check verify = {})
         : work_(std::move(work)),
           job_(new Job(std::move(job))),
           is_immutable_(is_immutable),

@@ -1,0 +1,419 @@
+// How a node treats a durable state machine that reports on its storage: shortages, corruption,
+// schemas and flushes.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/snapshot/store/file.hpp>
+#include <raftkit/testing/sim/disk.hpp>
+
+#include <node/support/cluster.hpp>
+#include <support/table_files.hpp>
+
+namespace storage_hooks_tests {
+
+using namespace node_tests;
+using tables = testing_support::table_files<testing::sim_files>;
+using health = node_health::state;
+
+constexpr error disk_full{errc::no_space, ENOSPC, "engine"};
+constexpr error no_descriptor{errc::io, EMFILE, "engine"};
+constexpr error bad_block{errc::corrupt, 0, "engine"};
+
+struct engine_switches {
+    std::function<error()> on_commit = [] { return error{}; };
+    error storage;
+    std::optional<u32> schema;
+    u64 unflushed = 0, applies = 0, flush_requests = 0;
+    log_id flushed;
+};
+
+// Stores each batch as one table. contents() includes the open transaction, so only the node can
+// hide it.
+template <bool CutsLog>
+class engine : public tables {
+public:
+    static constexpr bool cuts_log_at_durable_index = CutsLog;
+
+    engine(testing::sim_disk& disk, engine_switches& switches)
+        : tables("db", disk.files()), switches_(&switches), committed_(tables::contents()) {}
+
+    void apply(const command& entry, reply_sink& replies) {
+        ++switches_->applies;
+        pending_ += as_text(entry.body);
+        replies.reply(entry.at.index, entry.body);
+    }
+    result<void> commit_batch(const transactional::batch& batch) {
+        CHECK_FALSE(is_open_);
+        at_ = batch.at();
+        return retry_commit();
+    }
+    result<void> retry_commit() {
+        const error why = switches_->on_commit();
+        is_open_ = bool(why);
+        if (why) return why;
+        committed_ += pending_;
+        return add(at_, std::exchange(pending_, {}));
+    }
+    result<void> adopt(checkpoints::basic_incoming<testing::sim_files>& snapshot) {
+        switches_->on_commit = [] { return error{}; };
+        switches_->storage = {};
+        pending_.clear();
+        is_open_ = false;
+        const result<void> done = tables::adopt(snapshot);
+        committed_ = tables::contents();
+        return done;
+    }
+    result<void> check_storage() const {
+        CHECK_FALSE(is_open_);
+        return switches_->storage;
+    }
+    log_id durable_index() const noexcept {
+        return CutsLog ? switches_->flushed : tables::durable_index();
+    }
+    std::optional<u32> stored_schema() const { return switches_->schema; }
+    u64 unflushed_bytes() const { return switches_->unflushed; }
+    void request_flush() { ++switches_->flush_requests; }
+    u64 digest() const noexcept { return contents().size(); }
+    std::string contents() const { return committed_ + pending_; }
+
+private:
+    engine_switches* switches_;
+    std::string committed_, pending_;
+    log_id at_;
+    bool is_open_ = false;
+};
+
+// Asks for a snapshot when the test says so, and records the size that the node reports.
+struct probing_trigger {
+    trigger_verdict due(const growth& since, instant) const noexcept {
+        *snapshot_bytes = since.snapshot_bytes;
+        return {std::exchange(*is_due, false) ? "test" : nullptr};
+    }
+    bool* is_due = nullptr;
+    u64* snapshot_bytes = nullptr;
+};
+struct engine_policies : test_policies {
+    probing_trigger trigger{};
+};
+
+template <bool CutsLog>
+struct engine_host : plain_log_host<> {
+    auto make_machine() { return checkpoints::adapter<engine<CutsLog>>({files, switches}); }
+    auto make_store() { return basic_file_snapshots<testing::sim_files>("snap", files.files()); }
+    engine_policies make_policies() {
+        engine_policies rules;
+        rules.corruption.on = repairs;
+        rules.trigger = {&is_due, &snapshot_bytes};
+        return rules;
+    }
+
+    testing::sim_disk files{1};
+    engine_switches switches;
+    bool repairs = false, is_due = false;
+    u64 snapshot_bytes = 0;
+};
+
+struct text_command : asked<proposal> {
+    explicit text_command(std::string given) : text(std::move(given)) { command = as_bytes(text); }
+    std::string text;
+};
+
+// Concatenates the commands that a watch receives, and marks each gap with '~'.
+struct text_watch : detail::listener {
+    explicit text_watch(bool takes_batches) {
+        what = kind::listen;
+        accepts_batches = takes_batches;
+        finish = [](operation&, error, byte_span) noexcept {};
+        on_entry = [](listener& self, const entry_view& entry, byte_span reply, bool,
+                      index_t) noexcept {
+            if (entry.kind == entry_kind::command)
+                static_cast<text_watch&>(self).text += as_text(reply);
+        };
+        on_skipped = [](listener& self, index_t, index_t, bool) noexcept {
+            static_cast<text_watch&>(self).text += '~';
+        };
+    }
+    std::string text;
+};
+
+// The requests and the watches outlive the nodes.
+struct requests {
+    std::deque<text_command> commands;
+    std::deque<asked<operation>> reads;
+    std::deque<text_watch> watches;
+};
+
+template <bool CutsLog = false>
+struct engines : requests, basic_cluster<engine_host<CutsLog>> {
+    explicit engines(u64 count, bool repairs = false) : basic_cluster<engine_host<CutsLog>>(count) {
+        for (u64 id = 1; id <= count; ++id) {
+            this->at(id).repairs = repairs;
+            this->at(id).options.snapshot_free_min = 0;
+            this->at(id).options.digest_interval = milliseconds(count == 1 ? 0 : 20);
+        }
+        this->checks_order = !CutsLog;
+        this->start_all();
+        first = this->elect();
+    }
+    engine_switches& switches(u64 id) { return this->at(id).switches; }
+    void fail_commits(u64 id, error why) {
+        switches(id).on_commit = [why] { return why; };
+    }
+    std::string contents(u64 id) { return this->node(id).machine().machine().contents(); }
+
+    text_command& propose(std::string text, duration limit = minutes(10)) {
+        text_command& made = commands.emplace_back(std::move(text));
+        made.deadline = this->now + limit;
+        this->node(this->leader()).propose(made);
+        return made;
+    }
+    error write(std::string text) { return outcome_of(propose(std::move(text))); }
+    asked<operation>& read(u64 id, duration limit = minutes(10)) {
+        reads.emplace_back().deadline = this->now + limit;
+        this->node(id).read_stale(reads.back());
+        return reads.back();
+    }
+    error outcome_of(const auto& request) {
+        REQUIRE(this->run_until([&] { return request.done(); }));
+        return request.how;
+    }
+    text_watch& watch(u64 id, bool takes_batches) {
+        this->node(id).inbox().submit(watches.emplace_back(takes_batches));
+        return watches.back();
+    }
+    bool reaches(u64 id, health wanted) {
+        return this->run_until([&] { return this->status(id).health == wanted; });
+    }
+    bool comes_to_hold(u64 id, std::string_view text) {
+        return this->run_until([&] { return this->status(id).ready() && contents(id) == text; });
+    }
+    error stop_cause(u64 id) {
+        REQUIRE(this->run_until([&] { return this->at(id).heard.was_stopped; }));
+        return this->at(id).heard.stop_cause;
+    }
+
+    u64 first = 0;  // The first leader.
+};
+
+TEST_CASE("a postponed commit is hidden and retried, and its commands are applied once") {
+    for (const error shortage : {disk_full, no_descriptor}) {
+        engines one(1);
+        one.fail_commits(1, shortage);
+        const text_command &patient = one.propose("a"), &late = one.propose("b", seconds(1));
+        REQUIRE(one.reaches(1, health::no_space));
+        const asked<operation>& read = one.read(1);
+        const error rejected = one.write("c");
+        CHECK(rejected.code == errc::busy);
+        CHECK(to_string(rejected).find("state machine lacks") != std::string::npos);
+        CHECK(one.outcome_of(one.read(1, seconds(1))).code == errc::timed_out);
+        CHECK(one.outcome_of(late).code == errc::outcome_unknown);
+        CHECK_FALSE(patient.done());
+        CHECK_FALSE(read.done());
+
+        one.fail_commits(1, {});
+        CHECK_FALSE(one.outcome_of(patient));
+        CHECK(patient.reply == "a");
+        CHECK_FALSE(one.outcome_of(read));
+        CHECK_FALSE(one.write("d"));
+        CHECK(one.contents(1) == "abd");
+        CHECK(one.switches(1).applies == 3);
+        CHECK(late.ends == 1);
+    }
+}
+
+TEST_CASE("commits that are postponed at random lose and repeat nothing, also for watches") {
+    engines three(3);
+    prng random(1);
+    u64 postponed = 0;
+    const u64 behind = three.follower(), other = 6 - three.first - behind;
+    for (const u64 id : {behind, other}) {
+        three.switches(id).on_commit = [&] {
+            return random.below(8) == 0 && ++postponed != 0 ? disk_full : error{};
+        };
+    }
+    const text_watch &single = three.watch(behind, false), &batched = three.watch(other, true);
+    std::string expected;
+    for (int round = 0; round < 25; ++round) {
+        for (u64 left = 1 + random.below(4); left > 0; --left) {
+            expected += three.propose(std::string(1, char('a' + random.below(26)))).text;
+            three.run(milliseconds(static_cast<i64>(random.below(16))));
+        }
+        REQUIRE_FALSE(three.outcome_of(three.commands.back()));
+    }
+    for (const u64 id : {behind, other}) {
+        CHECK(three.comes_to_hold(id, expected));
+        CHECK(three.switches(id).applies == expected.size());
+        CHECK(three.status(id).divergences == 0);
+    }
+    CHECK(three.run_until([&] { return single.text.ends_with(expected); }));
+    CHECK(three.run_until([&] { return batched.text.ends_with(expected); }));
+    CHECK(postponed > 10);
+}
+
+TEST_CASE("a watch that is added during a postponed commit begins after that batch") {
+    engines one(1);
+    one.fail_commits(1, disk_full);
+    const text_command& command = one.propose("a");
+    REQUIRE(one.reaches(1, health::no_space));
+    const text_watch& watch = one.watch(1, false);
+    one.run(seconds(1));
+    CHECK(watch.text.empty());
+    one.fail_commits(1, {});
+    REQUIRE_FALSE(one.outcome_of(command));
+    REQUIRE_FALSE(one.write("b"));
+    CHECK(watch.text == "~b");
+}
+
+TEST_CASE("closing the node or another error ends the retries of a commit") {
+    engines one(1);
+    one.fail_commits(1, disk_full);
+    const text_command& command = one.propose("a");
+    REQUIRE(one.reaches(1, health::no_space));
+    errc expected = errc::no_space;
+    SUBCASE("close") { one.node(1).close(one.now + seconds(5)); }
+    SUBCASE("I/O error") { one.fail_commits(1, {expected = errc::io, EIO, "engine"}); }
+    CHECK(one.stop_cause(1).code == expected);
+    CHECK(command.how.code == errc::outcome_unknown);
+}
+
+TEST_CASE("a node releases its reserve for a flush, and rejects commands until it fits again") {
+    engines one(1);
+    testing::sim_disk& disk = one.at(1).files;
+    one.switches(1).unflushed = 100'000;
+    REQUIRE_FALSE(one.write("a"));
+    CHECK(disk.content("db.reserve").size() >= 100'000);
+    SUBCASE("the disk fills") {
+        disk.set_capacity(disk.used_bytes() + 50'000);
+        one.switches(1).unflushed = 400'000;
+    }
+    SUBCASE("the engine reports a shortage") { one.switches(1).storage = disk_full; }
+    REQUIRE_FALSE(one.write("b"));
+    CHECK_FALSE(disk.exists("db.reserve"));
+    CHECK(one.switches(1).flush_requests == 1);
+    one.switches(1).unflushed = 0;
+    one.run(seconds(2));
+    CHECK(one.write("c").code == errc::busy);
+    CHECK_FALSE(one.outcome_of(one.read(1)));
+
+    disk.set_capacity(u64{1} << 30);
+    one.switches(1).storage = {};
+    REQUIRE(one.run_until([&] { return disk.content("db.reserve").size() >= 100'000; }));
+    CHECK_FALSE(one.write("d"));
+    one.node(1).close(one.now + seconds(5));
+    CHECK_FALSE(one.stop_cause(1));
+    CHECK_FALSE(disk.exists("db.reserve"));
+}
+
+TEST_CASE("a leader whose engine finds corruption is unhealthy, and is repaired only by policy") {
+    for (const bool repairs : {false, true}) {
+        engines three(3, repairs);
+        REQUIRE_FALSE(three.write("a"));
+        three.switches(three.first).storage = bad_block;
+        three.read(three.first);
+        REQUIRE(three.reaches(three.first, health::corrupt_state));
+        CHECK_FALSE(three.status(three.first).ready());
+        REQUIRE(
+            three.run_until([&] { return three.leader() != 0 && three.leader() != three.first; }));
+        REQUIRE_FALSE(three.write("b"));
+        three.run(seconds(3));
+        CHECK(three.contents(three.first) == "ab");
+        CHECK(three.status(three.first).snapshots_installed == u64{repairs});
+        CHECK(three.status(three.first).ready() == repairs);
+        CHECK(three.at(three.first).heard.damaged == 1);
+    }
+}
+
+TEST_CASE("a member whose commit finds corruption hides that batch and fetches the state") {
+    for (const bool leads : {false, true}) {
+        engines three(3, true);
+        const u64 victim = leads ? three.first : three.follower();
+        three.fail_commits(victim, bad_block);
+        CHECK(three.write("a").code == (leads ? errc::outcome_unknown : errc::ok));
+        REQUIRE(three.run_until([&] { return three.at(victim).heard.damaged != 0; }));
+        CHECK(three.outcome_of(three.read(victim)));
+        REQUIRE(three.run_until([&] { return three.status(victim).snapshots_installed == 1; }));
+        three.elect();
+        REQUIRE_FALSE(three.write("b"));
+        CHECK(three.comes_to_hold(victim, "ab"));
+    }
+}
+
+TEST_CASE("a node stops if its engine has failed and cannot be repaired") {
+    SUBCASE("the policy refuses") {
+        engines three(3);
+        three.fail_commits(three.first, bad_block);
+        three.propose("a");
+        CHECK(three.stop_cause(three.first).code == errc::corrupt);
+    }
+    SUBCASE("there is no other voter") {
+        engines one(1, true);
+        one.fail_commits(1, bad_block);
+        one.propose("a");
+        CHECK(one.stop_cause(1).code == errc::corrupt);
+    }
+    SUBCASE("background work has met an I/O error") {
+        engines one(1, true);
+        one.switches(1).storage = {errc::io, EIO, "engine"};
+        one.read(1);
+        CHECK(one.stop_cause(1).code == errc::io);
+    }
+}
+
+TEST_CASE("a node starts only on a state whose stored schema it reads, or that has none") {
+    engines one(1);
+    REQUIRE_FALSE(one.write("a"));
+    one.switches(1).schema = 7;
+    const error why = one.start(1).why();
+    CHECK(why.code == errc::incompatible);
+    CHECK(to_string(why).find("schema 7") != std::string::npos);
+    for (const std::optional<u32> schema : {std::optional<u32>(0), std::optional<u32>()}) {
+        one.switches(1).schema = schema;
+        CHECK(one.start(1));
+    }
+}
+
+TEST_CASE("the trigger requests a flush, and an idle node compacts its log after that flush") {
+    engines<true> one(1);
+    for (int count = 0; count < 30; ++count) REQUIRE_FALSE(one.write("a"));
+    const u64 before = one.switches(1).flush_requests;
+    for (int mark = 0; mark < 2; ++mark) {
+        one.at(1).is_due = true;
+        REQUIRE_FALSE(one.write("a"));
+    }
+    one.run(seconds(1));
+    CHECK(one.switches(1).flush_requests == before + 2);
+    CHECK(one.status(1).first == index_t{1});
+    one.switches(1).flushed = {one.status(1).applied, one.status(1).term};
+    CHECK(one.run_until([&] { return one.status(1).first > index_t{15}; }));
+}
+
+TEST_CASE("an empty durable state is rebuilt from the whole log if its snapshot is corrupt") {
+    engines one(1);
+    REQUIRE_FALSE(one.write("abc"));
+    const std::string table = "db/tables/" + one.at(1).files.files().list("db/tables")->back();
+    one.save(1);
+    one.crash(1);
+    REQUIRE(one.at(1).files.flip_bits(table, 1));
+    testing::sim_files files = one.at(1).files.files();
+    REQUIRE(snapshot_disk::remove_tree(files, "db"));
+    REQUIRE(one.start(1));
+    CHECK(one.comes_to_hold(1, "abc"));
+}
+
+TEST_CASE("the trigger's snapshot size leaves out the files that a save links") {
+    engines one(1);
+    REQUIRE_FALSE(one.write(std::string(100'000, 'a')));
+    one.save(1);
+    for (const bool restarts : {false, true}) {
+        REQUIRE_FALSE(one.write(std::string(100'000, 'b')));
+        one.save(1);
+        if (restarts) REQUIRE(one.start(1));
+        one.elect();
+        REQUIRE_FALSE(one.write("c"));
+        CHECK(one.at(1).snapshot_bytes > 0);
+        CHECK(one.at(1).snapshot_bytes < 1000);
+    }
+}
+
+}  // namespace storage_hooks_tests
