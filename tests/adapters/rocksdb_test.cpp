@@ -394,24 +394,27 @@ TEST_CASE_FIXTURE(failing_disk,
     CHECK(state.check_storage());
     CHECK(state.durable_index() == position(1));
     CHECK(rows_of(state) == rows{{"a", "12"}});
+    CHECK(state.flush());
+    CHECK(state.durable_index() == position(2));
 }
 
-TEST_CASE_FIXTURE(failing_disk, "a compaction that does not fit is a shortage until it would fit") {
+TEST_CASE_FIXTURE(failing_disk,
+                  "a compaction that does not fit is a shortage, but does not stop writes") {
     options.level0_file_num_compaction_trigger = 2;
     stored_notebook state = open();
-    files->spared = 2;
     files->failure = ENOSPC;
+    files->free_bytes = 20'000;
     for (const u64 index : {1U, 2U}) {
         REQUIRE(write(state, index, {"a", std::string(10'000, 'x')}));
-        files->free_bytes = 20'000;
-        (void)state.flush();
+        if (index == 1) REQUIRE_FALSE(state.flush());  // RocksDB 7.8 acts differently afterwards.
+        files->spared = 1;
+        REQUIRE(state.flush());
     }
     REQUIRE(testing_support::eventually([&] { return !state.check_storage(); }));
-    files->failure = 0;
     CHECK(state.check_storage().why().code == errc::no_space);
-    files->free_bytes = u64{1} << 40;
-    CHECK(state.check_storage());
-    CHECK(write(state, 3, {"b", "x"}));
+    CHECK(write(state, 3, {"b", "x"}));  // A stopped database could lose a scheduled flush.
+    files->failure = 0;
+    CHECK(testing_support::eventually([&] { return bool(state.check_storage()); }));
 }
 
 TEST_CASE_FIXTURE(disk, "a failed write to RocksDB's own log does not abort the process") {

@@ -20,7 +20,6 @@
 #include <vector>
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
-#include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/file_error.hpp>
 #include <raftkit/io/files.hpp>
 
@@ -51,7 +50,7 @@ public:
     void collect() {
         const std::lock_guard lock(mutex_);
         if (source_ == nullptr) return;
-        failure_ = wait_for_flush();
+        failure_ = source_->wait_for_flush(position_.index);
         if (!failure_) failure_ = source_->error_of(source_->engine().DisableFileDeletions());
         if (!failure_) {
             const error staged = stage_live_files();
@@ -76,15 +75,6 @@ private:
             return engine.EnableFileDeletions(false);
         } else {
             return engine.EnableFileDeletions();
-        }
-    }
-
-    error wait_for_flush() {
-        for (;;) {
-            const result<log_id> flushed = source_->flushed_position();
-            if (!flushed || flushed->index >= position_.index) return flushed.why();
-            if (const error why = source_->is_stopped() ? source_->resume() : error{}) return why;
-            sleep_until(monotonic_now() + milliseconds(1));
         }
     }
 

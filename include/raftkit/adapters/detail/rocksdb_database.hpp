@@ -22,6 +22,7 @@
 #include <array>
 #include <atomic>
 #include <cstdlib>
+#include <cstring>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -34,6 +35,7 @@
 #include <raftkit/base/detail/errors/adapters.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/core/types.hpp>
+#include <raftkit/io/clock.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -53,7 +55,9 @@ inline error rocksdb_error(const rocksdb::Status& status, const std::string& pat
                       : status.IsCorruption()      ? errc::corrupt
                       : is_rejected                ? errc::incompatible
                                                    : errc::io;
-    const std::string subject = path + ": " + status.ToString();
+    std::string subject = path + ": " + status.ToString();
+    // The message adds the text of `os`.
+    if (os != 0 && subject.ends_with(std::strerror(os))) subject.resize(subject.rfind(':'));
     return about({code, os, rocksdb_errors.failed}, subject.substr(0, subject_bytes_max));
 }
 
@@ -123,12 +127,15 @@ public:
         // Batches are sorted, so each insertion should start its search at the previous one.
         auto& hints = options.memtable_insert_with_hint_prefix_extractor;
         if (!hints) hints.reset(rocksdb::NewFixedPrefixTransform(1));
+        // The listener needs a single flush thread. Setting that disables `max_background_jobs`.
+        if (options.max_background_flushes == -1 && options.max_background_compactions == -1)
+            options.max_background_compactions = std::max(options.max_background_jobs - 1, 1);
+        options.max_background_flushes = 1;
         options.listeners.push_back(listener_ = std::make_shared<rocksdb_shortage_listener>());
         if (rocksdb_version < 802 && !options.info_log && options.db_log_dir.empty()) {
             options.info_log =
                 std::make_shared<rocksdb_log_file>(directory_ + "/LOG", options.info_log_level);
         }
-        recovered_failures_ = 0;
         is_corrupt_ = false;
         if (const error why = error_of(open_rocksdb(options, directory_, db_))) return why;
         [[maybe_unused]] static const int once = std::atexit([] { is_exiting_ = true; });
@@ -168,35 +175,55 @@ public:
     error write(rocksdb::WriteBatch& batch, log_id at) {
         rocksdb::WriteOptions options;
         options.disableWAL = true;
-        if (const error why = error_of(db_->Write(options, &batch))) return why;
+        if (const error why = error_of(db_->Write(options, &batch))) {
+            listener_->is_stopped = true;
+            return why;
+        }
         position_ = at;
         return {};
     }
 
     /// Starts a new memtable, and lets RocksDB flush the older ones in the background.
     error start_flush() const { return flush_memtables(false); }
-    /// Makes all writes durable.
-    error flush() const { return flush_memtables(true); }
+    /// Makes all writes durable. Only the writing thread may call it.
+    error flush() const {
+        // Once RocksDB 7.8 has been resumed, its Flush() no longer waits.
+        const error why = flush_memtables(true);
+        return why ? why : wait_for_flush(position_.index);
+    }
     /// Returns false if the next write cannot make RocksDB start a new memtable for lack of space.
     bool is_memtable_nearly_full() const {
         return property(rocksdb::DB::Properties::kCurSizeActiveMemTable) > memtable_bytes_ / 4 * 3;
     }
     u64 unflushed_bytes() const { return property(rocksdb::DB::Properties::kCurSizeAllMemTables); }
 
-    /// Returns whether a flush or a compaction has failed since the last successful resume().
-    bool is_stopped() const { return failures() != recovered_failures_; }
+    /// Waits until a flush that has been started has reached the index `upto`.
+    error wait_for_flush(index_t upto) const {
+        for (;; sleep_until(monotonic_now() + milliseconds(1))) {
+            const result<log_id> flushed = flushed_position();
+            if (!flushed || flushed->index >= upto) return flushed.why();
+            if (const error why = resume()) return why;
+        }
+    }
     /// Flushes a stopped database and lets it continue, or returns the error that prevents that.
     error resume() const {
-        const u64 before = failures();
-        const rocksdb::Status status = db_->Resume();
-        if (status.ok()) recovered_failures_ = before;
-        return status.IsBusy() ? error{} : error_of(status);  // Another thread is resuming it.
+        if (!listener_->is_stopped) return {};
+        // The listener hears of a failed flush before the database has stopped.
+        while (property(rocksdb::DB::Properties::kNumRunningFlushes) != 0)
+            sleep_until(monotonic_now() + milliseconds(1));
+        if (listener_->is_resuming.exchange(true)) return {};
+        const auto status =
+            listener_->is_stopped.exchange(false) ? db_->Resume() : rocksdb::Status();
+        if (!status.ok()) listener_->is_stopped = true;
+        listener_->is_resuming = false;
+        return status.IsBusy() ? error{} : error_of(status);  // RocksDB is recovering by itself.
     }
-    /// Returns `no_space` while the compaction that has stopped the database would fail again.
+    /// Returns `no_space` while the compaction that has failed last would fail again.
     error check_compaction_fits() const {
-        u64 free = 0;
-        if (!db_->GetEnv()->GetFreeSpace(directory_, &free).ok()) return {};
-        if (free >= listener_->compaction_bytes) return {};
+        const u64 needed = listener_->compaction_bytes;
+        u64 free = needed;
+        if (needed != 0) db_->GetEnv()->GetFreeSpace(directory_, &free).PermitUncheckedError();
+        if (free >= needed) return {};
         return error_of(rocksdb::Status::NoSpace("a compaction does not fit"));
     }
     /// Returns the first corruption that any call has found since open().
@@ -260,9 +287,8 @@ private:
         if (stored.take_u64() != position_.index.value) schema_.reset();
         return status.IsNotFound() ? error{} : error_of(status);
     }
-    u64 failures() const { return property(rocksdb::DB::Properties::kBackgroundErrors); }
     error flush_memtables(bool wait) const {
-        if (const error why = is_stopped() ? resume() : error{}) return why;
+        if (const error why = resume()) return why;
         rocksdb::FlushOptions options;
         options.wait = wait;
         options.allow_write_stall = true;  // Otherwise the call itself may wait for a compaction.
@@ -287,7 +313,6 @@ private:
     std::shared_ptr<rocksdb_shortage_listener> listener_;
     std::optional<u32> schema_;
     u64 memtable_bytes_ = 0;
-    mutable std::atomic<u64> recovered_failures_{0};
     mutable std::atomic<bool> is_corrupt_{false};
     mutable std::mutex mutex_;  // Protects `corruption_`.
     mutable rocksdb::Status corruption_;

@@ -34,12 +34,19 @@ inline int errno_of_rocksdb(const rocksdb::Status& status) {
     return 0;
 }
 
-/// Makes every shortage stop the database until DB::Resume() is called. By default, a lack of
+/// Makes a shortage stop the database until DB::Resume() is called. By default, a lack of
 /// descriptors is final, and a lack of space lasts until a whole memtable would fit uncompressed.
+///
+/// RocksDB forgets a scheduled flush that finds the database stopped, and Resume() then waits
+/// forever. Only the single flush thread may therefore stop it. RocksDB repeats a compaction anyway.
 struct rocksdb_shortage_listener : rocksdb::EventListener {
-    void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* failure) override {
-        if (is_shortage(*failure))
-            *failure = rocksdb::Status(*failure, rocksdb::Status::Severity::kHardError);
+    void OnBackgroundError(rocksdb::BackgroundErrorReason task, rocksdb::Status* failure) override {
+        if (is_shortage(*failure)) {
+            *failure = task == rocksdb::BackgroundErrorReason::kCompaction && !is_resuming
+                           ? rocksdb::Status()
+                           : rocksdb::Status(*failure, rocksdb::Status::Severity::kHardError);
+        }
+        if (!failure->ok()) is_stopped = true;
     }
     void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status failure,
                               bool* is_automatic) override {
@@ -53,6 +60,9 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
         return number != 0 && number != EIO;
     }
 
+    std::atomic<bool> is_stopped{false};  ///< An error has stopped writes and background work.
+    /// Resume() is waiting for the background work, which a repeated compaction would never end.
+    std::atomic<bool> is_resuming{false};
     std::atomic<u64> compaction_bytes{0};  ///< The size of the last compaction, if it did not fit.
 };
 

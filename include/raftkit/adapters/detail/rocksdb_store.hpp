@@ -99,14 +99,14 @@ public:
     /// Reports corruption and failures of background work, and recovers from a shortage.
     error check() {
         if (failure()) return unwritten_ ? failure() : final_failure();
-        if (const error why = database_.corruption(); why || !database_.is_stopped()) return why;
-        const error why = database_.check_compaction_fits();
-        return why ? why : database_.resume();
+        if (const error why = database_.corruption()) return why;
+        if (const error why = database_.resume()) return why;
+        return database_.check_compaction_fits();
     }
-    /// check() reports a failure, and its recovery flushes too.
+    /// check() reports a failure.
     void request_flush() {
         collect_checkpoint();
-        if (!failure() && !database_.is_stopped()) (void)database_.start_flush();
+        if (!failure()) (void)database_.start_flush();
     }
     rocksdb_verifier verifier() const { return {options_}; }
 

@@ -55,7 +55,8 @@ inline constexpr struct rocksdb_error_group : error_group {
         "RocksDB flushed later writes before a checkpoint[ of @] was complete",
         "Retry the snapshot. If this recurs, raise the memory limit for RocksDB's write buffers"};
     message failed{"rocksdb: failed", "RocksDB failed[ in @]",
-        "Check the disk and the file LOG in the database's directory, then restart the node"};
+        "Check the disk and the file LOG in the database's directory. If the node has stopped, "
+        "restart it"};
     message file{"rocksdb: file", "can't prepare [@|a file] for RocksDB"};
     message foreign{"rocksdb: foreign",
         "the RocksDB database[ in @] has data that raftkit's adapter did not write",
