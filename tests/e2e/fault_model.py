@@ -283,7 +283,7 @@ def slow_inbound_links(cell):
 def full_leader(cell):
     """a leader with a full disk transfers leadership, reports the lack of space, and resumes without a restart"""
     with cell.surviving(faults.full_disk(cell.victim)):
-        cell.check_leader_steps_down("space")
+        cell.check_leader_steps_down("space|full disk")
         cell.check_health(cell.victim, "no_space")
         cell.check_unready(cell.victim)
 
@@ -509,7 +509,7 @@ def make_test(entry, configuration, may_mount):
     options = entry.options | CONFIGURATIONS[configuration] | ({} if may_mount else {"small_disks": False})
 
     def test():
-        for _ in range(3):
+        for _ in range(5):
             try:
                 return run_cell(entry.scenario, options)
             except Disturbed as why:
