@@ -288,7 +288,7 @@ def full_leader(cell):
         cell.check_unready(cell.victim)
 
 
-@case(FULL_DISK, "rocksdb_node", small_disks=True)
+@case(FULL_DISK, "memory_node", small_disks=True)
 def all_disks_full(cell):
     """reads continue while every disk is full, and writes resume without a restart"""
     with faults.full_disk(*cell.nodes):
