@@ -4,7 +4,9 @@
 // `adopt`, and optionally `is_immutable` and `file_verifier`.
 // See docs/guides/directory-snapshots.md.
 
+#include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include <raftkit/concepts/detail/diagnose/ignored_members.hpp>
@@ -38,7 +40,13 @@ bool declares_immutable([[maybe_unused]] const std::string& path) {
 
 template <class Machine>
 file_check file_check_of([[maybe_unused]] const Machine& machine) {
-    if constexpr (verifies_files<Machine>) return machine.file_verifier();
+    if constexpr (verifies_files<Machine>) {
+        using verifier = std::decay_t<decltype(machine.file_verifier())>;
+        return {std::make_shared<verifier>(machine.file_verifier()),
+                [](void* self, const std::string& path) {
+                    return (*static_cast<verifier*>(self))(path);
+                }};
+    }
     return {};
 }
 

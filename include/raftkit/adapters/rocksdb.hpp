@@ -135,7 +135,7 @@ public:
     }
     log_id durable_index() const noexcept { return store_->flushed_position(); }
     std::optional<u32> stored_schema() const { return store_->database().schema(); }
-    result<void> check_storage() { return store_->check(); }
+    result<void> check_storage() { return store_->check_storage(); }
     u64 unflushed_bytes() const { return store_->database().unflushed_bytes(); }
     void request_flush() { store_->request_flush(); }
     void close_storage() { store_->close(); }

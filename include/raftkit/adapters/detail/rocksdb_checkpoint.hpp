@@ -70,7 +70,7 @@ public:
 private:
     // Older versions of RocksDB would by default also cancel their own DisableFileDeletions(),
     // which protects the files of a failed write to the MANIFEST.
-    static rocksdb::Status enable_deletions(auto& engine) {
+    static rocksdb_status enable_deletions(auto& engine) {
         if constexpr (requires { engine.EnableFileDeletions(false); }) {
             return engine.EnableFileDeletions(false);
         } else {

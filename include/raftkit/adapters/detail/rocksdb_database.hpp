@@ -47,7 +47,7 @@ inline constexpr int rocksdb_version = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR;
 inline const rocksdb::Env* const rocksdb_statics = rocksdb::Env::Default();
 
 /// Converts the status of a RocksDB call on the file or directory `path`.
-inline error rocksdb_error(const rocksdb::Status& status, const std::string& path) {
+inline error rocksdb_error(const rocksdb_status& status, const std::string& path) {
     if (status.ok()) return {};
     const int os = errno_of_rocksdb(status);
     const bool is_rejected = status.IsInvalidArgument() || status.IsNotSupported();
@@ -213,7 +213,7 @@ public:
             sleep_until(monotonic_now() + milliseconds(1));
         if (listener_->is_resuming.exchange(true)) return {};
         const auto status =
-            listener_->is_stopped.exchange(false) ? db_->Resume() : rocksdb::Status();
+            listener_->is_stopped.exchange(false) ? db_->Resume() : rocksdb_status();
         if (!status.ok()) listener_->is_stopped = true;
         listener_->is_resuming = false;
         return status.IsBusy() ? error{} : error_of(status);  // RocksDB is recovering by itself.
@@ -224,7 +224,7 @@ public:
         u64 free = needed;
         if (needed != 0) db_->GetEnv()->GetFreeSpace(directory_, &free).PermitUncheckedError();
         if (free >= needed) return {};
-        return error_of(rocksdb::Status::NoSpace("a compaction does not fit"));
+        return error_of(rocksdb_status::NoSpace("a compaction does not fit"));
     }
     /// Returns the first corruption that any call has found since open().
     error corruption() const {
@@ -257,7 +257,7 @@ public:
         return options;
     }
     /// Converts the status of a RocksDB call.
-    error error_of(const rocksdb::Status& status) const {
+    error error_of(const rocksdb_status& status) const {
         if (status.IsCorruption()) {
             const std::lock_guard lock(mutex_);
             if (!is_corrupt_.exchange(true)) corruption_ = status;
@@ -265,9 +265,9 @@ public:
         return rocksdb_error(status, directory_);
     }
     /// Converts the status of a read, for which an unreadable sector counts as corruption.
-    error read_error_of(const rocksdb::Status& status) const {
+    error read_error_of(const rocksdb_status& status) const {
         const bool is_unreadable = !status.ok() && errno_of_rocksdb(status) == EIO;
-        return error_of(is_unreadable ? rocksdb::Status::Corruption(status.ToString()) : status);
+        return error_of(is_unreadable ? rocksdb_status::Corruption(status.ToString()) : status);
     }
     /// Returns the error for contents that the adapter cannot have written.
     error foreign() const { return about({errc::foreign, 0, rocksdb_errors.foreign}, directory_); }
@@ -315,7 +315,7 @@ private:
     u64 memtable_bytes_ = 0;
     mutable std::atomic<bool> is_corrupt_{false};
     mutable std::mutex mutex_;  // Protects `corruption_`.
-    mutable rocksdb::Status corruption_;
+    mutable rocksdb_status corruption_;
 };
 
 }  // namespace detail

@@ -1,6 +1,7 @@
 #pragma once
 // The objects through which RocksDB's background threads call the adapter. Thread-safe.
 
+#include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
 
@@ -10,7 +11,9 @@
 #include <cstdio>
 #include <cstring>
 #include <ctime>
+#include <mutex>
 #include <string>
+#include <utility>
 
 #include <raftkit/base/error.hpp>
 
@@ -23,9 +26,12 @@ __asm__(".weak _ZTIN7rocksdb13EventListenerE\n.weak _ZTIN7rocksdb6LoggerE");
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+// X11 defines the name of this class as a macro.
+using rocksdb_status = decltype(std::declval<rocksdb::DB&>().Resume());
+
 /// Returns the errno of a failed call if it is one that the adapter handles, or else 0. RocksDB
 /// keeps only the text of most values.
-inline int errno_of_rocksdb(const rocksdb::Status& status) {
+inline int errno_of_rocksdb(const rocksdb_status& status) {
     if (status.IsNoSpace()) return ENOSPC;
     const std::string text = status.IsIOError() ? status.ToString() : "";
     for (const int number : {ENOSPC, EDQUOT, EMFILE, ENFILE, EIO}) {
@@ -38,24 +44,24 @@ inline int errno_of_rocksdb(const rocksdb::Status& status) {
 /// descriptors is final, and a lack of space lasts until a whole memtable would fit uncompressed.
 ///
 /// RocksDB forgets a scheduled flush that finds the database stopped, and Resume() then waits
-/// forever. Only the single flush thread may therefore stop it. RocksDB repeats a compaction anyway.
+/// forever. Only the single flush thread may therefore stop it. A compaction is repeated anyway.
 struct rocksdb_shortage_listener : rocksdb::EventListener {
-    void OnBackgroundError(rocksdb::BackgroundErrorReason task, rocksdb::Status* failure) override {
+    void OnBackgroundError(rocksdb::BackgroundErrorReason task, rocksdb_status* failure) override {
         if (is_shortage(*failure)) {
             *failure = task == rocksdb::BackgroundErrorReason::kCompaction && !is_resuming
-                           ? rocksdb::Status()
-                           : rocksdb::Status(*failure, rocksdb::Status::Severity::kHardError);
+                           ? rocksdb_status()
+                           : rocksdb_status(*failure, rocksdb_status::Severity::kHardError);
         }
         if (!failure->ok()) is_stopped = true;
     }
-    void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status failure,
+    void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb_status failure,
                               bool* is_automatic) override {
         if (is_shortage(failure)) *is_automatic = false;
     }
     void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
         compaction_bytes = job.status.IsNoSpace() ? job.stats.total_input_bytes : 0;
     }
-    static bool is_shortage(const rocksdb::Status& failure) {
+    static bool is_shortage(const rocksdb_status& failure) {
         const int number = errno_of_rocksdb(failure);
         return number != 0 && number != EIO;
     }
@@ -81,19 +87,15 @@ public:
     using Logger::Logv;
     [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
         if (file_ == nullptr) return;
-        const std::time_t now = std::time(nullptr);
-        std::tm parts{};
-        char stamp[32] = "";
-        (void)std::strftime(stamp, sizeof stamp, "%FT%TZ ", ::gmtime_r(&now, &parts));
-        ::flockfile(file_);
-        (void)std::fputs(stamp, file_);
+        const std::lock_guard lock(mutex_);
+        (void)std::fprintf(file_, "%lld ", static_cast<long long>(std::time(nullptr)));
         (void)std::vfprintf(file_, format, arguments);
         (void)std::fputc('\n', file_);
         (void)std::fflush(file_);
-        ::funlockfile(file_);
     }
 
 private:
+    std::mutex mutex_;
     std::FILE* file_;
 };
 

@@ -97,13 +97,13 @@ public:
     }
 
     /// Reports corruption and failures of background work, and recovers from a shortage.
-    error check() {
+    error check_storage() {
         if (failure()) return unwritten_ ? failure() : final_failure();
         if (const error why = database_.corruption()) return why;
         if (const error why = database_.resume()) return why;
         return database_.check_compaction_fits();
     }
-    /// check() reports a failure.
+    /// check_storage() reports a failure.
     void request_flush() {
         collect_checkpoint();
         if (!failure()) (void)database_.start_flush();

@@ -21,21 +21,21 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-inline rocksdb::Status verify_blob_file(rocksdb::Env& env, const std::string& path) {
+inline rocksdb_status verify_blob_file(rocksdb::Env& env, const std::string& path) {
     constexpr u64 header_bytes = 30, record_bytes = 32, footer_bytes = 32, step_bytes = 64 << 10;
     std::unique_ptr<rocksdb::SequentialFile> file;
     u64 left = 0;
-    rocksdb::Status status = env.GetFileSize(path, &left);
+    rocksdb_status status = env.GetFileSize(path, &left);
     if (status.ok()) status = env.NewSequentialFile(path, &file, {});
-    const auto require = [&](bool holds) {
-        if (status.ok() && !holds) status = rocksdb::Status::Corruption("invalid blob file", path);
+    const auto expect_intact = [&](bool holds) {
+        if (status.ok() && !holds) status = rocksdb_status::Corruption("invalid blob file", path);
     };
     // After a failure, the result is meaningless but still has `size` bytes.
     std::string buffer(step_bytes, '\0');
     const auto read = [&](u64 size) {
         rocksdb::Slice got;
         if (status.ok()) status = file->Read(size, &got, buffer.data());
-        require(got.size() == size);
+        expect_intact(got.size() == size);
         left -= got.size();
         return byte_span(as_bytes(status.ok() ? got.ToStringView() : buffer).first(size));
     };
@@ -45,19 +45,19 @@ inline rocksdb::Status verify_blob_file(rocksdb::Env& env, const std::string& pa
 
     // The header has no checksum. It holds a magic number, a version, the column family and flags.
     const byte_span header = read(header_bytes);
-    require(load_le<u32>(header.data()) == 0x24'8f37 && load_le<u64>(&header[4]) == 1);
+    expect_intact(load_le<u32>(header.data()) == 0x24'8f37 && load_le<u64>(&header[4]) == 1);
     while (status.ok() && left > footer_bytes) {
         const byte_span record = read(record_bytes);
-        require(stored_crc(record, 24) == crc32c(record.first(24)));
+        expect_intact(stored_crc(record, 24) == crc32c(record.first(24)));
         const u32 expected = stored_crc(record, 28);
         u32 crc = 0;
         for (u64 rest = load_le<u64>(record.data()) + load_le<u64>(&record[8]);
              rest != 0 && status.ok(); rest -= std::min(rest, step_bytes))
             crc = crc32c_extend(crc, read(std::min(rest, step_bytes)));
-        require(crc == expected);
+        expect_intact(crc == expected);
     }
     const byte_span footer = read(footer_bytes);
-    require(stored_crc(footer, 28) == crc32c(footer.first(28)));
+    expect_intact(stored_crc(footer, 28) == crc32c(footer.first(28)));
     return status;
 }
 

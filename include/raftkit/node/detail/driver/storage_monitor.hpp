@@ -34,7 +34,7 @@ public:
             check_at_ = earliest(check_at_, parts_.now + parts_.options.heartbeat_interval * 2);
     }
 
-    /// Returns an error if the node must stop, because it can neither apply entries nor be repaired.
+    /// Returns an error if the node can neither apply entries nor be repaired, and must stop.
     error advance() {
         if (parts_.now >= check_at_) {
             check_at_ = never;

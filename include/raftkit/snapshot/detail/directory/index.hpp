@@ -5,7 +5,7 @@
 //   index   "raftkit directory 1\n" | entry ...
 //   entry   'd' (directory), 'i' (immutable file) or 'm' (mutable file) | relative path | '\0'
 
-#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,7 +27,13 @@ inline constexpr std::size_t directory_index_bytes_max =
 
 using immutable_test = bool (*)(const std::string& path);
 /// Checks a file against the storage engine's own checksums. Empty if the engine cannot do that.
-using file_check = std::function<result<void>(const std::string& path)>;
+struct file_check {
+    explicit operator bool() const noexcept { return call != nullptr; }
+    result<void> operator()(const std::string& path) const { return call(verifier.get(), path); }
+
+    std::shared_ptr<void> verifier;
+    result<void> (*call)(void* verifier, const std::string& path) = nullptr;
+};
 
 struct directory_index {
     struct file {
