@@ -20,7 +20,6 @@
 #include <vector>
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
-#include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/file_error.hpp>
 #include <raftkit/io/files.hpp>
 
@@ -51,11 +50,11 @@ public:
     void collect() {
         const std::lock_guard lock(mutex_);
         if (source_ == nullptr) return;
-        failure_ = wait_for_flush();
+        failure_ = source_->wait_for_flush(position_.index);
         if (!failure_) failure_ = source_->error_of(source_->engine().DisableFileDeletions());
         if (!failure_) {
             const error staged = stage_live_files();
-            const error enabled = source_->error_of(source_->engine().EnableFileDeletions());
+            const error enabled = source_->error_of(enable_deletions(source_->engine()));
             failure_ = staged ? staged : enabled;
         }
         source_ = nullptr;
@@ -69,14 +68,13 @@ public:
     }
 
 private:
-    // This polls, because a subclass of rocksdb::EventListener would have to be compiled with the
-    // same RTTI setting as the library.
-    error wait_for_flush() {
-        for (;;) {
-            const result<log_id> flushed = source_->flushed_position();
-            if (!flushed || flushed->index >= position_.index) return flushed.why();
-            if (const error why = source_->background_error()) return why;
-            sleep_until(monotonic_now() + milliseconds(1));
+    // Older versions of RocksDB would by default also cancel their own DisableFileDeletions(),
+    // which protects the files of a failed write to the MANIFEST.
+    static rocksdb_status enable_deletions(auto& engine) {
+        if constexpr (requires { engine.EnableFileDeletions(false); }) {
+            return engine.EnableFileDeletions(false);
+        } else {
+            return engine.EnableFileDeletions();
         }
     }
 
