@@ -94,6 +94,11 @@ private:
         }
         if (how_ == commits_a_reset_apart && batch.reset != nullptr)
             (void)ledger::persist({written_.upto, nullptr, nullptr, nullptr, batch.reset, {}});
+        if (how_ == commits_an_incarnation_apart && batch.incarnation != 0) {
+            byte_log::header head = disk_.head;
+            head.owner.incarnation = batch.incarnation;
+            (void)disk_.commit(head, {});
+        }
         if (how_ == ignores_a_reset_inside_the_log && batch.reset != nullptr &&
             batch.append.empty() && batch.reset->at.index < disk_.head.last.index) {
             ledger::compact(*std::exchange(batch.reset, nullptr));
@@ -170,6 +175,10 @@ public:
         to.owner = owner;
     }
     void members(const configuration& now) noexcept { members_ = now; }
+    void close() noexcept {
+        if (how_ == post_defect::unregisters_at_every_close) office_.holes.erase(address_);
+        post::close();
+    }
     void flush() noexcept { writing_ = false; }
     void know(node_id peer, u64 incarnation) noexcept { known_[peer] = incarnation; }
     template <class Sink>

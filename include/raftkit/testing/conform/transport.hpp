@@ -431,6 +431,29 @@ private:
             return void(
                 RAFTKIT_NOT_CHECKED(report_, "large node ids", "open() does not set the id"));
         say("node ids may use all 64 bits", works, "a message had the wrong id or never arrived");
+        if (works) check_late_second_close();
+    }
+    // A stopped node can be destroyed after its successor has opened. The fixture keeps only one
+    // transport per id, so it makes the successor of `b` as `c`. This requires that open() sets the id.
+    void check_late_second_close() {
+        clear();
+        bool open = start_endpoint(a) && start_endpoint(b);
+        if (open) {
+            at(b).close();
+            at(b).deaf = true;  // The suite does not drain the closed transport.
+        }
+        open = open && start_endpoint(c, at(b).who());
+        if (open) {
+            configuration members = this->all_members();
+            members.members.erase(members.members.begin() + 1);
+            for (const node_id id : {a, c}) at(id).members(members);
+        }
+        if (!open || !both_lanes_work(a, c))
+            return void(RAFTKIT_NOT_CHECKED(report_, "a late second close()",
+                                            "a closed transport still occupies its id"));
+        at(b).close();
+        say("a second close() does not affect a new transport with the same id",
+            both_lanes_work(a, c), "messages to the new transport stopped arriving");
     }
     // The leader replicates to a learner, and to a voter that a joint configuration is removing.
     void every_member_is_reached() {

@@ -20,6 +20,7 @@ public:
         a_compaction();
         a_truncation();
         a_reset();
+        if constexpr (requires { requires store::stores_incarnation; }) check_new_incarnation();
     }
 
 private:
@@ -138,6 +139,27 @@ private:
             });
         say("a power cut in a reset leaves the old log or the new base", kept,
             "the log matches neither, or an acknowledged reset was undone");
+    }
+    void check_new_incarnation() {
+        const peer_book book{true, {{{3}, 333}}};
+        bool atomic = true;
+        for (u32 moment = 0; moment < 8 && atomic; ++moment) {
+            u64 before = 0;
+            {
+                user first(places_->fresh(), *places_);
+                if (const auto found = first.open()) before = found->self.incarnation;
+                persist_batch batch = first.batch();
+                batch.peers = &book;
+                batch.incarnation = before ^ core::return_mark;
+                places_->crash(moment);
+                if (before != 0) first.begin(batch);
+                first.run_briefly();
+            }
+            const auto found = user(places_->again(), *places_).open();
+            atomic = found && (found->peers == book) == (found->self.incarnation != before);
+        }
+        say("a new incarnation is stored atomically with the peer book", atomic,
+            "only one of them survived a power cut, or open() failed");
     }
 
     // True if `judge` likes what every cut left of `storage_vote`, entries 1 to 8 and what `begin`
