@@ -261,6 +261,7 @@ TEST_CASE("a watch that is added during a postponed commit begins after that bat
     CHECK(watch.text.empty());
     one.fail_commits(1, {});
     REQUIRE_FALSE(one.outcome_of(command));
+    CHECK(watch.text == "~");
     REQUIRE_FALSE(one.write("b"));
     CHECK(watch.text == "~b");
 }

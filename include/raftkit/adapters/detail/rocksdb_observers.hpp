@@ -20,7 +20,7 @@
 // RocksDB's default build has no RTTI. It then lacks these symbols, and never asks for the dynamic
 // type of a derived class, so the references to them may stay unresolved.
 #if defined(__ELF__)
-__asm__(".weak _ZTIN7rocksdb13EventListenerE\n.weak _ZTIN7rocksdb6LoggerE");
+__asm__(".weak _ZTIN7rocksdb13EventListenerE, _ZTIN7rocksdb12CustomizableE, _ZTIN7rocksdb6LoggerE");
 #endif
 
 RAFTKIT_NAMESPACE_BEGIN
