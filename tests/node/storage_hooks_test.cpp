@@ -306,6 +306,19 @@ TEST_CASE("a node releases its reserve for a flush, and rejects commands until i
     CHECK_FALSE(disk.exists("db.reserve"));
 }
 
+TEST_CASE("a node resumes with a smaller reserve if the peak of a burst never fits") {
+    engines one(1);
+    testing::sim_disk& disk = one.at(1).files;
+    disk.set_capacity(disk.used_bytes() + 400'000);
+    one.switches(1).unflushed = 400'000;
+    REQUIRE_FALSE(one.write("a"));
+    REQUIRE(one.write("b").code == errc::busy);
+    one.switches(1).unflushed = 1000;
+    one.run(seconds(40));
+    CHECK_FALSE(one.write("c"));
+    CHECK(disk.content("db.reserve").size() > 200'000);
+}
+
 TEST_CASE("a leader whose engine finds corruption is unhealthy, and is repaired only by policy") {
     for (const bool repairs : {false, true}) {
         engines three(3, repairs);

@@ -76,6 +76,8 @@ public:
     index_t postponed_at, postponed_first, postponed_last;
 
 private:
+    static constexpr u64 margin_bytes = 64U << 10;
+
     template <class Result>
     Result call(const char* name, Result (*hook)(void*)) noexcept {
         return call_machine([&] { return hook(hooks_.machine); },
@@ -88,11 +90,13 @@ private:
         }
         shortage = why;
     }
-    // The wanted size never shrinks, so a shortage lasts until a flush of that size would fit.
+    // The wanted size follows the peak. During a shortage it decays towards the current need,
+    // because a peak that no longer fits would otherwise block commands for good.
     error grow_reserve() noexcept {
         if (hooks_.resize_reserve == nullptr) return {};
         const u64 needed = call("unflushed_bytes", hooks_.unflushed_bytes);
-        if (needed > wanted_bytes_) wanted_bytes_ = needed + needed / 4 + (64U << 10);
+        if (shortage && wanted_bytes_ > margin_bytes) wanted_bytes_ -= wanted_bytes_ / 256;
+        if (needed > wanted_bytes_) wanted_bytes_ = needed + needed / 4 + margin_bytes;
         if (reserved_bytes_ == wanted_bytes_) return {};
         const error why = hooks_.resize_reserve(hooks_.machine, wanted_bytes_);
         if (is_shortage(why)) return why;
