@@ -42,10 +42,18 @@ template <class Machine>
 file_check file_check_of([[maybe_unused]] const Machine& machine) {
     if constexpr (verifies_files<Machine>) {
         using verifier = std::decay_t<decltype(machine.file_verifier())>;
-        return {std::make_shared<verifier>(machine.file_verifier()),
-                [](void* self, const std::string& path) {
-                    return (*static_cast<verifier*>(self))(path);
-                }};
+        file_check made{std::make_shared<verifier>(machine.file_verifier()),
+                        [](void* self, const std::string& path) {
+                            return (*static_cast<verifier*>(self))(path);
+                        }};
+        if constexpr (requires(verifier& own, const std::string& path) {
+                          own.check_directory(path);
+                      }) {
+            made.check_directory = [](void* self, const std::string& path) -> result<void> {
+                return static_cast<verifier*>(self)->check_directory(path);
+            };
+        }
+        return made;
     }
     return {};
 }

@@ -118,7 +118,7 @@ struct failing_tables : rocksdb::FileSystemWrapper {
                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
                                       rocksdb::IODebugContext* context) override {
         const int number = failure;
-        if (number == 0 || !path.ends_with(".sst") || spared-- > 0)
+        if (number == 0 || !(fails_all_files || path.ends_with(".sst")) || spared-- > 0)
             return target()->NewWritableFile(path, options, file, context);
         return number == ENOSPC ? rocksdb::IOStatus::NoSpace(path)
                                 : rocksdb::IOStatus::IOError(path, std::strerror(number));
@@ -129,6 +129,7 @@ struct failing_tables : rocksdb::FileSystemWrapper {
         return rocksdb::IOStatus::OK();
     }
     std::atomic<int> failure{0}, spared{0};
+    std::atomic<bool> fails_all_files{false};
     std::atomic<u64> free_bytes{u64{1} << 40};
 };
 struct failing_disk : disk {
@@ -377,6 +378,67 @@ TEST_CASE_FIXTURE(disk, "the verifier finds a flipped bit in a table file or a b
     CHECK(checked == 2);
 }
 
+TEST_CASE_FIXTURE(disk, "a flipped bit in the MANIFEST fails the checkpoint, and is reported") {
+    stored_notebook state = open();
+    // Each flush stores its first key in the MANIFEST, which therefore has several blocks.
+    for (u64 index = 1; index <= 3; ++index) {
+        REQUIRE(write(state, index, {std::string(20'000, char('a' + index)), "x"}));
+        REQUIRE(state.flush());
+    }
+    auto intact = state.begin_checkpoint().value();
+    REQUIRE(save(intact, "intact"));
+    fs::path manifest;
+    for (const auto& file : fs::directory_iterator(state.state_directory())) {
+        if (file.path().filename().native().starts_with("MANIFEST-")) manifest = file.path();
+    }
+    REQUIRE(fs::file_size(manifest) > 40'000);
+    const auto verify = state.file_verifier();
+    CHECK(verify(manifest));
+    const auto flip = [&](std::streamoff at) {
+        std::fstream bytes(manifest);
+        const int byte = bytes.seekg(at).get();
+        bytes.seekp(at).put(static_cast<char>(byte ^ 0x40));
+    };
+    for (std::streamoff offset = 0; offset < 40; ++offset) {
+        for (const std::streamoff at : {offset, offset + 32'768}) {
+            flip(at);
+            CHECK_MESSAGE(verify(manifest).why().code == errc::corrupt, at);
+            flip(at);
+        }
+    }
+    flip(32'768 + 5);  // The size of a record.
+    auto job = state.begin_checkpoint().value();
+    CHECK(save(job, "corrupt").why().code == errc::corrupt);
+    CHECK(state.check_storage().why().code == errc::corrupt);
+}
+
+TEST_CASE_FIXTURE(failing_disk, "a shortage is found before a snapshot is adopted") {
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "1"}));
+    auto job = state.begin_checkpoint().value();
+    REQUIRE(save(job, "copy"));
+    files->fails_all_files = true;
+    for (const int number : {ENOSPC, EMFILE, 0}) {
+        files->failure = number;
+        CHECK(state.file_verifier().check_directory(root + "/copy/db").why().os == number);
+    }
+    CHECK(rows_of(open("copy")) == rows{{"a", "1"}});
+}
+
+TEST_CASE_FIXTURE(disk, "a database with plain tables opens and can be saved") {
+    rocksdb::PlainTableOptions format;
+    format.hash_table_ratio = 0;
+    options.table_factory.reset(rocksdb::NewPlainTableFactory(format));
+    options.allow_mmap_reads = true;
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "1"}));
+    auto job = state.begin_checkpoint().value();
+    REQUIRE(save(job, "copy"));
+    for (const auto& file : fs::directory_iterator(root + "/copy/db"))
+        CHECK(state.file_verifier()(file.path()));
+    CHECK(rows_of(open("copy")) == rows{{"a", "1"}});
+}
+
 TEST_CASE_FIXTURE(failing_disk,
                   "a commit is retried after a shortage, but not after an I/O error") {
     SUBCASE("space") { files->failure = ENOSPC; }
@@ -469,10 +531,6 @@ TEST_CASE_FIXTURE(disk, "an option that cannot work is rejected by name") {
     SUBCASE("a hash memtable") {
         options.memtable_factory.reset(rocksdb::NewHashSkipListRepFactory());
         CHECK(rejects("memtable_factory"));
-    }
-    SUBCASE("tables without checksums") {
-        options.table_factory.reset(rocksdb::NewPlainTableFactory());
-        CHECK(rejects("table_factory"));
     }
     SUBCASE("recycled logs") {
         options.recycle_log_file_num = 2;

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
+#include <raftkit/adapters/detail/rocksdb_verifier.hpp>
 #include <raftkit/io/detail/file_error.hpp>
 #include <raftkit/io/files.hpp>
 
@@ -122,7 +123,12 @@ private:
         }
         std::filesystem::copy_file(from, to, code);
         if (!code && file.trim_to_size) std::filesystem::resize_file(to, file.size, code);
-        return rocksdb_file_error(code, to);
+        if (code || file.file_type != rocksdb::kDescriptorFile) return rocksdb_file_error(code, to);
+        // RocksDB never reads its MANIFEST again, so only this check can report it as corrupt.
+        const rocksdb_status checked = verify_manifest(*source_->engine().GetEnv(), to);
+        return source_->error_of(checked.IsCorruption()
+                                     ? rocksdb_status::Corruption("invalid MANIFEST", from)
+                                     : checked);
     }
 
     std::mutex mutex_;

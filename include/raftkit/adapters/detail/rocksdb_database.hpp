@@ -50,7 +50,7 @@ inline const rocksdb::Env* const rocksdb_statics = rocksdb::Env::Default();
 inline error rocksdb_error(const rocksdb_status& status, const std::string& path) {
     if (status.ok()) return {};
     const int os = errno_of_rocksdb(status);
-    const bool is_rejected = status.IsInvalidArgument() || status.IsNotSupported();
+    const bool is_rejected = os == 0 && (status.IsInvalidArgument() || status.IsNotSupported());
     const errc code = os == ENOSPC || os == EDQUOT ? errc::no_space
                       : status.IsCorruption()      ? errc::corrupt
                       : is_rejected                ? errc::incompatible
@@ -59,6 +59,18 @@ inline error rocksdb_error(const rocksdb_status& status, const std::string& path
     // The message adds the text of `os`.
     if (os != 0 && subject.ends_with(std::strerror(os))) subject.resize(subject.rfind(':'));
     return about({code, os, rocksdb_errors.failed}, subject.substr(0, subject_bytes_max));
+}
+
+/// Returns null if the database uses another table format.
+inline const rocksdb::BlockBasedTableOptions* block_table_options(const rocksdb::Options& options) {
+    return options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+}
+
+/// Returns the options with which a snapshot is opened before it becomes the database.
+inline rocksdb::Options options_for_snapshot(rocksdb::Options options) {
+    options.create_if_missing = false;
+    options.disable_auto_compactions = true;
+    return options;
 }
 
 /// Returns the name of an option that would break replication or checkpoints, or null.
@@ -84,13 +96,11 @@ const char* unsupported_rocksdb_option(const Options& options) {
     if constexpr (requires { options.track_and_verify_wals; }) {
         if (options.track_and_verify_wals) return "track_and_verify_wals";
     }
-    // The other table formats have no checksums.
-    using tables = rocksdb::BlockBasedTableOptions;
-    const tables* const format = options.table_factory->template GetOptions<tables>();
-    if (format == nullptr) return "table_factory";
     // A hash needs a prefix of every key, and the adapter's own keys can have a single byte.
     if (options.prefix_extractor && !options.prefix_extractor->InDomain("p")) {
-        if (format->index_type == tables::kHashSearch) return "index_type";
+        const auto* const format = block_table_options(options);
+        if (format != nullptr && format->index_type == rocksdb::BlockBasedTableOptions::kHashSearch)
+            return "index_type";
         if (std::string_view(options.memtable_factory->Name()).starts_with("Hash"))
             return "memtable_factory";
     }

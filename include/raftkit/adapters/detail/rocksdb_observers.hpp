@@ -33,7 +33,9 @@ using rocksdb_status = decltype(std::declval<rocksdb::DB&>().Resume());
 /// keeps only the text of most values.
 inline int errno_of_rocksdb(const rocksdb_status& status) {
     if (status.IsNoSpace()) return ENOSPC;
-    const std::string text = status.IsIOError() ? status.ToString() : "";
+    // DB::Open() wraps some I/O errors in InvalidArgument.
+    const bool has_errno = status.IsIOError() || status.IsInvalidArgument();
+    const std::string text = has_errno ? status.ToString() : "";
     for (const int number : {ENOSPC, EDQUOT, EMFILE, ENFILE, EIO}) {
         if (text.ends_with(std::strerror(number))) return number;
     }

@@ -220,11 +220,8 @@ private:
     // A backup gets a new position in the cluster that restores it. Opening the snapshot also
     // proves that this version of RocksDB can read it, before the old state is given up.
     error store_position(const checkpoints::incoming& snapshot) const {
-        rocksdb::Options options = options_;
-        options.create_if_missing = false;
-        options.disable_auto_compactions = true;
         rocksdb_database incoming(snapshot.directory());
-        if (const error why = incoming.open(std::move(options))) return why;
+        if (const error why = incoming.open(options_for_snapshot(options_))) return why;
         if (incoming.position() == snapshot.position()) return {};
         rocksdb::WriteBatch empty;
         const u32 schema = snapshot.meta().schema.value_or(schema_);

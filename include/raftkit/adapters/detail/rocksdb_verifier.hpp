@@ -1,11 +1,13 @@
 #pragma once
-// Checks a table file or a blob file against RocksDB's own checksums, without an open database.
-// RocksDB has no such call for a blob file, whose layout is this:
+// Checks the files of a database against RocksDB's own checksums, without opening it. RocksDB has
+// no such call for a blob file or a MANIFEST, whose layouts are these:
 //
-//   file     header (30 bytes) | record ... | footer (32 bytes)
-//   record   u64 key size | u64 value size | u64 | u32 crc of those | u32 crc of the rest | key |
-//            value
-//   footer   28 bytes | u32 crc of those
+//   blob file   header (30 bytes) | record ... | footer (32 bytes)
+//     record    u64 key size | u64 value size | u64 | u32 crc of those | u32 crc of the rest |
+//               key | value
+//     footer    28 bytes | u32 crc of those
+//   MANIFEST    blocks of 32 KiB, each with whole records and fewer than 7 bytes of padding
+//     record    u32 crc of the type and the data | u16 size | u8 type | data
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
@@ -14,12 +16,17 @@
 #include <bit>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
 #include <raftkit/base/checksum.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
+
+inline u32 unmask_rocksdb_crc(byte_span bytes, std::size_t at) noexcept {
+    return std::rotl(load_le<u32>(&bytes[at]) - 0xa282'ead8U, 15);
+}
 
 inline rocksdb_status verify_blob_file(rocksdb::Env& env, const std::string& path) {
     constexpr u64 header_bytes = 30, record_bytes = 32, footer_bytes = 32, step_bytes = 64 << 10;
@@ -39,17 +46,14 @@ inline rocksdb_status verify_blob_file(rocksdb::Env& env, const std::string& pat
         left -= got.size();
         return byte_span(as_bytes(status.ok() ? got.ToStringView() : buffer).first(size));
     };
-    const auto stored_crc = [](byte_span bytes, std::size_t at) {
-        return std::rotl(load_le<u32>(&bytes[at]) - 0xa282'ead8U, 15);  // RocksDB masks each CRC.
-    };
 
     // The header has no checksum. It holds a magic number, a version, the column family and flags.
     const byte_span header = read(header_bytes);
     expect_intact(load_le<u32>(header.data()) == 0x24'8f37 && load_le<u64>(&header[4]) == 1);
     while (status.ok() && left > footer_bytes) {
         const byte_span record = read(record_bytes);
-        expect_intact(stored_crc(record, 24) == crc32c(record.first(24)));
-        const u32 expected = stored_crc(record, 28);
+        expect_intact(unmask_rocksdb_crc(record, 24) == crc32c(record.first(24)));
+        const u32 expected = unmask_rocksdb_crc(record, 28);
         u32 crc = 0;
         for (u64 rest = load_le<u64>(record.data()) + load_le<u64>(&record[8]);
              rest != 0 && status.ok(); rest -= std::min(rest, step_bytes))
@@ -57,17 +61,50 @@ inline rocksdb_status verify_blob_file(rocksdb::Env& env, const std::string& pat
         expect_intact(crc == expected);
     }
     const byte_span footer = read(footer_bytes);
-    expect_intact(stored_crc(footer, 28) == crc32c(footer.first(28)));
+    expect_intact(unmask_rocksdb_crc(footer, 28) == crc32c(footer.first(28)));
     return status;
 }
 
-/// Accepts any other kind of file, because opening a database checks those. Thread-safe.
+// RocksDB takes a record with a corrupt size for an unfinished write, and opens an older state.
+inline rocksdb_status verify_manifest(rocksdb::Env& env, const std::string& path) {
+    constexpr std::size_t block_bytes = 32 << 10, header_bytes = 7;
+    std::unique_ptr<rocksdb::SequentialFile> file;
+    rocksdb_status status = env.NewSequentialFile(path, &file, {});
+    std::string buffer(block_bytes, '\0');
+    for (bool is_last = false; status.ok() && !is_last;) {
+        rocksdb::Slice block;
+        status = file->Read(block_bytes, &block, buffer.data());
+        is_last = block.size() < block_bytes;
+        byte_span rest = as_bytes(block.ToStringView());
+        while (rest.size() >= header_bytes) {
+            const std::size_t size = load_le<u16>(&rest[4]);
+            if (size > rest.size() - header_bytes ||
+                unmask_rocksdb_crc(rest, 0) != crc32c(rest.subspan(header_bytes - 1, size + 1)))
+                break;
+            rest = rest.subspan(header_bytes + size);
+        }
+        if (status.ok() && rest.size() >= (is_last ? 1 : header_bytes))
+            status = rocksdb_status::Corruption("invalid MANIFEST", path);
+    }
+    return status;
+}
+
+/// Thread-safe.
 struct rocksdb_verifier {
+    /// Accepts the files without checksums, which include tables that are not block-based.
     result<void> operator()(const std::string& path) const {
         if (path.ends_with(".blob"))
             return rocksdb_error(verify_blob_file(*options.env, path), path);
-        if (!path.ends_with(".sst")) return {};
+        if (std::string_view(path).substr(path.rfind('/') + 1).starts_with("MANIFEST-"))
+            return rocksdb_error(verify_manifest(*options.env, path), path);
+        if (!path.ends_with(".sst") || block_table_options(options) == nullptr) return {};
         return rocksdb_error(rocksdb::VerifySstFileChecksum(options, {}, path), path);
+    }
+    /// Fails if space or descriptors do not suffice to open the snapshot in `directory`. The node
+    /// retries after that, whereas a failure of adopt() would stop it.
+    result<void> check_directory(const std::string& directory) const {
+        const error why = rocksdb_database(directory).open(options_for_snapshot(options));
+        return why.os != 0 && why.os != EIO ? why : error{};
     }
     rocksdb::Options options;
 };

@@ -260,7 +260,7 @@ public:
             }
             parts_.notify(failure);
         }
-        if (cause.code == errc::no_space) {
+        if (is_shortage(cause)) {
             const duration shortest = parts_.options.snapshot_backoff_min;
             const duration longest = std::min(parts_.options.snapshot_backoff_max, seconds(30));
             full_disk_pause_ = std::max(shortest, std::min(full_disk_pause_ * 2, longest));

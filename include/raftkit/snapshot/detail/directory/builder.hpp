@@ -46,6 +46,11 @@ public:
         if (section_ != 0 && verify_) {
             if (const error rejected = verify_(file_path()).why()) return rejected;
         }
+        if (part.end && verify_.check_directory != nullptr) {
+            const result<void> opens =
+                verify_.check_directory(verify_.verifier.get(), work_->path());
+            if (!opens) return opens;
+        }
         if (const error unsynced = part.end ? sync_directories() : error{}) return unsynced;
         is_linked_ = false;
         ++section_;

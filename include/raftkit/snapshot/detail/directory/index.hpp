@@ -33,6 +33,8 @@ struct file_check {
 
     std::shared_ptr<void> verifier;
     result<void> (*call)(void* verifier, const std::string& path) = nullptr;
+    /// Null unless the verifier has check_directory().
+    result<void> (*check_directory)(void* verifier, const std::string& path) = nullptr;
 };
 
 struct directory_index {
