@@ -470,9 +470,17 @@ TEST_CASE_FIXTURE(disk, "an option that cannot work is rejected by name") {
         options.memtable_factory.reset(rocksdb::NewHashSkipListRepFactory());
         CHECK(rejects("memtable_factory"));
     }
-    SUBCASE("tables without checksums") {
-        options.table_factory.reset(rocksdb::NewPlainTableFactory());
-        CHECK(rejects("table_factory"));
+    SUBCASE("tables without checksums are accepted, and are not verified") {
+        options.prefix_extractor.reset();
+        rocksdb::PlainTableOptions in_total_order;
+        in_total_order.hash_table_ratio = 0;
+        options.table_factory.reset(rocksdb::NewPlainTableFactory(in_total_order));
+        stored_notebook state = open();
+        REQUIRE(write(state, 1, {"a", "x"}));
+        REQUIRE(state.flush());
+        CHECK(rows_of(state) == rows{{"a", "x"}});
+        for (const auto& file : fs::directory_iterator(state.state_directory()))
+            CHECK(state.file_verifier()(file.path()));
     }
     SUBCASE("recycled logs") {
         options.recycle_log_file_num = 2;

@@ -84,13 +84,11 @@ const char* unsupported_rocksdb_option(const Options& options) {
     if constexpr (requires { options.track_and_verify_wals; }) {
         if (options.track_and_verify_wals) return "track_and_verify_wals";
     }
-    // The other table formats have no checksums.
     using tables = rocksdb::BlockBasedTableOptions;
     const tables* const format = options.table_factory->template GetOptions<tables>();
-    if (format == nullptr) return "table_factory";
     // A hash needs a prefix of every key, and the adapter's own keys can have a single byte.
     if (options.prefix_extractor && !options.prefix_extractor->InDomain("p")) {
-        if (format->index_type == tables::kHashSearch) return "index_type";
+        if (format != nullptr && format->index_type == tables::kHashSearch) return "index_type";
         if (std::string_view(options.memtable_factory->Name()).starts_with("Hash"))
             return "memtable_factory";
     }

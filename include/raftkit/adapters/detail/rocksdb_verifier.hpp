@@ -66,7 +66,10 @@ struct rocksdb_verifier {
     result<void> operator()(const std::string& path) const {
         if (path.ends_with(".blob"))
             return rocksdb_error(verify_blob_file(*options.env, path), path);
-        if (!path.ends_with(".sst")) return {};
+        // Only block-based tables have checksums.
+        const auto* const format =
+            options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+        if (!path.ends_with(".sst") || format == nullptr) return {};
         return rocksdb_error(rocksdb::VerifySstFileChecksum(options, {}, path), path);
     }
     rocksdb::Options options;
