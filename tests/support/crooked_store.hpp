@@ -56,6 +56,9 @@ public:
             if (home_->is(takes_gaps)) return {};
             if (home_->is(goes_on_after_an_error)) return error{errc::invalid_option, 0, "a gap"};
         }
+        if (described_ && home_->is(goes_on_after_an_error) &&
+            piece.section >= asked_.sections.size())
+            return refused();
         if (described_ && home_->is(refuses_repeats)) {
             for (const chunk& each : written_) {
                 if (each.section == piece.section && each.offset == piece.offset)

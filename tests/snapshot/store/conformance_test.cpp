@@ -126,6 +126,8 @@ constexpr conform_support::defect_case<conform_support::store_defect> crooked_ca
     {takes_gaps, "takes a save with gaps", "a gap in a save is an error"},
     {goes_on_after_an_error, "goes on after an error",
      "a writer fails permanently after its first error"},
+    {goes_on_after_an_error, "goes on after an error",
+     "an install fails permanently after its first error"},
     {publishes_moved_from, "publishes what was moved away",
      "publish() of a moved-from writer is an error"},
     {publishes_twice, "publishes twice", "publish() succeeds once"},

@@ -266,7 +266,7 @@ private:
 
     void impossible_pieces_are_refused() {
         const contents all = some_contents(plain_sizes, 3);
-        bool refused = true;
+        bool refused = true, stays_failed = true;
         for (const auto& [section, offset] : {std::pair<u32, u64>{3, 0},
                                               {0, 990},
                                               {0, u64{1} << 32},
@@ -280,10 +280,14 @@ private:
             chunk piece = piece_of(all, 0, 0, 20);
             piece.section = section;
             piece.offset = offset;
-            refused &= !writer->write(piece) && !writer->publish();
+            const bool rejected = !writer->write(piece);
+            if (rejected) stays_failed &= !writer->write(piece_of(all, 0, 0, 64));
+            refused &= rejected && !writer->publish();
         }
         say("chunks outside the sections of the manifest are rejected", refused,
             "write() or publish() succeeded");
+        say("an install fails permanently after its first error", stays_failed,
+            "write() accepted a valid chunk after it had rejected an invalid one");
     }
 
     void an_unknown_id_is_not_found() {
