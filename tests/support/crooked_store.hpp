@@ -117,6 +117,7 @@ public:
         return u64{next.bytes.size()};
     }
     bool holds(u32 section, u64 offset, u64 bytes) const noexcept {
+        if (home_->is(store_defect::holds_everything)) return true;
         u64 held = 0;
         for (const chunk& each : written_) {
             const bool inside = each.section == section && each.offset >= offset &&

@@ -67,6 +67,7 @@ enum class store_defect {
     resumes_any_install,
     rereads_others,
     rereads_anything,
+    holds_everything,
 };
 
 struct store_home {

@@ -193,6 +193,8 @@ constexpr conform_support::defect_case<conform_support::store_defect> crooked_ca
      "read_back() returns written bytes before publish()"},
     {rereads_anything, "gives back what it has not",
      "read_back() fails for bytes that were not written"},
+    {holds_everything, "claims to hold every range",
+     "holds() reports exactly the ranges that were written"},
 };
 
 }  // namespace
