@@ -56,6 +56,9 @@ public:
             if (home_->is(takes_gaps)) return {};
             if (home_->is(goes_on_after_an_error)) return error{errc::invalid_option, 0, "a gap"};
         }
+        if (described_ && home_->is(goes_on_after_an_error) &&
+            piece.section >= asked_.sections.size())
+            return refused();
         if (described_ && home_->is(refuses_repeats)) {
             for (const chunk& each : written_) {
                 if (each.section == piece.section && each.offset == piece.offset)
@@ -114,6 +117,7 @@ public:
         return u64{next.bytes.size()};
     }
     bool holds(u32 section, u64 offset, u64 bytes) const noexcept {
+        if (home_->is(store_defect::holds_everything)) return true;
         u64 held = 0;
         for (const chunk& each : written_) {
             const bool inside = each.section == section && each.offset >= offset &&
