@@ -317,9 +317,12 @@ private:
         shared_.saves.retry_for_space_by(parts_.now + wait);
         reconsider_log();
     }
+    // No member can save during a replace_state(), so a follower stores all that it can. The leader
+    // keeps its reserve, or else it could append more than a follower's disk holds, and the entry
+    // that ends the replacement would never commit.
     bool save_can_shrink_log() const noexcept {
         return (serving_ || recovers_unaided()) && !shared_.closing() && !uses_marks() &&
-               !shared_.saves.replacing() &&
+               (!shared_.saves.replacing() || parts_.leads()) &&
                !compaction::keeps_for_ever(parts_.policies.compaction);
     }
     // A starting node stores the leader's entries long before it can save a snapshot. It may reject
