@@ -196,6 +196,14 @@ TEST_CASE("a cluster whose state is replaced now and then keeps its promises as 
     CHECK(hits<marks::sim_state_replaced>() > replaced + seeds.count / 2);
 }
 
+TEST_CASE("commands during a replace_state leave enough space to commit its end") {
+    CHECK(run_or_tell(replaced_now_and_then(73'000'610)).ok);
+}
+
+TEST_CASE("a trusted founder whose backup is corrupt takes the history id of its first leader") {
+    CHECK(run_or_tell(replaced_now_and_then(74'000'150)).ok);
+}
+
 // Most seeds agree on keys late, or never.
 TEST_CASE("a cluster whose clients ask again executes each request once") {  // I-18
     const seed_range seeds = seeds_from(4'000'001, seeds_default, 8);

@@ -20,9 +20,11 @@ inline constexpr node_id vote_blocked{~u64{0}};
 template <class Unused>
 inline bool basic_consensus<Unused>::has_entries() const noexcept {
     if (log_.last_index() > log_.base().index || members_.latest().index) return true;
-    // A newcomer whose backup was corrupt has nothing left but the backup's log position.
-    if (directories_.is_newcomer() && snapshots_.needs_install() && !snapshots_.newest())
-        return false;
+    // A newcomer whose backup was corrupt has nothing left but the backup's log position. Neither
+    // has a trusted founder, which must still adopt its first leader's history id (rule H3).
+    const bool had_only_backup = directories_.is_newcomer() ||
+                                 (options_.first_start_trusted && log_.base().index == index_t{1});
+    if (had_only_backup && snapshots_.needs_install() && !snapshots_.newest()) return false;
     const bool imported =
         snapshots_.newest() && snapshots_.newest()->origin == snapshot_origin::imported;
     return log_.base().index && !imported && !waits_to_bootstrap();
