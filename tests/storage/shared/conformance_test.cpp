@@ -20,6 +20,8 @@ public:
     result<recovered_log> open(const identity& who, completion_port port) noexcept {
         result<recovered_log> found = group_log::open(who, port);
         host_->log.adopt(1);
+        // A host hides a new replica from its peers until the identity is durable.
+        while (found && !host_->log.is_durable(1) && !host_->log.failure()) (void)flush();
         return found;
     }
     persisted persist(const persist_batch& batch) noexcept {
