@@ -45,7 +45,8 @@ struct encoder_row {
 };
 
 constexpr encoder_row encoder_rows[] = {
-    {"adapters/detail/rocksdb_database.hpp", 2, application_data, "the position in a database"},
+    {"adapters/detail/rocksdb_database.hpp", 4, application_data,
+     "the position and the schema in a database"},
     {"adapters/detail/rocksdb_digest.hpp", 3, application_data, "a key that 0.4 does not read"},
     {"adapters/detail/rocksdb_journal.hpp", 1, never_written, "records need a trait of level 2"},
     {"adapters/detail/s3_checksum.hpp", 1, no_format, "the padding of a hash"},
@@ -103,6 +104,7 @@ constexpr encoder_row encoder_rows[] = {
     {"snapshot/store/deduplicating/writer.hpp", 1, same_as_0_1, "the digests of its chunks"},
     {"snapshot/store/frames.hpp", 7, same_as_0_1, "the tail of a stored chunk"},
     {"snapshot/store/object/layout.hpp", 14, same_as_0_1, "where frames are in a bucket"},
+    {"storage/byte_rows.hpp", 2, never_written, "only a custom Storage of 0.5 has this header"},
     {"storage/identity.hpp", 13, same_as_0_1, "node.identity"},
     {"storage/shared/detail/record.hpp", 23, never_written, "only hosts have a shared log"},
     {"storage/shared/detail/writer.hpp", 3, never_written, "only hosts have a shared log"},

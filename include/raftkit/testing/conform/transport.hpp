@@ -434,7 +434,8 @@ private:
         if (works) check_late_second_close();
     }
     // A stopped node can be destroyed after its successor has opened. The fixture keeps only one
-    // transport per id, so it makes the successor of `b` as `c`. This requires that open() sets the id.
+    // transport per id, so it makes the successor of `b` as `c`. This requires that open() sets the
+    // id.
     void check_late_second_close() {
         clear();
         bool open = start_endpoint(a) && start_endpoint(b);
