@@ -44,7 +44,14 @@ namespace detail {
 inline constexpr int rocksdb_version = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR;
 // RocksDB's threads and clock are static objects. Creating them before the application's static
 // objects keeps them alive for the last snapshot of a node with a static handle.
+#if defined(__ELF__)
+// This is Env::Default(). The reference is weak, so including the adapter needs no library.
+[[gnu::weak]] rocksdb::Env* default_rocksdb_env() __asm__("_ZN7rocksdb3Env7DefaultEv");
+inline const rocksdb::Env* const rocksdb_statics =
+    &default_rocksdb_env != nullptr ? default_rocksdb_env() : nullptr;
+#else
 inline const rocksdb::Env* const rocksdb_statics = rocksdb::Env::Default();
+#endif
 
 /// Converts the status of a RocksDB call on the file or directory `path`.
 inline error rocksdb_error(const rocksdb_status& status, const std::string& path) {

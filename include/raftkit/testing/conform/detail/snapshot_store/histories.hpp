@@ -189,9 +189,9 @@ private:
         for (auto& [reader, expected] : readers) {
             if (reader.manifest() != expected.manifest)
                 return note("a reader has a different manifest");
-            const u32 chunk_bytes = expected.manifest.chunk_bytes;
-            const result<contents> read = read_all(
-                reader, static_cast<u32>(random_.between(chunk_bytes / 2, 3 * chunk_bytes)));
+            const u32 chunk_size = expected.manifest.chunk_bytes;
+            const result<contents> read =
+                read_all(reader, static_cast<u32>(random_.between(chunk_size / 2, 3 * chunk_size)));
             if (!read || *read != expected.bytes)
                 note("reading failed or returned different bytes");
         }
