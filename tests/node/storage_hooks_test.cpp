@@ -84,7 +84,7 @@ private:
     bool is_open_ = false;
 };
 
-// Asks for a snapshot when the test says so, and records the size that the node reports.
+// Requests a snapshot on demand, and records the size that the node reports.
 struct probing_trigger {
     trigger_verdict due(const growth& since, instant) const noexcept {
         *snapshot_bytes = since.snapshot_bytes;

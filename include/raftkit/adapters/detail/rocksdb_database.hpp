@@ -225,7 +225,7 @@ public:
     /// Flushes a stopped database and lets it continue, or returns the error that prevents that.
     error resume() const {
         if (!listener_->is_stopped) return {};
-        // The listener hears of a failed flush before the database has stopped.
+        // A failed flush is reported before the database has stopped.
         while (property(rocksdb::DB::Properties::kNumRunningFlushes) != 0)
             sleep_until(monotonic_now() + milliseconds(1));
         if (listener_->is_resuming.exchange(true)) return {};

@@ -402,7 +402,7 @@ private:
         return !at(c).mail.empty() || !at(a).mail.empty() ||
                std::ranges::any_of(at(b).mail, [](const auto& each) { return each.from != a; });
     }
-    // Clusters and groups may share machines and addresses.
+    // Clusters and groups may share hosts and addresses.
     void strangers_are_not_heard() {
         for (const u64 other : {u64{2}, (u64{1} << 40) + 1}) {
             say("messages from another cluster are dropped",

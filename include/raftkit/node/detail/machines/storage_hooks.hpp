@@ -1,7 +1,7 @@
 #pragma once
 // Gives the node access to the optional members with which a durable state machine reports on its
 // storage engine (docs/reference/concepts.md). The calls bypass the wrappers of the state machine,
-// which have no storage of their own and must not see a commit twice.
+// which have no storage and must not see a commit twice.
 
 #include <optional>
 
