@@ -142,8 +142,11 @@ auto capture(Machine& machine) {
     using made =
         detail::directory_image<detail::state_files<Machine>, need::unwrap_t<decltype(job)>>;
     if (!job) return result<made>(job.why());
-    return result<made>(made(std::move(work), std::move(*job), &detail::declares_immutable<Machine>,
-                             detail::file_check_of(machine)));
+    made captured(std::move(work), std::move(*job), &detail::declares_immutable<Machine>,
+                  detail::file_check_of(machine));
+    // The next command could change a file that checkpoint() has linked.
+    const error why = detail::begins_checkpoints<Machine> ? error{} : captured.write_checkpoint();
+    return why ? result<made>(why) : result<made>(std::move(captured));
 }
 /// The image that capture() returns.
 template <class Machine>

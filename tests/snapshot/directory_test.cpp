@@ -95,10 +95,11 @@ struct verifying_tables : tables {
     u64* verified;
 };
 
-// A state machine that links its mutable file, under another name.
+// A state machine that links a file twice, under names that is_immutable() rejects.
 struct linking_tables : tables {
     result<void> checkpoint(const std::string& into) {
-        return state_files().hard_link(source, into + "/renamed");
+        const result<void> linked = state_files().hard_link(source, into + "/renamed");
+        return linked ? state_files().hard_link(source, into + "/second") : linked;
     }
     std::string source;
 };
@@ -242,14 +243,23 @@ TEST_CASE_FIXTURE(two_replicas, "a corrupt file with a valid checksum is not ado
     CHECK_FALSE(disk.exists("db/tables/0.sst"));
 }
 
-TEST_CASE_FIXTURE(two_replicas, "a checkpoint must not share a mutable file with the live state") {
-    REQUIRE_FALSE(leader.add("a", 1));
-    linking_tables state{leader.state, "db/head"};
-    const error why = save(state, leader.store).why();
-    CHECK(why.code == errc::invalid_option);
-    CHECK(to_string(why).find("renamed") != std::string::npos);
-    leader_disk.plant(state.source = "a copy", {});
-    CHECK(save(state, leader.store));
+TEST_CASE_FIXTURE(two_replicas, "an undeclared link is saved as a copy, unless the file changes") {
+    REQUIRE_FALSE(leader.add("a", 300'000));
+    linking_tables state{leader.state, "db/tables/0.sst"};
+    const snapshot_meta meta = save(state, leader.store).value().meta;
+    CHECK(leader_disk.files().link_count(state.source).value() == 1);
+
+    // The change keeps the size, and precedes the first step of the work thread.
+    for (const u64 offset : {0U, 299'999U}) {
+        auto image = checkpoints::capture(state).value();
+        REQUIRE(leader_disk.flip_bits(state.source, offset));
+        std::vector<std::byte> bytes(chunk_size);
+        result<image_step> step = image.next(bytes);
+        while (step && !step->end) step = image.next(bytes);
+        CHECK(detail::is_caused_by(step.why(), detail::checkpoint_errors.file_changed));
+        CHECK(to_string(step.why()).find("renamed") != std::string::npos);
+    }
+    CHECK_FALSE(leader.verify(meta.id));
 }
 
 TEST_CASE_FIXTURE(two_replicas, "an immutable file that grows fails the save, but is not corrupt") {

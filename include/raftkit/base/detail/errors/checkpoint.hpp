@@ -33,10 +33,6 @@ inline constexpr struct checkpoint_error_group : error_group {
     message offer_too_large{"checkpoint: the manifest exceeds a message",
         "the manifest of a directory snapshot has # bytes, which do not fit into a message",
         "Raise command_bytes_max to at least that size on every member"};
-    message shared_file{"checkpoint: a mutable file is shared",
-        "[the file @|a file] of a checkpoint is a hard link to a file of the live state, and "
-        "is_immutable() does not accept it",
-        "Copy the file in checkpoint(), or accept it in is_immutable() if it never changes"};
     message state_corrupt{"checkpoint: the state is corrupt",
         "the state machine has found corrupt data in its files[ (@)]",
         "Check the disk. With corruption::repair, the node fetches the state from the leader. "

@@ -1,14 +1,21 @@
 #pragma once
 // The image of a directory snapshot. It yields the index (index.hpp) and then the files of a
 // checkpoint, and deletes the checkpoint when it is destroyed.
+//
+// A linked file that is not declared immutable may change with the live state. Its digest is taken
+// as soon as the checkpoint is written, and the image fails if it later reads other bytes. Unlike a
+// copy, that needs no space, and unlike a timestamp, it notices writes through a mapping.
 
 #include <algorithm>
+#include <atomic>
+#include <cstdio>
 #include <optional>
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include <raftkit/base/detail/few.hpp>
+#include <raftkit/base/checksum.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/detail/directory/index.hpp>
@@ -23,16 +30,43 @@ struct written_checkpoint {
     static result<void> write(const std::string&) noexcept { return {}; }
 };
 
+inline void warn_of_undeclared_link(const std::string& path) noexcept {
+    static std::atomic<bool> has_warned{false};
+    if (has_warned.exchange(true)) return;
+    (void)std::fprintf(stderr,
+                       "raftkit: the file %s of a checkpoint is a hard link that is_immutable() "
+                       "does not accept, so every snapshot reads it twice. Accept the file in "
+                       "is_immutable() if it never changes, and otherwise copy it\n",
+                       path.c_str());
+}
+
 template <class Files, class Job>
 class directory_image {
 public:
-    /// The first call to next() runs `job`.
+    /// The first call to next() runs `job`, unless write_checkpoint() has already done so.
     directory_image(owned<work_directory<Files>> work, Job job, immutable_test is_immutable,
                     file_check verify = {})
         : work_(std::move(work)),
           job_(new Job(std::move(job))),
           is_immutable_(is_immutable),
           verify_(std::move(verify)) {}
+
+    /// Runs the job, and fixes the contents of the image.
+    error write_checkpoint() {
+        if (work_->path().empty()) {
+            if (const error why = work_->create().why()) return why;
+        }
+        if (const error why = job_->write(work_->path()).why()) return why;
+        job_.reset();
+        auto index = detail::index_directory(work_->files(), work_->path(), is_immutable_);
+        if (!index) return index.why();
+        index_ = std::move(*index);
+        encoded_index_ = encode_directory_index(index_);
+        for (directory_index::file& each : index_.files) {
+            if (const error why = each.is_immutable ? error{} : digest_if_linked(each)) return why;
+        }
+        return {};
+    }
 
     section_meta section() const {
         section_meta meta;
@@ -74,28 +108,22 @@ private:
     const directory_index::file& file() const noexcept { return index_.files[section_ - 1]; }
     std::string file_path() const { return work_->path() + "/" + file().path; }
 
-    error write_checkpoint() {
-        if (work_->path().empty()) {
-            if (const error why = work_->create().why()) return why;
+    error digest_if_linked(directory_index::file& each) {
+        const std::string path = work_->path() + "/" + each.path;
+        const result<u64> links = work_->files().link_count(path);
+        if (!links || *links == 1) return links.why();
+        warn_of_undeclared_link(each.path);
+        auto opened = work_->files().open(path, {});
+        if (!opened) return opened.why();
+        std::vector<std::byte> bytes(std::min<u64>(each.bytes, 256U << 10));
+        digest128_builder digest;
+        for (u64 offset = 0; offset < each.bytes; offset += bytes.size()) {
+            const result<u64> read = work_->files().read_at(*opened, offset, bytes);
+            if (!read) return read.why();
+            digest.update(byte_span(bytes).first(*read));
         }
-        if (const error why = job_->write(work_->path()).why()) return why;
-        job_.reset();
-        auto index = detail::index_directory(work_->files(), work_->path(), is_immutable_);
-        if (!index) return index.why();
-        index_ = std::move(*index);
-        encoded_index_ = encode_directory_index(index_);
-        for (const directory_index::file& each : index_.files) {
-            if (!each.is_immutable && is_in_live_state(each))
-                return about({errc::invalid_option, 0, checkpoint_errors.shared_file}, each.path);
-        }
+        each.linked_digest = digest.finish();
         return {};
-    }
-    // A file that has another name counts as shared if the live state cannot be searched.
-    bool is_in_live_state(const directory_index::file& own) {
-        Files& files = work_->files();
-        if (files.link_count(work_->path() + "/" + own.path).value_or(1U) == 1) return false;
-        const auto live = detail::index_directory(files, work_->state_path(), is_immutable_);
-        return !live || some_of(live->files, [&](const auto& each) { return each.id == own.id; });
     }
     // The engine verifies a file after it has been read, so that no corruption can arise between
     // the two checks. A skipped file keeps the checksums of an earlier snapshot.
@@ -117,7 +145,13 @@ private:
         const bool is_last = offset_ + into.size() == file().bytes;
         const result<u64> size = is_last ? work_->files().size(*handle_) : file().bytes;
         if (!size) return size.why();
-        if (*read == into.size() && *size == file().bytes) return {};
+        bool is_unchanged = *read == into.size() && *size == file().bytes;
+        if (file().linked_digest) {
+            digest_.update(into);
+            if (is_last && std::exchange(digest_, {}).finish() != file().linked_digest)
+                is_unchanged = false;
+        }
+        if (is_unchanged) return {};
         return about({errc::io, 0, checkpoint_errors.file_changed}, file().path);
     }
 
@@ -130,6 +164,7 @@ private:
     std::string encoded_index_;
     std::size_t section_ = 0;
     u64 offset_ = 0;
+    digest128_builder digest_;  // Covers the bytes before `offset_`, if the file has a digest.
     std::optional<typename Files::handle> handle_;
 };
 

@@ -6,11 +6,13 @@
 //   entry   'd' (directory), 'i' (immutable file) or 'm' (mutable file) | relative path | '\0'
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/checksum.hpp>
 #include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/io/detail/file_status.hpp>
 #include <raftkit/port/detail/file_sections.hpp>
@@ -41,8 +43,8 @@ struct directory_index {
     struct file {
         std::string path;
         bool is_immutable = false;
-        u64 bytes = 0;  // The encoding omits the size and the id.
-        file_id id{};
+        u64 bytes = 0;                             // The encoding omits the size and the digest.
+        std::optional<digest128> linked_digest{};  // See image.hpp.
     };
     std::vector<std::string> directories;
     std::vector<file> files;
@@ -79,8 +81,7 @@ result<directory_index> index_directory(Files& files, const std::string& root,
             if (path.size() > relative_path_bytes_max || !(status->is_file || status->is_directory))
                 return about({errc::invalid_option, 0, checkpoint_errors.unsupported_entry}, path);
             if (status->is_directory) index.directories.push_back(path);
-            if (status->is_file)
-                index.files.push_back({path, is_immutable(path), status->bytes, status->id});
+            if (status->is_file) index.files.push_back({path, is_immutable(path), status->bytes});
         }
     }
     return index;
