@@ -117,18 +117,29 @@ struct failing_tables : rocksdb::FileSystemWrapper {
     rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
                                       rocksdb::IODebugContext* context) override {
+        if (path.find(full_directory.load()) != std::string::npos && failing_creations-- > 0)
+            return rocksdb::IOStatus::NoSpace(path);
         const int number = failure;
         if (number == 0 || !(fails_all_files || path.ends_with(".sst")) || spared-- > 0)
             return target()->NewWritableFile(path, options, file, context);
         return number == ENOSPC ? rocksdb::IOStatus::NoSpace(path)
                                 : rocksdb::IOStatus::IOError(path, std::strerror(number));
     }
+    rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                          const rocksdb::FileOptions& options,
+                                          std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                          rocksdb::IODebugContext* context) override {
+        if (path.ends_with(".blob") && failing_blob_reads-- > 0)
+            return rocksdb::IOStatus::IOError(path, std::strerror(EMFILE));
+        return target()->NewRandomAccessFile(path, options, file, context);
+    }
     rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, u64* bytes,
                                    rocksdb::IODebugContext*) override {
         *bytes = free_bytes;
         return rocksdb::IOStatus::OK();
     }
-    std::atomic<int> failure{0}, spared{0};
+    std::atomic<int> failure{0}, spared{0}, failing_blob_reads{0}, failing_creations{0};
+    std::atomic<const char*> full_directory{""};  // Where `failing_creations` applies.
     std::atomic<bool> fails_all_files{false};
     std::atomic<u64> free_bytes{u64{1} << 40};
 };
@@ -343,6 +354,68 @@ TEST_CASE_FIXTURE(disk, "a corrupt block is an error, and not a missing key") {
     CHECK(write(*state, 3, {"a", "x"}).why().code == errc::corrupt);
     state.reset();
     CHECK(open().durable_index() == position(2));
+}
+
+TEST_CASE_FIXTURE(disk, "open() finds corruption that a query has found before, or that 0.4 left") {
+    std::optional state(open());
+    REQUIRE(write(*state, 1, {"a", std::string(10'000, 'x')}));
+    REQUIRE(state->flush());
+    const auto overwrite = [&](char byte) {
+        for (const auto& file : fs::directory_iterator(root + "/state/db")) {
+            if (file.path().extension() == ".sst" && file.file_size() > 10'000)
+                std::fstream(file.path()).seekp(100).put(byte);
+        }
+    };
+    SUBCASE("a query") {
+        overwrite('y');
+        REQUIRE_FALSE(state->query([](auto& db) { return db.get("a"); }));
+        state.reset();
+    }
+    SUBCASE("a database without a schema") {
+        state.reset();
+        overwrite('y');
+        std::unique_ptr<rocksdb::DB> raw;
+        REQUIRE(detail::open_rocksdb(options, root + "/state/db", raw).ok());
+        REQUIRE(raw->Delete({}, "s").ok());
+        REQUIRE(raw->Flush({}).ok());
+    }
+    state = open();
+    CHECK(state->check_storage().why().code == errc::corrupt);
+    CHECK(detail::is_corrupt_state_file(state->begin_checkpoint().why()));
+    state.reset();
+    overwrite('x');
+    CHECK(open().check_storage());
+    CHECK_FALSE(fs::exists(root + "/state/db/SUSPECT"));
+}
+
+TEST_CASE_FIXTURE(failing_disk, "a command waits for a descriptor, but a query fails") {
+    options.enable_blob_files = true;
+    options.min_blob_size = 100;
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", std::string(100, 'x')}));
+    REQUIRE(state.flush());
+    files->failing_blob_reads = 3;
+    CHECK(state.query([](auto& db) { return db.get("a"); }).why().os == EMFILE);
+    CHECK(write(state, 2, {"a", "y"}));
+    CHECK(files->failing_blob_reads < 0);
+    CHECK(rows_of(state) == rows{{"a", std::string(100, 'x') + 'y'}});
+}
+
+TEST_CASE_FIXTURE(failing_disk, "an adoption waits for a shortage that begins after its check") {
+    stored_notebook source = open("source"), state = open();
+    REQUIRE(write(source, 1, {"a", "1"}));
+    detail::work_directory<posix_files> work({}, state.state_directory());
+    REQUIRE(work.create());
+    REQUIRE(source.begin_checkpoint().value().write(work.path()));
+    snapshot_meta meta;
+    meta.id.at = position(1);
+    checkpoints::incoming snapshot(work, meta);
+    SUBCASE("before the old database is closed") { files->full_directory = "/new/"; }
+    SUBCASE("after that") { files->full_directory = "/state/db/"; }
+    files->failing_creations = 3;
+    CHECK(state.adopt(snapshot));
+    CHECK(files->failing_creations < 0);
+    CHECK(rows_of(state) == rows{{"a", "1"}});
 }
 
 TEST_CASE_FIXTURE(disk, "the verifier finds a flipped bit in a table file or a blob file") {

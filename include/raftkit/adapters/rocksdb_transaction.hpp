@@ -65,9 +65,12 @@ public:
         if (const auto written = writes_.find(key); written != writes_.end())
             return written->second ? decode<Value>(std::string(*written->second)) : std::nullopt;
         std::string bytes;
-        const auto status = database_.engine().Get(rocksdb::ReadOptions(), stored_key(key), &bytes);
-        if (status.IsNotFound() || !succeeded(status)) return std::nullopt;
-        return decode<Value>(std::move(bytes));
+        const bool found = read([&] {
+            const auto status =
+                database_.engine().Get(rocksdb::ReadOptions(), stored_key(key), &bytes);
+            return !status.IsNotFound() && succeeded(status);
+        });
+        return found ? decode<Value>(std::move(bytes)) : std::nullopt;
     }
 
     /// Returns the first `limit` rows, in bytewise order, whose keys start with `prefix` and are
@@ -76,7 +79,8 @@ public:
     std::vector<row<Value>> scan(std::string_view prefix, std::size_t limit,
                                  std::string_view from = {}) const {
         const std::string begin = stored_key(std::max(prefix, from));
-        return collect<Value>(begin, end_of_prefix(stored_key(prefix)), limit, false);
+        const std::string end = end_of_prefix(stored_key(prefix));
+        return read([&] { return collect<Value>(begin, end, limit, false); });
     }
 
     /// Returns the last `limit` rows, in descending bytewise order, whose keys start with `prefix`
@@ -86,7 +90,8 @@ public:
                                          std::string_view before = {}) const {
         std::string end = end_of_prefix(stored_key(prefix));
         if (!before.empty()) end = std::min(end, stored_key(before));
-        return collect<Value>(std::string(stored_key(prefix)), end, limit, true);
+        const std::string begin = stored_key(prefix);
+        return read([&] { return collect<Value>(begin, end, limit, true); });
     }
 
     /// Sets `key` to `value`.
@@ -110,11 +115,24 @@ private:
 
     explicit transaction(const database& source) : database_(source) {}
 
+    // The node cannot repeat `apply`, but a read that could not open a file can be repeated.
+    template <class Attempt>
+    auto read(const Attempt& attempt) const {
+        decltype(attempt()) value{};
+        if (failure_) return value;
+        (void)raftkit::detail::retry_during_shortage([&] {
+            failure_ = {};
+            value = attempt();
+            return is_query_ ? error{} : failure_;
+        });
+        return value;
+    }
+
     // Returns up to `limit` rows whose stored keys are at least `begin` and less than `end`.
     template <class Value>
     std::vector<row<Value>> collect(const std::string& begin, const std::string& end,
                                     std::size_t limit, bool is_reverse) const {
-        if (failure_ || limit == 0 || begin >= end) return {};
+        if (limit == 0 || begin >= end) return {};
         const rocksdb::Slice lower(begin), upper(end);
         rocksdb::ReadOptions options = database::scan_options();
         options.iterate_lower_bound = &lower;
@@ -189,6 +207,7 @@ private:
     std::map<std::string, std::optional<std::string>, std::less<>> writes_;
     mutable error failure_;
     mutable std::string key_;
+    bool is_query_ = false;
 };
 
 }  // namespace rocks

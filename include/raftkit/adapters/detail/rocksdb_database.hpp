@@ -36,6 +36,7 @@
 #include <raftkit/base/result.hpp>
 #include <raftkit/core/types.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/io/files.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -66,6 +67,19 @@ inline error rocksdb_error(const rocksdb_status& status, const std::string& path
     // The message adds the text of `os`.
     if (os != 0 && subject.ends_with(std::strerror(os))) subject.resize(subject.rfind(':'));
     return about({code, os, rocksdb_errors.failed}, subject.substr(0, subject_bytes_max));
+}
+
+/// Repeats `attempt` while it fails with a shortage, for a call whose failure would stop the node.
+/// The limit bounds the delay of a shutdown, and of the groups that share the apply thread.
+error retry_during_shortage(const auto& attempt) {
+    error why = attempt();
+    if (!is_shortage_errno(why.os)) return why;
+    const instant deadline = monotonic_now() + seconds(30);
+    while (is_shortage_errno(why.os) && monotonic_now() < deadline) {
+        sleep_until(monotonic_now() + milliseconds(100));
+        why = attempt();
+    }
+    return why;
 }
 
 /// Returns null if the database uses another table format.
@@ -249,6 +263,8 @@ public:
         const std::lock_guard lock(mutex_);
         return rocksdb_error(corruption_, directory_);
     }
+    /// Returns the path of an empty file that reminds the next process of corruption().
+    std::string corruption_marker() const { return directory_ + "/SUSPECT"; }
     /// Returns the schema that the database had when it was opened, if one was stored.
     std::optional<u32> schema() const noexcept { return schema_; }
 
@@ -277,7 +293,10 @@ public:
     error error_of(const rocksdb_status& status) const {
         if (status.IsCorruption()) {
             const std::lock_guard lock(mutex_);
-            if (!is_corrupt_.exchange(true)) corruption_ = status;
+            if (!is_corrupt_.exchange(true)) {
+                corruption_ = status;
+                (void)posix_files().open(corruption_marker(), {.write = true, .create = true});
+            }
         }
         return rocksdb_error(status, directory_);
     }

@@ -40,7 +40,8 @@ public:
 
     /// Accounts for a write that the database has not seen yet. An erased key has no value.
     error update(const std::string& key, const std::optional<std::string>& value) {
-        const result<bool> found = read(key);
+        result<bool> found = false;
+        (void)retry_during_shortage([&] { return (found = read(key)).why(); });
         if (found && *found) sum_ -= hash_of(key, value_);
         if (value) sum_ += hash_of(key, *value);
         return found.why();

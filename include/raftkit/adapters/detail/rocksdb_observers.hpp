@@ -41,6 +41,8 @@ inline int errno_of_rocksdb(const rocksdb_status& status) {
     }
     return 0;
 }
+/// Returns whether a result of errno_of_rocksdb() means a lack of space or descriptors.
+constexpr bool is_shortage_errno(int number) noexcept { return number != 0 && number != EIO; }
 
 /// Makes a shortage stop the database until DB::Resume() is called. By default, a lack of
 /// descriptors is final, and a lack of space lasts until a whole memtable would fit uncompressed.
@@ -64,8 +66,7 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
         compaction_bytes = job.status.IsNoSpace() ? job.stats.total_input_bytes : 0;
     }
     static bool is_shortage(const rocksdb_status& failure) {
-        const int number = errno_of_rocksdb(failure);
-        return number != 0 && number != EIO;
+        return is_shortage_errno(errno_of_rocksdb(failure));
     }
 
     std::atomic<bool> is_stopped{false};  ///< An error has stopped writes and background work.

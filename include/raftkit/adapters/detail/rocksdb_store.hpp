@@ -16,6 +16,7 @@
 #include <system_error>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <raftkit/adapters/detail/rocksdb_checkpoint.hpp>
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
@@ -53,6 +54,7 @@ public:
         if (keeps_digest) store->digest_.emplace(store->database_);
         if (const error why = store->prepare_directory(root)) return why;
         if (const error why = store->open_database()) return why;
+        if (const error why = store->verify_suspect_files()) return why;
         return store;
     }
     ~rocksdb_store() { close(); }
@@ -124,10 +126,15 @@ public:
     template <class Query, class Value = std::invoke_result_t<Query, const rocks::transaction&>>
     result<Value> query(Query&& run) {
         if (failure()) return failure();
-        struct failure_reset {
-            ~failure_reset() { of_query = {}; }
-            error& of_query;
-        } const also_after_an_exception{transaction_.failure_};
+        struct query_end {
+            ~query_end() {
+                failure = {};
+                is_query = false;
+            }
+            error& failure;
+            bool& is_query;
+        } const also_after_an_exception{transaction_.failure_, transaction_.is_query_};
+        transaction_.is_query_ = true;
         if constexpr (std::is_void_v<Value>) {
             run(std::as_const(transaction_));
             return failure();
@@ -140,6 +147,9 @@ public:
 
     result<checkpoint_job> begin_checkpoint() {
         if (failure()) return failure();
+        // The node would not verify a file whose checksum an earlier snapshot has.
+        if (!corrupt_file_.empty())
+            return about({errc::corrupt, 0, checkpoint_errors.file_corrupt}, corrupt_file_);
         collect_checkpoint();
         if (const error why = database_.start_flush()) return why;
         // A job can outlive this object, so a counter would not give unique names.
@@ -153,6 +163,7 @@ public:
         if (failure() && failure().code != errc::corrupt) return failure();
         transaction_.writes_.clear();
         unwritten_.reset();
+        corrupt_file_.clear();
         transaction_.failure_ = replace_database(snapshot);
         return failure();
     }
@@ -204,17 +215,47 @@ private:
         return records_.open();
     }
 
+    // Reads all tables and blobs if an earlier process has found corruption, or if the database has
+    // no schema. Version 0.4 has then written it, and gave its files checksums without a check.
+    error verify_suspect_files() {
+        const bool is_from_0_4 = database_.position().index && !database_.schema();
+        if (!is_from_0_4 && !posix_files().status_of(database_.corruption_marker())) return {};
+        std::vector<std::string> names;
+        u64 manifest_bytes = 0;
+        const auto listed = database_.engine().GetLiveFiles(names, &manifest_bytes, false);
+        if (const error why = database_.error_of(listed)) return why;
+        for (const std::string& name : names) {
+            const std::string path = database_.directory() + name;
+            if (!name.ends_with(".sst") && !name.ends_with(".blob")) continue;
+            const error why = verifier()(path).why();
+            if (is_shortage_errno(why.os)) return why;
+            // A compaction may have deleted the file.
+            if (why.code != errc::corrupt && why.os != EIO) continue;
+            corrupt_file_ = path;
+            (void)database_.error_of(rocksdb_status::Corruption("invalid checksum", path));
+            return {};
+        }
+        if (!database_.corruption()) (void)posix_files().remove(database_.corruption_marker());
+        return {};
+    }
+
     // Makes the pending checkpoint independent of the database.
     void collect_checkpoint() {
         if (const auto pending = std::exchange(checkpoint_, {}).lock()) pending->collect();
     }
 
     error replace_database(checkpoints::incoming& snapshot) {
-        if (const error why = store_position(snapshot)) return why;
+        // Opening a database takes some space. The node reserves it again after the restore.
+        (void)posix_files().remove(database_.directory() + ".reserve");
+        if (const error why = retry_during_shortage([&] { return store_position(snapshot); }))
+            return why;
         collect_checkpoint();
         database_.close();
         if (const error why = snapshot.move_into_place().why()) return why;
-        return open_database();
+        return retry_during_shortage([this] {
+            database_.close();
+            return open_database();
+        });
     }
 
     // A backup gets a new position in the cluster that restores it. Opening the snapshot also
@@ -239,6 +280,7 @@ private:
     std::optional<rocksdb_digest> digest_;
     std::weak_ptr<rocksdb_checkpoint> checkpoint_;
     std::optional<std::pair<rocksdb::WriteBatch, log_id>> unwritten_;  // Of a failed commit.
+    std::string corrupt_file_;  // The result of verify_suspect_files().
     log_id flushed_;
     u32 schema_ = 0;
 };

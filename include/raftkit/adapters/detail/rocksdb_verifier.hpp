@@ -101,10 +101,10 @@ struct rocksdb_verifier {
         return rocksdb_error(rocksdb::VerifySstFileChecksum(options, {}, path), path);
     }
     /// Fails if space or descriptors do not suffice to open the snapshot in `directory`. The node
-    /// retries after that, whereas a failure of adopt() would stop it.
+    /// retries after that for as long as necessary, whereas adopt() can wait only briefly.
     result<void> check_directory(const std::string& directory) const {
         const error why = rocksdb_database(directory).open(options_for_snapshot(options));
-        return why.os != 0 && why.os != EIO ? why : error{};
+        return is_shortage_errno(why.os) ? why : error{};
     }
     rocksdb::Options options;
 };

@@ -23,7 +23,7 @@ inline const char* why_behind(node_health::state cause) {
         case slow_log: return "writes to its log do not complete; check its disk";
         case slow_apply: return "it is stuck applying a command; check for a slow command or disk";
         case slow_network: return "its followers' replies arrive late; check its network";
-        case no_space: return "its log has no space for writes; free some disk space";
+        case no_space: return "it lacks disk space or file descriptors for writes; see its log";
         case no_quorum: return "too few followers store its entries; check their disks";
         case blocked: return "its event loop is blocked; check for a slow command or disk";
         case corrupt_state: return "its state machine's files are corrupt; see its log";

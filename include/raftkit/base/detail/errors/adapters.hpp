@@ -1,6 +1,8 @@
 #pragma once
 // The errors of the adapters for libsodium key files, RocksDB, S3 and TLS.
 
+#include <cerrno>
+
 #include <raftkit/base/detail/errors/definition.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -55,8 +57,14 @@ inline constexpr struct rocksdb_error_group : error_group {
         "RocksDB flushed later writes before a checkpoint[ of @] was complete",
         "Retry the snapshot. If this recurs, raise the memory limit for RocksDB's write buffers"};
     message failed{"rocksdb: failed", "RocksDB failed[ in @]",
-        "Check the disk and the file LOG in the database's directory. If the node has stopped, "
-        "restart it"};
+        "Check the disk and the file LOG in the database's directory, and fix the cause before you "
+        "restart the node"};
+    message failed_corrupt{failed, "RocksDB has found corrupt data[ in @]",
+        "Check the disk, and follow \"Wipe or restore a state on disk\" in "
+        "docs/operations/runbook.md", has_code<errc::corrupt>};
+    // The remedy is that of the errno.
+    message failed_shortage{failed, "RocksDB can't continue[ in @]", "",
+        [](const error& why) noexcept { return why.os != 0 && why.os != EIO; }};
     message file{"rocksdb: file", "can't prepare [@|a file] for RocksDB"};
     message foreign{"rocksdb: foreign",
         "the RocksDB database[ in @] has data that raftkit's adapter did not write",

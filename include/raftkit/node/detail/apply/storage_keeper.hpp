@@ -65,6 +65,7 @@ public:
         corruption = {};
         has_lost_state = false;
         flush_target = postponed_at = {};
+        reserved_bytes_ = 0;  // The state machine may have used the reserve.
     }
     bool hides_state() const noexcept { return is_postponed || has_lost_state; }
 
