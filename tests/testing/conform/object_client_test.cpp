@@ -27,6 +27,9 @@ enum class defect {
     lists_everything,
     begins_anew,
     lists_for_ever,
+    truncates_names,
+    lists_in_lower_case,
+    wraps_offsets,
 };
 using enum defect;
 
@@ -45,10 +48,11 @@ public:
             std::vector<std::byte>& there = of_->bytes_of(name);
             if (there.size() > all.size()) all.insert(all.end(), there.begin() + 30, there.end());
         }
-        return inner_.put(name, all);
+        return inner_.put(how_ == truncates_names ? name.substr(0, 128) : name, all);
     }
     result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) {
         if (how_ == forgets_in_copies && copied_) return error{errc::io, 0, "a copy"};
+        if (how_ == wraps_offsets) offset %= 1U << 13;
         const result<u64> got = inner_.get(name, how_ == ignores_offsets ? 0 : offset, into);
         if (how_ == finds_what_is_gone && !got) return u64{0};
         if (how_ == wants_whole_parts && got && *got != 0 && *got < into.size() && offset != 0)
@@ -60,6 +64,9 @@ public:
         const std::string begin = how_ == begins_anew && after.ends_with("a0") ? "" : after;
         auto names = inner_.list(how_ == lists_everything ? prefix.substr(0, 2) : prefix, begin);
         if (how_ == lists_backwards) std::reverse(names->begin(), names->end());
+        if (how_ == lists_in_lower_case) {
+            for (std::string& name : *names) std::ranges::replace(name, 'Q', 'q');
+        }
         return names;
     }
     result<void> erase(const std::string& name) {
@@ -77,6 +84,7 @@ private:
     bool copied_ = false;
 };
 
+constexpr const char* random_objects = "objects with random names and sizes can be read and listed";
 constexpr conform_support::defect_case<defect> cases[] = {
     {loses_the_last_byte, "loses the last byte", "get() returns what put() stored, for any size"},
     {forgets_in_copies, "has no copies", "a copy of the client reads the same objects"},
@@ -91,6 +99,9 @@ constexpr conform_support::defect_case<defect> cases[] = {
     {lists_everything, "lists everything", "list() returns exactly the names with the prefix"},
     {begins_anew, "begins anew", "list() continues after a given name"},
     {lists_for_ever, "lists what was erased", "erased objects eventually disappear from list()"},
+    {truncates_names, "truncates long names", random_objects},
+    {lists_in_lower_case, "lists a capital in lower case", random_objects},
+    {wraps_offsets, "drops the high bits of an offset", random_objects},
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,7 @@ public:
         parts_are_read();
         a_name_has_what_was_put_last();
         what_is_gone_is_not_found();
+        check_random_objects();
         names_are_listed_in_order();
     }
 
@@ -118,6 +120,39 @@ private:
             erased && client_.get(name, 0, any).why().code == errc::not_found,
             "erase() failed or get() gave a different result");
         say("erase() of a missing object succeeds", bool(client_.erase(name)), "erase() failed");
+    }
+
+    // A client that keeps objects in files could not store names that differ only in case, or that
+    // continue another name. The numbers and the suffix rule those out.
+    void check_random_objects() {
+        constexpr std::string_view alphabet =
+            "-_.0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+        prng random(1);
+        std::map<std::string, std::vector<std::byte>> objects;
+        bool same = true;
+        for (u32 number = 0; number < 12; ++number) {
+            std::string name = prefix_ + "random/";
+            for (u64 depth = random.between(1, 4); depth > 0; --depth) {
+                for (u64 size = random.between(1, 80); size > 0; --size)
+                    name += alphabet[random.below(alphabet.size())];
+                name += std::to_string(number) + (depth > 1 ? "/" : ".o");
+            }
+            objects[name] = some(random.between(1, u64{2} << random.below(18)));
+            same = same && client_.put(name, objects[name]);
+        }
+        names wanted;
+        for (const auto& [name, bytes] : objects) {
+            const u64 offset = random.below(bytes.size());
+            const u64 size = random.between(1, bytes.size() - offset);
+            same = same && std::ranges::equal(read(client_, name, offset, size),
+                                              byte_span(bytes).subspan(offset, size));
+            wanted.push_back(name);
+        }
+        say("objects with random names and sizes can be read and listed",
+            same && lists(prefix_ + "random/", wanted),
+            "a call failed, or returned different bytes or names; names are long, and have "
+            "capitals, digits and the characters -_./");
+        for (const std::string& name : wanted) (void)client_.erase(name);
     }
 
     void names_are_listed_in_order() {

@@ -12,6 +12,7 @@
 //       void reopen(machine&);                    // optional, if it is durable: closes its files
 //                                                 // and opens them again, as a restart does
 //       void crash(machine&);                     // optional: the same after a power cut
+//       void fail_next_commit(machine&);          // optional: causes one shortage in commit_batch
 //   };
 //   places mine;
 //   conform::check_state_machine(mine, [](const char* name, bool ok, const char* why) {});

@@ -50,10 +50,18 @@ run run_of(u64 first, u64 last, term_t term, EntryOf&& entry_of) {
     return run({owner, 0, bytes, {first}, term, static_cast<u32>(all.size())}, run::adopt_t{});
 }
 
-inline byte_string some_membership() {
+inline byte_string some_membership(u64 seed = 0) {
+    prng random(seed);
     configuration made;
-    for (const u64 id : {u64{1}, u64{2}, u64{3}})
-        made.members.push_back({{id}, member_role::voter, member_role::none, 0, "somewhere:1"});
+    for (u64 id = 0, left = random.between(1, 7); left > 0; --left) {
+        id += random.between(1, u64{1} << 60);
+        const bool votes = made.members.empty() || random.below(3) != 0;
+        made.members.push_back({{id},
+                                votes ? member_role::voter : member_role::learner,
+                                member_role::none,
+                                0,
+                                "host-" + std::to_string(random.next()) + ":1"});
+    }
     byte_string body;
     encode(made, body);
     return body;
@@ -163,7 +171,10 @@ public:
     explicit machine_user(Places& places) : places_(&places), machine_(places.fresh()) {}
     machine_user(machine_user&&) = delete;
 
-    static log_id place_of(u64 index) noexcept { return {{index}, {1 + index / 50}}; }
+    // A term has 56 random bits.
+    static log_id place_of(u64 index) noexcept {
+        return {{index}, {(index / 50 + 1) << 56 | prng(index / 50).next() >> 8}};
+    }
     void apply_upto(u64 last, range_cut how, u64 seed = 1) {
         prng random(seed);
         while (applied_ < last) {
@@ -215,7 +226,7 @@ public:
 private:
     std::pair<entry_kind, byte_string> entry_of(u64 index) {
         if (index % 7 == 3) return {entry_kind::barrier, {}};
-        if (index % 11 == 5) return {entry_kind::membership, detail::some_membership()};
+        if (index % 11 == 5) return {entry_kind::membership, detail::some_membership(index)};
         return {entry_kind::command, places_->command(index)};
     }
     void apply(const run& entries) {
@@ -226,7 +237,7 @@ private:
             transactional::batch batch({view.last(), view.term});
             if (raftkit::detail::stores_records<Machine>)
                 detail::add_sample_records(applied_, batch);
-            judge([&] { return machine_.commit_batch(batch); });
+            judge([&] { return result<void>(detail::commit_and_retry(machine_, batch)); });
         }
         applied_ = view.last().value;
         replies_ordered = replies_ordered && sink_.ordered();

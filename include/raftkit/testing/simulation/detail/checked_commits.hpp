@@ -33,7 +33,7 @@ public:
     void commit(Machine& machine, log_id at) {
         if (std::exchange(committed_, at) == at) return;
         transactional::batch batch(at);
-        const error why = machine.commit_batch(batch).why();
+        const error why = conform::detail::commit_and_retry(machine, batch);
         if (why || member_->disk.crashed()) {
             return fail(
                 "At entry " + words(at.index) + " on " + node_name(member_->id) +

@@ -1,11 +1,13 @@
 #pragma once
 // A model of the records that a transactional state machine must hold. The conformance suite and
-// simulation() compare it with the result of load_records().
+// simulation() commit batches in the same way, and compare the model with load_records().
 
 #include <map>
 #include <optional>
 #include <string>
 
+#include <raftkit/base/prng.hpp>
+#include <raftkit/node/detail/apply/storage_keeper.hpp>
 #include <raftkit/port/transactional.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -24,6 +26,17 @@ inline void apply_records(const transactional::batch& changes, record_map& to) {
     }
 }
 
+/// Commits `batch`. As a node does, calls retry_commit() during a shortage, but without a pause.
+template <class Machine>
+error commit_and_retry(Machine& machine, transactional::batch& batch) {
+    error why = machine.commit_batch(batch).why();
+    const raftkit::detail::storage_hooks hooks = raftkit::detail::storage_hooks_of(machine);
+    if (hooks.retry_commit == nullptr) return why;
+    for (u32 retries = 0; retries < 100 && raftkit::detail::is_shortage(why); ++retries)
+        why = hooks.retry_commit(hooks.machine);
+    return why;
+}
+
 /// Returns the records of `machine`, or nothing if load_records() fails or repeats a key.
 template <class Machine>
 std::optional<record_map> records_of(const Machine& machine) {
@@ -36,14 +49,21 @@ std::optional<record_map> records_of(const Machine& machine) {
     return all;
 }
 
+/// Returns 1 to `size_max` bytes that depend only on `seed`. Most results are short.
+inline std::string random_bytes(u64 seed, u64 size_max) {
+    prng random(seed);
+    std::string bytes(random.below(8) == 0 ? size_max : random.between(1, 40), '\0');
+    for (char& each : bytes) each = random.below(8) == 0 ? '\0' : static_cast<char>(random.next());
+    return bytes;
+}
+
 /// Returns the suite's records after entry `index`. Each entry adds one and erases an older one,
-/// and overwrites another. The keys and the values are binary.
+/// and overwrites another. The keys and the values are random, and a key has up to 265 bytes.
 inline record_map sample_records(u64 index) {
-    const std::string prefix("\xff\0\n", 3);
     record_map all;
     for (u64 added = index; added > 0 && added + 5 > index; --added)
-        all[prefix + std::to_string(added)] = prefix;
-    if (index > 0) all[prefix] = prefix + std::to_string(index);
+        all[random_bytes(added, 265)] = random_bytes(~added, 5000);
+    if (index > 0) all[std::string("\xff\0\n", 3)] = random_bytes(index << 32, 5000);
     return all;
 }
 

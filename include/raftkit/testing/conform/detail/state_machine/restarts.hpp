@@ -17,6 +17,7 @@ public:
 
     void run_all() {
         if constexpr (raftkit::detail::stores_records<Machine>) check_records();
+        check_storage_members();
         if constexpr (requires(Machine& machine) { places_.reopen(machine); }) {
             check_restarts();
             check_restart_after_restore();
@@ -75,6 +76,41 @@ private:
         check("a durable state machine keeps its state across a restart",
               bool(subject.machine().durable_index().index),
               "durable_index() is 0, so every start restores the whole state");
+    }
+
+    void check_storage_members() {
+        user subject(places_);
+        const auto hooks = raftkit::detail::storage_hooks_of(subject.machine());
+        if (hooks.machine == nullptr) return;
+        bool is_healthy = true;
+        for (u64 upto = 1; upto <= all; upto += 37) {
+            if constexpr (requires { places_.fail_next_commit(subject.machine()); }) {
+                places_.fail_next_commit(subject.machine());
+            } else if (upto == 1 && hooks.retry_commit != nullptr) {
+                RAFTKIT_NOT_CHECKED(report_, "retry_commit()", "no fail_next_commit(machine&)");
+            }
+            subject.apply_upto(upto, range_cut::anywhere);
+            if (hooks.request_flush != nullptr) hooks.request_flush(hooks.machine);
+            if (hooks.unflushed_bytes != nullptr) (void)hooks.unflushed_bytes(hooks.machine);
+            if (hooks.check_storage != nullptr && hooks.check_storage(hooks.machine))
+                is_healthy = false;
+        }
+        check("check_storage() succeeds on intact storage", is_healthy, "it returned an error");
+        check("retried commits and requested flushes lose nothing",
+              subject.succeeds && equals_state_at(subject, all),
+              "a commit failed, or the state or the records differ; keep the whole batch for "
+              "retry_commit()");
+        if constexpr (requires { places_.reopen(subject.machine()); }) {
+            places_.reopen(subject.machine());
+        }
+        const auto reopened = raftkit::detail::storage_hooks_of(subject.machine());
+        const u32 schema = raftkit::detail::capabilities_of(subject.machine()).schema;
+        check("stored_schema() is the schema that wrote the state",
+              reopened.stored_schema == nullptr ||
+                  reopened.stored_schema(reopened.machine).value_or(schema) == schema,
+              "it returned another schema");
+        // The destructor follows, as in a replica_set.
+        if (reopened.close_storage != nullptr) reopened.close_storage(reopened.machine);
     }
 
     struct snapshot {
