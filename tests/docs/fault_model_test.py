@@ -17,11 +17,12 @@ tolerated = page.split("raftkit tolerates the following faults:")[1].split("raft
 rows = re.findall(r"^\| *(.+?) *\|", tolerated, re.MULTILINE)[2:]
 tested = {case.row for case in table.CASES}
 
-problems = [f"guarantees.md: '{row}' has no case in tests/e2e/fault_model.py" for row in rows if row not in tested]
+problems = [f"guarantees.md: '{row}' has no case for CI in tests/e2e/fault_model.py" for row in rows
+            if not any(case.row == row and case.in_ci for case in table.CASES)]
 problems += [f"fault_model.py: '{row}' is not a row of guarantees.md"
              for row in tested.union(each[0] for each in table.SIMULATED).difference(rows)]
 problems += [f"fault_model.py: CI would not run {case.scenario.__name__}, because its configuration is unknown"
-             for case in table.CASES if case.in_ci not in table.CONFIGURATIONS]
+             for case in table.CASES if case.in_ci not in (None, *table.CONFIGURATIONS)]
 for _, _, file, name in table.SIMULATED:
     if f'"{name}"' not in (ROOT / "tests" / file).read_text(encoding="utf-8"):
         problems.append(f"fault_model.py: tests/{file} has no test case '{name}'")

@@ -1,6 +1,7 @@
 """The fault model of docs/start/guarantees.md as a table of tests. README.md explains the table."""
 
 import contextlib
+import errno
 import json
 import os
 import re
@@ -8,7 +9,7 @@ import shutil
 import time
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Callable
+from typing import Callable, Optional
 
 import ledger_faults as faults
 from ledger import History, Ledger
@@ -52,16 +53,17 @@ LONGER_THAN_AN_ELECTION = 3  # In seconds. The members have the default timeouts
 class Case:
     row: str
     scenario: Callable
-    in_ci: str  # The configuration in which CI runs the case.
+    in_ci: Optional[str]  # The configuration in which CI runs the case, if there is one.
     options: dict
+    needs_rocksdb: bool = False
 
 
 CASES = []
 
 
-def case(row, in_ci, **options):
+def case(row, in_ci, needs_rocksdb=False, **options):
     """Adds a scenario to the table. `options` are those of Ledger."""
-    return lambda scenario: CASES.append(Case(row, scenario, in_ci, options))
+    return lambda scenario: CASES.append(Case(row, scenario, in_ci, options, needs_rocksdb))
 
 
 class Disturbed(Exception):
@@ -312,6 +314,47 @@ def log_fills_disk(cell):
         cell.check_recovery()
 
 
+@contextlib.contextmanager
+def needing_snapshot(cell):
+    """Yields a follower, which is isolated until the block ends and then needs a snapshot."""
+    with faults.isolation(cell.others[0]):
+        cell.wait_for_service(160)
+        yield cell.others[0]
+
+
+@case(FULL_DISK, None)
+def install_lacks_space(cell):
+    """a member that has no space to store or to open a snapshot says so, and installs it later without a restart"""
+    with contextlib.ExitStack() as fault:
+        with needing_snapshot(cell) as member:
+            fault.enter_context(faults.no_space(member, ".dbtmp" if cell.in_rocksdb else "/staging-"))
+        cell.check_logs(member, "snapshot failed.* from=.*No space left on device. Free some disk space")
+        cell.wait_for_service()
+    cell.check_recovery()
+
+
+@case(FULL_DISK, None, needs_rocksdb=True)
+def adoption_lacks_space(cell):
+    """a member whose disk becomes full after it has given up its old database waits for space"""
+    with contextlib.ExitStack() as fault:
+        with needing_snapshot(cell) as member:
+            fault.enter_context(faults.no_space(member, "/db/MANIFEST"))
+        cell.wait(lambda: list(Path(member.data).glob("*/db.work/*/old")), "the replacement of the database")
+        cell.wait_for_service(30)
+    cell.check_recovery()
+
+
+@case(DESCRIPTORS, None, needs_rocksdb=True)
+def install_lacks_descriptors(cell):
+    """a member that has no descriptor to check a snapshot says so, and installs it later without a restart"""
+    with contextlib.ExitStack() as fault:
+        with needing_snapshot(cell) as member:
+            fault.enter_context(faults.system_calls(f"read {errno.EMFILE} /db.work/", member))
+        cell.check_logs(member, "snapshot failed.* from=.*Too many open files. Raise the limit")
+        cell.wait_for_service()
+    cell.check_recovery()
+
+
 @case(STALLED_DISK, "memory_host")
 def stalled_disk(cell):
     """a leader whose disk hangs is replaced, and is not ready until the disk responds"""
@@ -495,6 +538,41 @@ def corrupt_state_is_backed_up(cell):
     cell.check_recovery()
 
 
+@case(BAD_SECTOR, None, needs_rocksdb=True, **MANUAL_SNAPSHOTS)
+def corrupt_state_is_remembered(cell):
+    """a member that has found corruption is not ready after a restart either, until its state is moved away"""
+    path = corrupt_state(cell)
+    cell.list_rows(1)
+    if not has_logged_corruption(cell):
+        raise Disturbed(f"nothing has read {path}")
+    with faults.crash(cell.victim):
+        pass
+    cell.check_health(cell.victim, "corrupt_state")
+    cell.check_unready(cell.victim)
+    with faults.crash(cell.victim):
+        shutil.rmtree(path.parent.parent)
+    cell.start_load()
+    cell.check_recovery()
+
+
+@case(BAD_SECTOR, None, needs_rocksdb=True, repair="yes", **MANUAL_SNAPSHOTS)
+def corrupt_manifest(cell):
+    """a flipped bit that makes RocksDB's MANIFEST describe an older state reaches no snapshot, and is repaired"""
+    with faults.crash(cell.others[1]):
+        cell.wait_for_service()
+        cell.operate("snapshot", members=[cell.victim])
+        manifest = cell.victim.files("state-1/db/MANIFEST-*")[-1]
+        next_record = manifest.stat().st_size
+        cell.wait_for_service()
+        cell.operate("snapshot", members=[cell.victim])
+        cell.wait_for_service()
+        faults.flip_bit(manifest, next_record + 5)  # The high byte of the record's size.
+        failed = cell.raftctl("--group", 1, "snapshot", members=[cell.victim])
+        assert failed.returncode == 1 and "MANIFEST" in failed.stderr, failed
+        cell.check_logs(cell.victim, "corrupt")
+    cell.check_recovery()
+
+
 # ---- running the table ----
 
 def run_cell(scenario, options):
@@ -537,5 +615,5 @@ if __name__ == "__main__":
     may_mount = enter_mount_namespace()
     runs_all = os.environ.get("FAULT_MODEL_CELLS") == "all"
     cells = [make_test(entry, configuration, may_mount) for entry in CASES for configuration in CONFIGURATIONS
-             if runs_all or configuration == entry.in_ci]
+             if (runs_all or configuration == entry.in_ci) and ("rocksdb" in configuration or not entry.needs_rocksdb)]
     run([test_checks_notice_defects, *cells], together=4)

@@ -84,6 +84,11 @@ def io_errors(member, call, path_part=""):
     return system_calls(f"{call} 5 {path_part}", member)
 
 
+def no_space(member, path_part):
+    """Fails the writes to the files whose paths contain `path_part`."""
+    return system_calls(f"write 28 {path_part}", member)
+
+
 @contextlib.contextmanager
 def full_disk(*members, bytes_left=0):
     """Fills the members' file systems. Without `small_disks`, their files merely cannot grow."""
@@ -130,6 +135,12 @@ SECTOR_CONTENTS = ("zeros", "garbage", "another sector")
 
 def garbage_sector(cluster):
     return random.Random(cluster.seed).randbytes(SECTOR_BYTES)
+
+
+def flip_bit(path, offset):
+    """Inverts bit 6 of a byte. This fault cannot be removed."""
+    with open(path, "r+b") as file:
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 0x40]), offset)
 
 
 def corrupt_row(member, pattern, row, contents="garbage"):
