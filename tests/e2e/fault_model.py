@@ -340,7 +340,7 @@ def adoption_lacks_space(cell):
         with needing_snapshot(cell) as member:
             fault.enter_context(faults.no_space(member, "/db/MANIFEST"))
         cell.wait(lambda: list(Path(member.data).glob("*/db.work/*/old")), "the replacement of the database")
-        cell.wait_for_service(30)
+        cell.wait_for_service()
     cell.check_recovery()
 
 

@@ -159,7 +159,7 @@ inline std::string unfit_text(node_health::obstacle what, const std::string& of_
         case slow_log: return start + "this node's disk is slow. ";
         case slow_apply:
         case backlog: return start + "this node applies commands late. ";
-        case no_space: return start + "this node's log was full. ";
+        case no_space: return start + "this node has lacked disk space or descriptors. ";
         case recently_failed:
             return start +
                    "this node has had to step down. That ends by itself within about an hour. ";

@@ -51,7 +51,8 @@ inline constexpr struct transport_error_group : error_group {
     message no_hello{"transport: no hello",
         "no answer from [@|a member]: the address accepts connections, but does not respond as a "
         "raftkit node",
-        "Check the address. It may be the client port, or that node may require TLS"};
+        "Check the address. It may be the client port, or that node may require TLS or lack file "
+        "descriptors"};
     message unproven{"transport: not proven",
         "[@|an unidentified peer] was rejected, because it could not be authenticated as a member",
         "Check its certificate or shared secret"};
