@@ -524,7 +524,10 @@ TEST_CASE_FIXTURE(failing_disk,
     CHECK(rows_of(state) == rows{{"a", "1"}});
     CHECK(write(state, 2, {"a", "2"}).why().os == files->failure);
     CHECK(state.retry_commit().why().os == files->failure);
-    if (files->failure.exchange(0) == EIO) return void(CHECK_FALSE(state.retry_commit()));
+    if (files->failure.exchange(0) == EIO) {
+        CHECK_FALSE(state.retry_commit());
+        return;
+    }
     CHECK(state.retry_commit());
     CHECK(state.check_storage());
     CHECK(state.durable_index() == position(1));
