@@ -73,9 +73,7 @@ inline error rocksdb_error(const rocksdb_status& status, const std::string& path
 /// The limit bounds the delay of a shutdown, and of the groups that share the apply thread.
 error retry_during_shortage(const auto& attempt) {
     error why = attempt();
-    if (!is_shortage_errno(why.os)) return why;
-    const instant deadline = monotonic_now() + seconds(30);
-    while (is_shortage_errno(why.os) && monotonic_now() < deadline) {
+    for (int retries = 0; retries < 300 && is_shortage_errno(why.os); ++retries) {
         sleep_until(monotonic_now() + milliseconds(100));
         why = attempt();
     }

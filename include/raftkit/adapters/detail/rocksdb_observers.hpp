@@ -51,7 +51,7 @@ constexpr bool is_shortage_errno(int number) noexcept { return number != 0 && nu
 /// forever. Only the single flush thread may therefore stop it. A compaction is repeated anyway.
 struct rocksdb_shortage_listener : rocksdb::EventListener {
     void OnBackgroundError(rocksdb::BackgroundErrorReason task, rocksdb_status* failure) override {
-        if (is_shortage(*failure)) {
+        if (is_shortage_errno(errno_of_rocksdb(*failure))) {
             *failure = task == rocksdb::BackgroundErrorReason::kCompaction && !is_resuming
                            ? rocksdb_status()
                            : rocksdb_status(*failure, rocksdb_status::Severity::kHardError);
@@ -60,13 +60,10 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
     }
     void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb_status failure,
                               bool* is_automatic) override {
-        if (is_shortage(failure)) *is_automatic = false;
+        if (is_shortage_errno(errno_of_rocksdb(failure))) *is_automatic = false;
     }
     void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
         compaction_bytes = job.status.IsNoSpace() ? job.stats.total_input_bytes : 0;
-    }
-    static bool is_shortage(const rocksdb_status& failure) {
-        return is_shortage_errno(errno_of_rocksdb(failure));
     }
 
     std::atomic<bool> is_stopped{false};  ///< An error has stopped writes and background work.

@@ -209,6 +209,7 @@ private:
     }
 
     error open_database() {
+        database_.close();  // An earlier attempt may have failed after it had opened the database.
         if (const error why = database_.open(options_)) return why;
         flushed_ = database_.position();
         if (const error why = digest_ ? digest_->open() : error{}) return why;
@@ -229,8 +230,7 @@ private:
             if (!name.ends_with(".sst") && !name.ends_with(".blob")) continue;
             const error why = verifier()(path).why();
             if (is_shortage_errno(why.os)) return why;
-            // A compaction may have deleted the file.
-            if (why.code != errc::corrupt && why.os != EIO) continue;
+            if (why.code != errc::corrupt && why.os != EIO) continue;  // Intact, or compacted away.
             corrupt_file_ = path;
             (void)database_.error_of(rocksdb_status::Corruption("invalid checksum", path));
             return {};
@@ -252,10 +252,7 @@ private:
         collect_checkpoint();
         database_.close();
         if (const error why = snapshot.move_into_place().why()) return why;
-        return retry_during_shortage([this] {
-            database_.close();
-            return open_database();
-        });
+        return retry_during_shortage([this] { return open_database(); });
     }
 
     // A backup gets a new position in the cluster that restores it. Opening the snapshot also

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -122,13 +121,12 @@ private:
         say("erase() of a missing object succeeds", bool(client_.erase(name)), "erase() failed");
     }
 
-    // A client that keeps objects in files could not store names that differ only in case, or that
-    // continue another name. The numbers and the suffix rule those out.
+    // The numbers and the suffix keep the names apart for a client that stores objects as files.
     void check_random_objects() {
         constexpr std::string_view alphabet =
             "-_.0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
         prng random(1);
-        std::map<std::string, std::vector<std::byte>> objects;
+        names wanted;
         bool same = true;
         for (u32 number = 0; number < 12; ++number) {
             std::string name = prefix_ + "random/";
@@ -137,21 +135,19 @@ private:
                     name += alphabet[random.below(alphabet.size())];
                 name += std::to_string(number) + (depth > 1 ? "/" : ".o");
             }
-            objects[name] = some(random.between(1, u64{2} << random.below(18)));
-            same = same && client_.put(name, objects[name]);
-        }
-        names wanted;
-        for (const auto& [name, bytes] : objects) {
+            const std::vector<std::byte> bytes =
+                some(random.between(1, u64{2} << random.below(18)));
             const u64 offset = random.below(bytes.size());
             const u64 size = random.between(1, bytes.size() - offset);
-            same = same && std::ranges::equal(read(client_, name, offset, size),
-                                              byte_span(bytes).subspan(offset, size));
+            same = same && client_.put(name, bytes) &&
+                   std::ranges::equal(read(client_, name, offset, size),
+                                      byte_span(bytes).subspan(offset, size));
             wanted.push_back(name);
         }
+        std::sort(wanted.begin(), wanted.end());
         say("objects with random names and sizes can be read and listed",
             same && lists(prefix_ + "random/", wanted),
-            "a call failed, or returned different bytes or names; names are long, and have "
-            "capitals, digits and the characters -_./");
+            "a call failed, or returned different bytes or names");
         for (const std::string& name : wanted) (void)client_.erase(name);
     }
 

@@ -30,16 +30,6 @@ struct written_checkpoint {
     static result<void> write(const std::string&) noexcept { return {}; }
 };
 
-inline void warn_of_undeclared_link(const std::string& path) noexcept {
-    static std::atomic<bool> has_warned{false};
-    if (has_warned.exchange(true)) return;
-    (void)std::fprintf(stderr,
-                       "raftkit: the file %s of a checkpoint is a hard link that is_immutable() "
-                       "does not accept, so every snapshot reads it twice. Accept the file in "
-                       "is_immutable() if it never changes, and otherwise copy it\n",
-                       path.c_str());
-}
-
 template <class Files, class Job>
 class directory_image {
 public:
@@ -112,7 +102,13 @@ private:
         const std::string path = work_->path() + "/" + each.path;
         const result<u64> links = work_->files().link_count(path);
         if (!links || *links == 1) return links.why();
-        warn_of_undeclared_link(each.path);
+        if (static std::atomic<bool> has_warned{false}; !has_warned.exchange(true)) {
+            (void)std::fprintf(
+                stderr,
+                "raftkit: each snapshot reads the checkpoint's hard link %s twice. Accept "
+                "the file in is_immutable() if it never changes, and otherwise copy it\n",
+                each.path.c_str());
+        }
         auto opened = work_->files().open(path, {});
         if (!opened) return opened.why();
         std::vector<std::byte> bytes(std::min<u64>(each.bytes, 256U << 10));

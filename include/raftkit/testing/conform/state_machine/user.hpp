@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/node/detail/requests/reply.hpp>
 #include <raftkit/session/detail/portable_reply.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
+#include <raftkit/testing/conform/detail/random_values.hpp>
 #include <raftkit/testing/conform/detail/state_machine/records.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -51,17 +51,8 @@ run run_of(u64 first, u64 last, term_t term, EntryOf&& entry_of) {
 }
 
 inline byte_string some_membership(u64 seed = 0) {
-    prng random(seed);
-    configuration made;
-    for (u64 id = 0, left = random.between(1, 7); left > 0; --left) {
-        id += random.between(1, u64{1} << 60);
-        const bool votes = made.members.empty() || random.below(3) != 0;
-        made.members.push_back({{id},
-                                votes ? member_role::voter : member_role::learner,
-                                member_role::none,
-                                0,
-                                "host-" + std::to_string(random.next()) + ":1"});
-    }
+    auto made = random_values(seed).make<configuration>();
+    made.commands = made.traits = 0;  // A state machine may reject values that it does not know.
     byte_string body;
     encode(made, body);
     return body;
@@ -171,8 +162,7 @@ public:
     explicit machine_user(Places& places) : places_(&places), machine_(places.fresh()) {}
     machine_user(machine_user&&) = delete;
 
-    // A term has 56 random bits.
-    static log_id place_of(u64 index) noexcept {
+    static log_id place_of(u64 index) noexcept {  // A term has 56 random bits.
         return {{index}, {(index / 50 + 1) << 56 | prng(index / 50).next() >> 8}};
     }
     void apply_upto(u64 last, range_cut how, u64 seed = 1) {

@@ -92,24 +92,20 @@ private:
             subject.apply_upto(upto, range_cut::anywhere);
             if (hooks.request_flush != nullptr) hooks.request_flush(hooks.machine);
             if (hooks.unflushed_bytes != nullptr) (void)hooks.unflushed_bytes(hooks.machine);
-            if (hooks.check_storage != nullptr && hooks.check_storage(hooks.machine))
-                is_healthy = false;
+            if (hooks.check_storage != nullptr) is_healthy &= !hooks.check_storage(hooks.machine);
         }
         check("check_storage() succeeds on intact storage", is_healthy, "it returned an error");
         check("retried commits and requested flushes lose nothing",
               subject.succeeds && equals_state_at(subject, all),
-              "a commit failed, or the state or the records differ; keep the whole batch for "
-              "retry_commit()");
-        if constexpr (requires { places_.reopen(subject.machine()); }) {
+              "a commit failed, or the state or the records differ");
+        if constexpr (requires { places_.reopen(subject.machine()); })
             places_.reopen(subject.machine());
-        }
         const auto reopened = raftkit::detail::storage_hooks_of(subject.machine());
         const u32 schema = raftkit::detail::capabilities_of(subject.machine()).schema;
         check("stored_schema() is the schema that wrote the state",
               reopened.stored_schema == nullptr ||
                   reopened.stored_schema(reopened.machine).value_or(schema) == schema,
               "it returned another schema");
-        // The destructor follows, as in a replica_set.
         if (reopened.close_storage != nullptr) reopened.close_storage(reopened.machine);
     }
 
