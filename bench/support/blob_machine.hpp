@@ -1,6 +1,6 @@
 #pragma once
 // A state that is one block of bytes, so that what is measured is the way of a snapshot and not the
-// machine's own work: capture is a reference, image and restore writer copy.
+// machine's own work: capture is a reference, the image copies, and the store reads into the state.
 
 #include <memory>
 
@@ -28,11 +28,16 @@ public:
     struct restore_writer {
         blob_machine* into;
         std::shared_ptr<blob> made;
+        std::span<std::byte> chunk_destination(raftkit::u32, raftkit::u64 offset,
+                                               raftkit::u32) const noexcept {
+            return offset < made->size() ? std::span(*made).subspan(offset)
+                                         : std::span<std::byte>();
+        }
         raftkit::result<void> write(const raftkit::chunk& piece) noexcept {
             const raftkit::byte_span bytes = piece.bytes.bytes();
             if (piece.offset + bytes.size() > made->size())
                 return raftkit::error{raftkit::errc::corrupt, 0, "bench: more than announced"};
-            if (!bytes.empty())
+            if (!bytes.empty() && bytes.data() != made->data() + piece.offset)
                 std::memcpy(made->data() + piece.offset, bytes.data(), bytes.size());
             return {};
         }

@@ -312,6 +312,9 @@ public:
             return detail::is_table_section(snapshot, number);
         });
     }
+    mutable_byte_span chunk_destination(u32 section, u64 offset, u32 bytes) {
+        return splitter_.destination_in(inner_writer_, section, offset, bytes);
+    }
     result<void> write(const chunk& part) {
         if (result<void> done = splitter_.write(
                 part, [this](const chunk& own) { return inner_writer_.write(own); });

@@ -153,7 +153,7 @@ namespace detail {
 // Copies of a simple machine's state, for those who don't know their type.
 struct copy_calls {
     result<void> (*write)(const void* copy, byte_sink& into);
-    error (*read)(byte_source& from, void*& made);
+    error (*read)(std::string&& bytes, void*& made);
     void (*restore)(void* machine, void* copy);
     void (*destroy)(void* copy) noexcept;
 };
@@ -203,13 +203,17 @@ public:
     simple_restore_writer(simple_restore_writer&&) noexcept;
     simple_restore_writer& operator=(simple_restore_writer&&) noexcept;
     ~simple_restore_writer();
+    void on_manifest(const snapshot_manifest& of) noexcept { announced_ = of.meta.bytes; }
+    mutable_byte_span chunk_destination(u32 section, u64 offset, u32 bytes);
     result<void> write(const chunk& part);
     void commit() noexcept;
 
 private:
     void* machine_;
     owned_copy restored_;
-    byte_sink bytes_;
+    std::string bytes_;  // All sections, joined. Only the first `written_` bytes are verified.
+    std::size_t written_ = 0;
+    u64 announced_ = 0;
 };
 
 }  // namespace detail
@@ -347,10 +351,11 @@ private:
 #ifndef __clang__  // With -O2, g++ 12 reports a dangling pointer when a std::map is moved here.
 #pragma GCC diagnostic ignored "-Wdangling-pointer"
 #endif
-    static error read(byte_source& from, void*& made) {
+    static error read(std::string&& bytes, void*& made) {
         if constexpr (std::same_as<copy, std::string>) {
-            made = new copy(as_text(from.read(from.left())));
+            made = new copy(std::move(bytes));
         } else {
+            byte_source from(as_bytes(bytes));
             result<copy> read = Machine::read(from);
             if (!read) return read.why();
             made = new copy(std::move(*read));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -39,13 +40,20 @@ struct read_place {
 
 // Reads the next chunk: sections in order, an empty one as an empty chunk. What it is the end of,
 // the manifest says. After an error `at` is where it came from. Requires: !at.ended.
+// `into` is empty or has the size of the chunk. If the reader fills it, the chunk borrows it.
 template <class Reader>
-result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes) noexcept {
+result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes,
+                         mutable_byte_span into = {}) noexcept {
     const std::vector<section_meta>& sections = reader.manifest().sections;
     RAFTKIT_ASSERT(!at.ended && at.section < sections.size());
     const u64 size = sections[at.section].bytes;
     chunk next{at.section, at.offset, {}, false, false};
-    if (at.offset < size) {
+    const result<bool> filled =
+        into.empty() ? false : detail::read_into(reader, at.section, at.offset, into);
+    if (!filled) return filled.why();
+    if (*filled) {
+        next.bytes = buffer(nullptr, into.data(), static_cast<u32>(into.size()));
+    } else if (at.offset < size) {
         const u32 asked = static_cast<u32>(std::min<u64>(size - at.offset, chunk_bytes));
         result<chunk> read = reader.read(at.section, at.offset, asked);
         if (!read) return read.why();

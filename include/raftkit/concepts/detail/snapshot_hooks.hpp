@@ -25,6 +25,14 @@ concept directory_machine =
     !requires(Machine& machine) { machine.capture(); } &&
     !requires(Machine& machine) { machine.snapshot(); };
 
+template <class Member, class Class>
+Class* declaring_class(Member Class::*);
+/// Holds if one class declares both members. It fails for a class that overrides one of them and
+/// inherits the other, because the inherited member would bypass the override.
+template <auto First, auto Second>
+concept declared_together = std::same_as<decltype(detail::declaring_class(First)),
+                                         decltype(detail::declaring_class(Second))>;
+
 // ---- Images ----
 
 /// At the start of an immutable file's section, immutable_file() returns the file's path.
@@ -57,6 +65,15 @@ bool link_stored_file(Writer& writer, const std::string& path) {
     if constexpr (requires { writer.link_stored_file(path); }) return writer.link_stored_file(path);
     return false;
 }
+/// Returns the memory into which the writer wants a chunk to be read, or an empty span.
+template <class Writer>
+mutable_byte_span chunk_destination(Writer& writer, u32 section, u64 offset, u32 bytes) {
+    if constexpr (requires {
+                      requires declared_together<&Writer::write, &Writer::chunk_destination>;
+                  })
+        return writer.chunk_destination(section, offset, bytes);
+    return {};
+}
 /// Returns the reason why commit() has failed. The state machine is then unusable.
 template <class Writer>
 error commit_error_of(const Writer& writer) noexcept {
@@ -70,6 +87,17 @@ error commit_error_of(const Writer& writer) noexcept {
 /// itself, because a class that derives from it may change the bytes, and must not inherit this.
 template <class T>
 concept shares_files = std::same_as<typename T::file_sharing_type, T>;
+
+/// Fills `into` with verified bytes. If the result is false, the caller must use read() instead.
+template <class Reader>
+result<bool> read_into(Reader& reader, u32 section, u64 offset, mutable_byte_span into) {
+    if constexpr (requires {
+                      { reader.read_into(section, offset, into) } -> need::gives<bool>;
+                      requires declared_together<&Reader::read, &Reader::read_into>;
+                  })
+        return reader.read_into(section, offset, into);
+    return false;
+}
 
 /// Takes a corrupt snapshot off the store's list, and keeps its data if the store can.
 template <class Store>

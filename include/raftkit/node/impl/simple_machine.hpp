@@ -3,6 +3,7 @@
 // simple interface. They convert between a copy of the state and the chunks of a snapshot.
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 
 #include <raftkit/io/detail/job_scope.hpp>
@@ -51,14 +52,34 @@ RAFTKIT_INLINE simple_restore_writer& simple_restore_writer::operator=(
     simple_restore_writer&&) noexcept = default;
 RAFTKIT_INLINE simple_restore_writer::~simple_restore_writer() = default;
 
+// A corrupt manifest may announce any size. The buffer therefore approaches that size in steps,
+// each of which the bytes so far must justify, and skips a step that the allocator would reject.
+RAFTKIT_INLINE mutable_byte_span simple_restore_writer::chunk_destination(u32, u64, u32 bytes) {
+    constexpr u64 growth_factor = 64;
+    const std::size_t needed = written_ + bytes;
+    if (needed > bytes_.capacity() && needed <= announced_) {
+        u64 capacity = announced_;
+        while (capacity / growth_factor >= needed) capacity /= growth_factor;
+        void* volatile trial = std::malloc(capacity);  // `volatile` keeps the call.
+        const bool is_available = trial != nullptr;
+        std::free(trial);
+        if (is_available) bytes_.reserve(capacity);
+    }
+    if (needed > bytes_.size()) bytes_.resize(needed);
+    return std::as_writable_bytes(std::span(bytes_)).subspan(written_, bytes);
+}
+
 RAFTKIT_INLINE result<void> simple_restore_writer::write(const chunk& part) {
-    bytes_.write(part.bytes.bytes());
+    const byte_span from = part.bytes.bytes();
+    const mutable_byte_span to = chunk_destination(part.section, part.offset, part.bytes.size());
+    if (from.data() != to.data()) std::copy(from.begin(), from.end(), to.begin());
+    written_ += from.size();
     if (!part.end) return {};
-    byte_source source(bytes_.bytes());
+    bytes_.resize(written_);
     owned_copy read(restored_.calls());
-    if (const error why = read->read(source, read.made)) return why;
+    if (const error why = read->read(std::move(bytes_), read.made)) return why;
     restored_ = std::move(read);
-    bytes_ = {};
+    std::string().swap(bytes_);
     return {};
 }
 

@@ -24,9 +24,9 @@
 #include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/detail/heap_growth.hpp>
+#include <raftkit/snapshot/detail/load.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 #include <raftkit/snapshot/options.hpp>
-#include <raftkit/snapshot/read_through.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -140,7 +140,13 @@ error restore_job<Writer, Store>::fill() noexcept {
     for (u32 count = 0; count < chunks_a_step; ++count) {
         if (cancelled()) return {errc::cancelled, 0, "restore_job"};
         offer_shared_file();
-        result<chunk> moved = next_chunk(*reader_, place_, chunk_bytes_);
+        const mutable_byte_span into = detail::call_machine(
+            [this] { return detail::next_destination(*writer_, *reader_, place_, chunk_bytes_); },
+            [this] {
+                return detail::call_at(id_.at.index, "restore_writer.chunk_destination",
+                                       detail::advice::restore);
+            });
+        result<chunk> moved = next_chunk(*reader_, place_, chunk_bytes_, into);
         if (!moved) return moved.why();
         bytes += moved->bytes.size();
         detail::grow_heap_ahead(moved->bytes.size());

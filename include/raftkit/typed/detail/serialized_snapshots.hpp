@@ -173,9 +173,9 @@ private:
     }
     // The caller owns `copy`, even after a failure.
     template <class State>
-    static error read(byte_source& from, void*& copy) {
+    static error read(std::string&& bytes, void*& copy) {
         copy = new State{};
-        return serializer::decode(from.read(from.left()), *static_cast<State*>(copy)).why();
+        return serializer::decode(as_bytes(bytes), *static_cast<State*>(copy)).why();
     }
     template <class State>
     static void install(void* machine, void* copy) {

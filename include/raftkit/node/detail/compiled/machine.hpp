@@ -59,6 +59,7 @@ public:
         result<void> (*write)(void*, const chunk&);
         void (*commit)(void*) noexcept;
         result<void> (*on_manifest)(void*, const snapshot_manifest&);
+        mutable_byte_span (*chunk_destination)(void*, u32 section, u64 offset, u32 bytes);
         bool (*link_stored_file)(void*, const std::string&);
         error (*commit_error)(const void*) noexcept;
     };
@@ -70,6 +71,9 @@ public:
     void commit() noexcept { calls_->commit(writer_.get()); }
     result<void> on_manifest(const snapshot_manifest& manifest) {
         return calls_->on_manifest(writer_.get(), manifest);
+    }
+    mutable_byte_span chunk_destination(u32 section, u64 offset, u32 bytes) {
+        return calls_->chunk_destination(writer_.get(), section, offset, bytes);
     }
     bool link_stored_file(const std::string& path) {
         return calls_->link_stored_file(writer_.get(), path);
@@ -202,6 +206,9 @@ inline constexpr writer_proxy::calls writer_calls_of{
     [](void* self) noexcept { static_cast<Writer*>(self)->commit(); },
     [](void* self, const snapshot_manifest& manifest) {
         return detail::announce_manifest(*static_cast<Writer*>(self), manifest);
+    },
+    [](void* self, u32 section, u64 offset, u32 bytes) {
+        return detail::chunk_destination(*static_cast<Writer*>(self), section, offset, bytes);
     },
     [](void* self, const std::string& path) {
         return detail::link_stored_file(*static_cast<Writer*>(self), path);

@@ -51,6 +51,9 @@ public:
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
         return calls_->read(reader_.get(), section, offset, bytes_max);
     }
+    result<bool> read_into(u32 section, u64 offset, mutable_byte_span into) {
+        return calls_->read_into(reader_.get(), section, offset, into);
+    }
     result<void> read_from_disk() noexcept { return calls_->read_from_disk(reader_.get()); }
     result<void> digests(u32 section, u64 first, std::span<digest128> into) {
         return calls_->digests(reader_.get(), section, first, into);

@@ -38,6 +38,7 @@ struct store_writer_calls {
 struct store_reader_calls {
     const snapshot_manifest& (*manifest)(const void*);
     result<chunk> (*read)(void*, u32 section, u64 offset, u32 bytes_max);
+    result<bool> (*read_into)(void*, u32 section, u64 offset, mutable_byte_span into);
     result<void> (*read_from_disk)(void*);
     result<void> (*digests)(void*, u32 section, u64 first, std::span<digest128> into);
     std::string (*shared_file)(void*, u32 section);
@@ -121,6 +122,9 @@ struct store_reader_table {
     static auto read(void* self, u32 section, u64 offset, u32 bytes_max) {
         return of(self).read(section, offset, bytes_max);
     }
+    static result<bool> read_into(void* self, u32 section, u64 offset, mutable_byte_span into) {
+        return detail::read_into(of(self), section, offset, into);
+    }
     static result<void> read_from_disk(void* self) {
         if constexpr (doubting_reader<Reader>) return of(self).read_from_disk();
         return {};
@@ -136,7 +140,7 @@ struct store_reader_table {
     static void move_into(void* self, snapshot_ticket& request) {
         static_cast<opened_snapshot<Store>&>(request).reader.emplace(std::move(of(self)));
     }
-    static constexpr store_reader_calls calls{&manifest, &read,        &read_from_disk,
+    static constexpr store_reader_calls calls{&manifest, &read,        &read_into, &read_from_disk,
                                               &digests,  &shared_file, &move_into};
 };
 

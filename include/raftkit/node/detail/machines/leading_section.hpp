@@ -110,6 +110,12 @@ public:
     // Consumes a chunk. Calls `pass(const chunk&) -> result<void>` for the state machine's data.
     template <class Pass>
     result<void> write(const chunk& piece, Pass&& pass);
+    // Asks the state machine's writer for memory, unless the chunk may belong to the wrapper.
+    template <class Writer>
+    mutable_byte_span destination_in(Writer& writer, u32 section, u64 offset, u32 bytes) const {
+        if (undecided_ || in_section_) return {};
+        return detail::chunk_destination(writer, section - extracted_, offset, bytes);
+    }
     // Returns the contents of the wrapper's last complete section, if there was one.
     std::optional<typename Format::decoded>& found() noexcept { return found_; }
 

@@ -82,6 +82,9 @@ public:
                 return snapshot.sections[number].name == clock_section::name;
             });
         }
+        mutable_byte_span chunk_destination(u32 section, u64 offset, u32 bytes) {
+            return splitter_.destination_in(own_, section, offset, bytes);
+        }
         result<void> write(const chunk& part) {
             return splitter_.write(part, [this](const chunk& own) { return own_.write(own); });
         }

@@ -33,6 +33,9 @@ public:
     const snapshot_manifest& manifest() const noexcept;
     /// Returns up to `bytes_max` bytes of `section`, starting at `offset`. Blocks on the disk.
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept;
+    /// Fills `into` with bytes of `section`, starting at `offset`. Returns false if one read()
+    /// would return fewer bytes. After an error, `into` may hold unverified bytes.
+    result<bool> read_into(u32 section, u64 offset, mutable_byte_span into) noexcept;
     /// Verifies the manifest on disk, and makes later reads bypass cached data. An integrity check
     /// needs this, because the page cache may still hold data that the disk has lost.
     result<void> read_from_disk() noexcept;

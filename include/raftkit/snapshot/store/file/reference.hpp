@@ -83,21 +83,24 @@ result<section_file<Files>> open_section(Files& files, const std::string& direct
     return made;
 }
 
-// As read_frame() of a section that is all the store's.
+// Reads and verifies one chunk of `size` bytes. If `into` has space after the chunk, the frame's
+// tail may be read there, which saves a system call.
 template <class Files>
 result<void> read_frame(Files& files, section_file<Files>& from, snapshot_id id, u32 section,
-                        u64 frame, u32 chunk_bytes, mutable_byte_span into) noexcept {
-    if (!from.referenced) return read_frame(files, from.own, id, section, frame, chunk_bytes, into);
-    const mutable_byte_span bytes = into.first(into.size() - frame_tail_bytes),
-                            tail = into.last(frame_tail_bytes);
+                        u64 frame, u32 chunk_bytes, mutable_byte_span into, u64 size) noexcept {
+    if (const u64 stored = size + frame_tail_bytes; !from.referenced && stored <= into.size())
+        return read_frame(files, from.own, id, section, frame, chunk_bytes, into.first(stored));
+    const mutable_byte_span bytes = into.first(size);
+    std::array<std::byte, frame_tail_bytes> tail;
     const u64 at = from.place_of_frame(frame, chunk_bytes);
-    const result<u64> got = files.read_at(*from.referenced, at, bytes);
+    const result<u64> got = files.read_at(from.bytes(), at, bytes);
     if (!got) return got.why();
     const result<u64> rest =
         files.read_at(from.own, from.place_of_tail(frame, chunk_bytes, bytes.size()), tail);
     if (!rest) return rest.why();
     if (*got != bytes.size() || *rest != tail.size() ||
-        !(from.is_shared ? is_frame({}, 0, frame, into) : is_frame(id, section, frame, into)))
+        tail != frame_tail(from.is_shared ? snapshot_id{} : id, from.is_shared ? 0 : section, frame,
+                           bytes, load_digest(tail.data())))
         return error{errc::corrupt, 0, detail::store_errors.file_chunk_corrupt, at};
     return {};
 }

@@ -1,5 +1,6 @@
 #pragma once
-// How the files of a published snapshot are read: by whole frames, each checked.
+// How the files of a published snapshot are read: by whole frames, each checked. Read-ahead is left
+// to the kernel, because explicit hints fill the page cache page by page, at twice the CPU time.
 
 #include <memory>
 #include <optional>
@@ -16,8 +17,6 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace snapshot_disk {
 
-// Comes from the disk while what was read before it is checked and used.
-inline constexpr u64 read_ahead_bytes = u64{1} << 20;
 inline constexpr u32 spare_blocks_max = 8;  // of a reader
 
 // `from_disk`: what memory still has of it does not count.
@@ -58,6 +57,8 @@ public:
 
     const snapshot_manifest& manifest() const noexcept { return manifest_; }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept;
+    // Requires: the section has `size` bytes at `offset`. All of `into` may be overwritten.
+    result<void> read_into(u32 section, u64 offset, mutable_byte_span into, u32 size) noexcept;
     // For who checks the disk: memory may still have what the disk lost. Begins with the manifest.
     result<void> read_from_disk() noexcept;
     // digesting_reader
@@ -79,7 +80,6 @@ private:
     detail::lean_optional<section_file<Files>> file_;
     u32 file_section_ = 0;
     bool from_disk_ = false;
-    u64 next_frame_ = 0;  // after the last one that was read
     block_pool blocks_{spare_blocks_max};
     buffer cached_;  // the last frame of file_section_ of which a part was asked for
     u64 cached_frame_ = 0;
@@ -96,17 +96,21 @@ result<chunk> published_snapshot<Files>::read(u32 section, u64 offset, u32 bytes
               range->end_of_section, range->end};
     if (!out.bytes.valid())
         return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", size};
-    if (size != 0) {
-        result<void> filled = use(section);
-        if (filled)
-            filled = fill(section, offset, {out.bytes.data(), size + frame_tail_bytes}, size);
-        if (filled.why().code == errc::corrupt &&
-            detail::is_shared_file(manifest_.sections[section]))
-            place_->corrupt_section.store(section, std::memory_order_relaxed);
-        if (!filled) return filled.why();
-    }
+    if (const error why = read_into(section, offset, {out.bytes.data(), room}, size).why())
+        return why;
     out.bytes.shrink(size);
     return out;
+}
+
+template <class Files>
+result<void> published_snapshot<Files>::read_into(u32 section, u64 offset, mutable_byte_span into,
+                                                  u32 size) noexcept {
+    if (size == 0) return {};
+    result<void> filled = use(section);
+    if (filled) filled = fill(section, offset, into, size);
+    if (filled.why().code == errc::corrupt && detail::is_shared_file(manifest_.sections[section]))
+        place_->corrupt_section.store(section, std::memory_order_relaxed);
+    return filled;
 }
 
 // Believed unchecked: what is damaged differs from everything, and is fetched.
@@ -180,16 +184,9 @@ result<void> published_snapshot<Files>::fill(u32 section, u64 offset, mutable_by
         const u32 whole =
             static_cast<u32>(std::min<u64>(frame_bytes, section_bytes - frame * frame_bytes));
         if (skipped == 0 && whole <= size - done) {
-            const result<void> read =
-                read_frame(files_, *file_, manifest_.meta.id, section, frame, frame_bytes,
-                           into.subspan(done, whole + frame_tail_bytes));
+            const result<void> read = read_frame(files_, *file_, manifest_.meta.id, section, frame,
+                                                 frame_bytes, into.subspan(done), whole);
             if (!read) return read;
-            if constexpr (requires { files_.read_ahead(file_->own, offset, offset); }) {
-                // Not for a peer that has the chunks between from others.
-                if (std::exchange(next_frame_, frame + 1) == frame)
-                    files_.read_ahead(file_->bytes(), file_->place_of_frame(frame + 1, frame_bytes),
-                                      read_ahead_bytes);
-            }
             done += whole;
             continue;
         }
@@ -210,7 +207,7 @@ result<byte_span> published_snapshot<Files>::cached(u32 section, u64 frame, u32 
             return error{errc::no_space, 0, "snapshot.read: no memory for a chunk", size};
         const result<void> read =
             read_frame(files_, *file_, manifest_.meta.id, section, frame, manifest_.chunk_bytes,
-                       {cached_.data(), cached_.size()});
+                       {cached_.data(), cached_.size()}, size);
         if (!read) {
             cached_.reset();
             return read.why();

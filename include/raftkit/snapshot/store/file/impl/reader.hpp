@@ -35,6 +35,15 @@ result<chunk> file_snapshot_reader<Files>::read(u32 section, u64 offset, u32 byt
     return snapshot_->read(section, offset, bytes_max);
 }
 template <class Files>
+result<bool> file_snapshot_reader<Files>::read_into(u32 section, u64 offset,
+                                                    mutable_byte_span into) noexcept {
+    const auto range = read_range_of(manifest(), section, offset, static_cast<u32>(into.size()));
+    if (!range || range->size != into.size()) return false;
+    if (const error why = snapshot_->read_into(section, offset, into, range->size).why())
+        return why;
+    return true;
+}
+template <class Files>
 result<void> file_snapshot_reader<Files>::read_from_disk() noexcept {
     return snapshot_->read_from_disk();
 }

@@ -93,7 +93,7 @@ private:
             if (!file) return file.why();
             whole.resize(into.size() + frame_tail_bytes);
             const result<void> read = read_frame<Files>(files(), **file, id(), number, frame,
-                                                        builder_.chunk_bytes(), whole);
+                                                        builder_.chunk_bytes(), whole, into.size());
             if (read) std::memcpy(into.data(), whole.data(), into.size());
             return read;
         };
@@ -228,8 +228,9 @@ result<u64> staged_snapshot<Files>::recheck_frame() noexcept {
     const u64 size = std::min<u64>(builder_.chunk_bytes(), section_bytes - from);
     buffer frame = buffer::allocate(static_cast<u32>(size + frame_tail_bytes));
     if (!frame.valid()) return error{errc::no_space, 0, "snapshot.recheck: no memory for a chunk"};
-    const result<void> read = read_frame(files(), **file, id(), recheck_.section, recheck_.frame,
-                                         builder_.chunk_bytes(), {frame.data(), frame.size()});
+    const result<void> read =
+        read_frame(files(), **file, id(), recheck_.section, recheck_.frame, builder_.chunk_bytes(),
+                   {frame.data(), frame.size()}, size);
     if (!read && read.why().code != errc::corrupt) return read.why();
     if (read) {
         const byte_span bytes = frame.bytes().first(static_cast<std::size_t>(size));
