@@ -12,7 +12,6 @@
 
 using namespace raftkit;
 
-namespace direct_restore {
 namespace {
 
 using snapshot_jobs::text_of;
@@ -297,5 +296,3 @@ TEST_CASE("a manifest that overstates its size causes no large allocation") {
     writer->commit();
     CHECK(adapter.machine().state.capacity() <= 100 * 100);
 }
-
-}  // namespace direct_restore
