@@ -158,10 +158,10 @@ done
 
 interval=30
 [[ -t 1 ]] && interval=1
-while jobs -r | grep -q .; do
+while [[ -n $(jobs -r) ]]; do
     for ((waited = 0; waited < interval; ++waited)); do
         sleep 1
-        jobs -r | grep -q . || break
+        [[ -n $(jobs -r) ]] || break
     done
     show "$(seeds_done)"
 done
