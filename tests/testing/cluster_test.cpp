@@ -219,6 +219,10 @@ TEST_CASE("a cluster whose disks are emptied heals without an operator") {  // I
     CHECK(hits<marks::sim_healed>() > healed);
 }
 
+TEST_CASE("a leader with a full disk sends its log to the only voter that can succeed it") {
+    CHECK(run_or_tell(left_to_heal(76'002'557)).ok);
+}
+
 TEST_CASE("writes continue while a minority stays impaired") {  // I-22
     using enum swarm::impairment;
     const u64 impaired = hits<marks::sim_leader_impaired>();

@@ -258,3 +258,29 @@ TEST_CASE("a compaction goes before the entries that wait for the room it makes"
     }
     CHECK(waited > 10);
 }
+
+TEST_CASE("a load overtakes a write that waits for space, unless that write replaces its entries") {
+    sim_disk disk(1);
+    process node(disk);
+    open_on_full_disk(node, disk);
+    REQUIRE_FALSE(node.run(append(1, 1, 10)).status);
+    REQUIRE(node.run(peers(2)).upto.value < node.next_ticket);
+    node.ask(append(8, 2, 3));
+    const loaded early = node.load(3, 10);
+    REQUIRE(early.entries.size() == 1);
+    CHECK(early.entries[0].view().first == index_t{3});
+    CHECK(early.entries[0].view().last() == index_t{7});
+
+    node.wal().load({{2}, {8}, {10}, 1U << 20});
+    (void)node.commit();
+    CHECK(node.events().empty());
+    disk.set_capacity(disk.used_bytes() * 2);
+    work(node, seconds(1));
+    u32 replaced = 0;
+    for (const event& each : node.events()) {
+        const auto* const read = std::get_if<loaded>(&each);
+        if (read != nullptr && read->entries.at(0).view().term == term_t{2})
+            replaced += read->entries.at(0).view().count;
+    }
+    CHECK(replaced == 3);
+}

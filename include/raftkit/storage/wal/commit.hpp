@@ -30,7 +30,10 @@ bool wal_engine<Files, Clock>::check_io(const result<void>& done, bool spoilt) n
 // What had to stop goes on first; what came since waits for it.
 template <files Files, class Clock>
 persisted wal_engine<Files, Clock>::commit_group() noexcept {
-    if (waits_ && clock_.now() < again_at_) return watermark();
+    if (waits_ && clock_.now() < again_at_) {
+        load_ahead_of_queue();
+        return watermark();
+    }
     write_took_ = sync_took_ = compact_took_ = {};
     check_background();
     const bool resumed = std::exchange(waits_, false);
@@ -45,6 +48,7 @@ persisted wal_engine<Files, Clock>::commit_group() noexcept {
     }
     if (!waits_) flush_draft();
     if (waits_) {
+        load_ahead_of_queue();
         report_room();
         return watermark();
     }

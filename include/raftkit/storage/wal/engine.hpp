@@ -146,6 +146,7 @@ private:
     bool run_load(const job& asked) noexcept;
     void retry_pending_loads() noexcept;
     void compact_ahead_of_queue() noexcept;
+    void load_ahead_of_queue() noexcept;
     bool find_queued_compaction(const job_list& among, std::size_t from) noexcept;
     instant retry_blocked_io(instant now) noexcept;
     bool ends_full_segment(log_id base) const noexcept;

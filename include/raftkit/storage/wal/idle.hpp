@@ -131,6 +131,18 @@ void wal_engine<Files, Clock>::compact_ahead_of_queue() noexcept {
     if (check_io(done, writer_.spoilt())) retire_segments();
 }
 
+// Reads written entries while a write waits for disk space or a file descriptor. A leader with a
+// full disk may have the only copy of the entries that its successor needs.
+template <files Files, class Clock>
+void wal_engine<Files, Clock>::load_ahead_of_queue() noexcept {
+    index_t intact_upto = draft_.resets ? index_t{} : last_.index;
+    if (draft_.has_entries()) intact_upto = std::min(intact_upto, draft_.first.previous());
+    const std::size_t pending = unread_.size();
+    working_.take_loads(job_at_, intact_upto, unread_);
+    queue_.take_loads(intact_upto, unread_);
+    if (unread_.size() != pending) retry_pending_loads();
+}
+
 // Retries the writes and reads that had to wait for disk space or a file descriptor. Returns the
 // time at which idle_step() should be called again.
 template <files Files, class Clock>

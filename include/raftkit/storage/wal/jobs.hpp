@@ -107,6 +107,24 @@ struct job_list {
         jobs.push_back(made);
     }
 
+    /// Moves the loads from position `from` on to `taken`, if no earlier job replaces their first
+    /// entry. `intact_upto` is the last entry that is not replaced, and is updated.
+    void take_loads(std::size_t from, index_t& intact_upto, auto& taken) {
+        std::size_t kept = from;
+        for (const job& each : std::span(jobs).subspan(from)) {
+            if (each.resets) intact_upto = {};
+            if (each.runs != 0)
+                intact_upto = std::min(intact_upto, runs[each.runs_at].first.previous());
+            if (each.kind == job_kind::load && each.load.first <= intact_upto) {
+                taken.push_back(each.load);
+                taken.back().last = std::min(each.load.last, intact_upto);
+            } else {
+                jobs[kept++] = each;
+            }
+        }
+        jobs.resize(kept);
+    }
+
     byte_span record_of(const job& of) const noexcept {
         return byte_span(encoded).subspan(of.record_at, of.record_bytes);
     }

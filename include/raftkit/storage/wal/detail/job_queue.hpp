@@ -3,9 +3,9 @@
 // the committing thread, and the results that come back. Every function is thread-safe, and none
 // holds the mutex during I/O, so the event loop never waits for the disk.
 //
-// Invariant: jobs are taken once each, in order of arrival. Their bytes count as unwritten
-// until the commit has finished. After a failure is published, no further ticket is acknowledged,
-// because an fsync that follows a failed one proves nothing.
+// Invariant: jobs are taken once each, and writes in order of arrival. Their bytes count as
+// unwritten until the commit has finished. After a failure is published, no further ticket is
+// acknowledged, because an fsync that follows a failed one proves nothing.
 
 #include <atomic>
 #include <mutex>
@@ -52,6 +52,11 @@ public:
     bool inspect(Visit visit) const noexcept {
         const std::lock_guard lock(mutex_);
         return visit(queued_);
+    }
+    /// Calls job_list::take_loads() on the queued jobs.
+    void take_loads(index_t& intact_upto, auto& taken) noexcept {
+        const std::lock_guard lock(mutex_);
+        queued_.take_loads(0, intact_upto, taken);
     }
     /// Moves all queued jobs into `taken`, whose capacity the queue reuses.
     void take(wal_disk::job_list& taken) noexcept {
