@@ -308,3 +308,44 @@ TEST_CASE("a table executes every session that it can store, as version 0.3 does
         CHECK(log.submit(log.key(session, 2)) == verdict::execute);
     }
 }
+
+TEST_CASE("the fast path for a session's next request leaves the same table as the general path") {
+    u64 fast_requests = 0;
+    for (u64 seed = 1; seed <= 40; ++seed) {
+        CAPTURE(seed);
+        prng random(seed);
+        const once::bounds limits{.table_bytes = 512 * random.between(3, 24),
+                                  .reply_bytes = static_cast<u32>(random.between(1, 300)),
+                                  .replies_a_session = static_cast<u32>(random.between(1, 40)),
+                                  .window = seconds(4)};
+        table_fixture general(limits);
+        table_fixture fast(limits);
+        const auto rarely = [&] { return random.below(25) == 0; };
+        std::map<std::string, u64> highest;
+        std::string session = "a";
+        for (int step = 0; step < 400; ++step) {
+            if (rarely()) session = std::string(random.between(7, 9), 's');
+            const duration pause = milliseconds(rarely() ? static_cast<i64>(random.below(900)) : 0);
+            general.advance_time(pause);
+            fast.advance_time(pause);
+            if (rarely()) (void)fast.table.freeze();
+            request_key key = general.key(session, ++highest[session] - random.below(30) / 29);
+            key.answered = key.number - std::min(key.number, random.below(200));
+            if (rarely()) key.answered = key.number + random.below(2);
+            if (rarely()) key.until = key.until + seconds(1 - static_cast<i64>(random.below(8)));
+            key.settles = rarely();
+            const std::string reply(random.below(rarely() ? 400 : 20), 'r');
+            const verdict expected = general.submit(key, reply);
+            fast.table.pass_time(fast.stamp);
+            if (fast.table.executed_alike(key, as_bytes(reply))) {
+                ++fast_requests;
+                REQUIRE(expected == verdict::execute);
+            } else if (fast.table.judge(key).what == verdict::execute) {
+                fast.table.executed(key, as_bytes(reply));
+            }
+            REQUIRE(fast.table.bytes() == general.table.bytes());
+            REQUIRE(fast.table.encode() == general.table.encode());
+        }
+    }
+    CHECK(fast_requests > 2000);
+}

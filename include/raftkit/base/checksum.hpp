@@ -66,7 +66,12 @@ namespace detail {
 // Not the builtin, which only functions for SSE 4.2 may inline. Volatile, so that it stays after
 // the question whether the processor has it.
 [[gnu::always_inline]] inline u64 crc_word(u64 crc, u64 word) noexcept {
+#if defined(__clang__)
+    // If a memory operand is allowed, clang copies `word` to the stack instead of using its source.
     asm volatile("crc32{q %1, %0| %0, %1}" : "+r"(crc) : "r"(word));
+#else
+    asm volatile("crc32{q %1, %0| %0, %1}" : "+r"(crc) : "rm"(word));
+#endif
     return crc;
 }
 RAFTKIT_CRC_TARGET inline u64 crc_byte(u64 crc, u8 byte) noexcept {
@@ -141,10 +146,11 @@ inline u32 crc32c_of_words(const std::byte* at, std::size_t size, u32 seed) noex
 #if defined(RAFTKIT_CRC_TARGET)
     if (crc_in_hardware && size < crc_three_streams_min) [[likely]] {
         u64 crc = static_cast<u32>(~seed);
-        for (; size >= 32; size -= 32, at += 32) {
+        for (const std::byte* const end = at + (size - size % 32); at != end; at += 32) {
             crc = crc_word(crc_word(crc, load_le<u64>(at)), load_le<u64>(at + 8));
             crc = crc_word(crc_word(crc, load_le<u64>(at + 16)), load_le<u64>(at + 24));
         }
+        size %= 32;
         if (size >= 8) crc = crc_word(crc, load_le<u64>(at));
         if (size >= 16) crc = crc_word(crc, load_le<u64>(at + 8));
         if (size >= 24) crc = crc_word(crc, load_le<u64>(at + 16));

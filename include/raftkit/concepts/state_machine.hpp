@@ -131,19 +131,21 @@ inline detail::machine_call apply_of(const command_range& all, const reply_sink&
 template <class M>
 error apply_commands(M& machine, const run_view& commands, reply_sink& replies,
                      detail::machine_call* failed = nullptr) {
-    const auto call = [&](const auto& what) -> error {
+    const auto call = [&](const auto& what) __attribute__((always_inline))->error {
         const auto note = [&] {
             if (failed != nullptr) *failed = detail::apply_of(what, replies);
         };
-        if constexpr (std::is_void_v<decltype(machine.apply(what, replies))>) {
-            detail::call_recording_failure([&] { machine.apply(what, replies); }, note);
-            return {};
-        } else {
-            const error why = detail::call_recording_failure(
-                [&] { return machine.apply(what, replies).why(); }, note);
-            if (why) note();
-            return why;
-        }
+        const auto apply = [&]() __attribute__((always_inline)) {
+            if constexpr (std::is_void_v<decltype(machine.apply(what, replies))>) {
+                machine.apply(what, replies);
+                return error{};
+            } else {
+                return machine.apply(what, replies).why();
+            }
+        };
+        const error why = detail::call_recording_failure(apply, note);
+        if (why) note();
+        return why;
     };
     const command_range range(commands);
     if constexpr (batch_machine<M>) {

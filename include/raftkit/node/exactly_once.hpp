@@ -142,7 +142,7 @@ public:
 
     /// Applies one command unless it is a duplicate or has expired. This function is part of the
     /// state_machine concept, so only the node calls it.
-    result<void> apply(const command& entry, reply_sink& replies)
+    [[gnu::always_inline]] result<void> apply(const command& entry, reply_sink& replies)
         requires(!batch_machine<inner>)
     {
         return has_request_ids_
@@ -243,17 +243,23 @@ private:
         }
     }
     template <class Execute>
-    error apply_one(const command& entry, reply_sink& replies, Execute&& execute);
+    [[gnu::always_inline]] inline error apply_one(const command& entry, reply_sink& replies,
+                                                  Execute&& execute);
+    void skip(index_t at, const once::decision& decision, reply_sink& replies);
     error apply_batch(run_view rest, reply_sink& replies);
-    void record_result(const once::request_key& key, index_t at, const reply_sink& replies) {
+    // `is_next` is the result of table::is_next() before the command was executed.
+    [[gnu::always_inline]] void record_result(const once::request_key& key, index_t at,
+                                              const reply_sink& replies, bool is_next) {
         if (replies.has_refused(at)) return table_.executed_without_reply(key);
+        byte_span reply = replies.given_for(at);
         // Store the reply's raw bytes, as version 0.2 does, until the cluster has enabled portable
         // replies (which contain no padding or pointers). All members must hold identical tables.
-        if (!converts_replies || !portable_replies_)
-            return table_.executed(key, replies.given_for(at));
-        converted_ = as_text(replies.given_for(at));
-        if (!conversions::to_portable(converted_)) return table_.executed_without_reply(key);
-        table_.executed(key, as_bytes(converted_));
+        if (converts_replies && portable_replies_) {
+            converted_ = as_text(reply);
+            if (!conversions::to_portable(converted_)) return table_.executed_without_reply(key);
+            reply = as_bytes(converted_);
+        }
+        is_next ? table_.executed_next(key, reply) : table_.executed(key, reply);
     }
     void repeat_reply(index_t at, byte_span stored, reply_sink& replies) {
         if (!converts_replies) return replies.reply(at, stored);
@@ -358,20 +364,29 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     latest_expiry_.set(table_.latest_until());
     const command plain{entry.at, detail::command_after_header(entry.body), entry.unix_ns};
     if (key.session.empty()) return execute(plain);
-    const once::decision decision = table_.judge(key);
-    if (decision.what == once::verdict::execute) {
-        if (const error why = execute(plain)) return why;
-        record_result(key, entry.at.index, replies);
-        return {};
+    const bool is_next = table_.is_next(key);
+    if (!is_next) {
+        const once::decision decision = table_.judge(key);
+        if (decision.what != once::verdict::execute) {
+            skip(entry.at.index, decision, replies);
+            return {};
+        }
     }
-    last_skipped_ = entry.at.index;
-    if constexpr (uses_records && !batch_machine<inner>) skipped_in_batch_.push_back(last_skipped_);
-    if (decision.what == once::verdict::same_reply) {
-        repeat_reply(entry.at.index, decision.reply, replies);
-    } else {
-        replies.refuse(entry.at.index, once::error_of(decision.what));
-    }
+    if (const error why = execute(plain)) return why;
+    record_result(key, entry.at.index, replies, is_next);
     return {};
+}
+
+// Answers the command at index `at` from the table, instead of executing it.
+template <class Machine, once::bounds Bounds>
+[[gnu::noinline]] void exactly_once<Machine, Bounds>::skip(index_t at,
+                                                           const once::decision& decision,
+                                                           reply_sink& replies) {
+    last_skipped_ = at;
+    if constexpr (uses_records && !batch_machine<inner>) skipped_in_batch_.push_back(at);
+    if (decision.what == once::verdict::same_reply)
+        return repeat_reply(at, decision.reply, replies);
+    replies.refuse(at, once::error_of(decision.what));
 }
 
 // Returns the longest prefix of `entries` in which every command is certain to be executed, rather
@@ -398,10 +413,10 @@ void exactly_once<Machine, Bounds>::record_results(const run_view& executed,
         table_.pass_time(each.unix_ns);
         const index_t at = each.at.index;
         if (key.session.empty()) continue;
-        if (!replies.has_refused(at) && table_.executed_alike(key, replies.given_for(at))) continue;
-        const once::decision decision = table_.judge(key);
-        RAFTKIT_ASSERT(decision.what == once::verdict::execute);
-        record_result(key, at, replies);
+        const bool is_next = table_.is_next(key);
+        const bool is_new = is_next || table_.judge(key).what == once::verdict::execute;
+        RAFTKIT_ASSERT(is_new);
+        record_result(key, at, replies, is_next);
     }
     latest_expiry_.set(table_.latest_until());
 }

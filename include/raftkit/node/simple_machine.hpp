@@ -102,7 +102,8 @@ auto apply_simple(Machine& machine, const command& entry)
 }
 
 template <class Machine>
-void apply_and_reply(Machine& machine, const command& entry, reply_sink& replies) {
+[[gnu::always_inline]] inline void apply_and_reply(Machine& machine, const command& entry,
+                                                   reply_sink& replies) {
     using reply = decltype(detail::apply_simple(machine, entry));
     if constexpr (std::is_void_v<reply>) {
         detail::apply_simple(machine, entry);
@@ -314,7 +315,7 @@ public:
     simple_adapter() = default;
     explicit simple_adapter(detail::movable_form<Machine> machine) : machine_(std::move(machine)) {}
 
-    void apply(const command& asked, reply_sink& replies) {
+    [[gnu::always_inline]] void apply(const command& asked, reply_sink& replies) {
         detail::apply_and_reply<Machine>(machine_, asked, replies);
     }
     result<image> capture() const {

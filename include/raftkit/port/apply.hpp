@@ -89,7 +89,7 @@ class reply_sink {
 public:
     // Requires: indexes rise within a batch (the applier asserts it, the conformance suite of
     // machines reports it). A reply for an entry of another batch reaches nobody.
-    void reply(index_t at, byte_span bytes) noexcept {
+    [[gnu::always_inline]] void reply(index_t at, byte_span bytes) noexcept {
         if (!replies_.empty() && at <= replies_.back().at) {
             ordered_ = false;
             return;

@@ -76,6 +76,8 @@ public:
         std::memcpy(bytes_ + keyed_fixed_bytes, key.session.data(), key.session.size());
     }
     byte_span bytes() const noexcept { return {bytes_, size_}; }
+    // Turns the header into that of another request of the same session.
+    void set_number(u64 number) noexcept { store_le(bytes_ + 8, number); }
 
 private:
     std::byte bytes_[keyed_frame_max];
@@ -110,8 +112,10 @@ inline bool read_command_frame(byte_span entry, any_member::request_key& key) no
     const u64 flags = word >> 40 & 0xff, key_bytes = word >> 48;
     const bool known =
         (word & 0xff'ffff'ffff) == (request_header_magic | u64{1} << 32) && flags <= 3;
-    key = {};
-    if (!known || key_bytes == 0) return known && flags == 0;
+    if (!known || key_bytes == 0) {
+        key = {};
+        return known && flags == 0;
+    }
     if (key_bytes > any_member::key_bytes_max || entry.size() < frame_bytes_for(key_bytes))
         return false;
     key = decode_request_key(entry);

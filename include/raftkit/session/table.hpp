@@ -92,7 +92,7 @@ struct log_clock {
     i64 last_stamp = 0;
 
     void pass(i64 stamp) noexcept {
-        if (stamp == 0) return;
+        if (stamp == last_stamp || stamp == 0) return;
         if (stamp > last_stamp) {
             const u64 since = static_cast<u64>(stamp) - static_cast<u64>(last_stamp);
             now.ns += static_cast<i64>(std::min(since, static_cast<u64>(seconds(1).ns)));
@@ -147,14 +147,31 @@ public:
     void executed_without_reply(const request_key& key) {
         record_outcome(key, raftkit::detail::request_outcome::reply_lost, {});
     }
-    /// A fast path that replaces judge() and executed() for a request that table::forecast has
-    /// predicted to be executed. If the request directly follows its session's previous one and has
-    /// the same reply, this records it and returns true. Otherwise it returns false and changes
-    /// nothing.
+    /// Returns true if `key` directly follows the previous request, in the same session, and no
+    /// limit is near. judge() would then return `execute`, so the caller may skip it.
+    [[gnu::always_inline]] bool is_next(const request_key& key) const noexcept {
+        const u64 bytes_needed = record().bytes() + bounds_.reply_bytes;
+        return is_last(key.session) && key.number - 1 == last_->highest() && key.number != 0 &&
+               key.answered <= key.number && !key.settles && clock_.now <= key.until &&
+               key.until <= latest_until() && last_->expires >= key.until + bounds_.window &&
+               last_->runs().size() < bounds_.replies_a_session &&
+               bytes_ + bytes_needed <= bounds_.table_bytes / 2;
+    }
+    /// A faster form of executed(), for a request that is_next() has just accepted.
+    [[gnu::always_inline]] void executed_next(const request_key& key, byte_span reply) {
+        if (changes_ || reply.size() > bounds_.reply_bytes) return executed(key, reply);
+        record& one = *last_;
+        const u64 other_bytes = bytes_ - one.bytes();
+        one.forget_below(key.answered);
+        one.add_last(key.number, raftkit::detail::request_outcome::replied, as_text(reply));
+        bytes_ = other_bytes + one.bytes();
+    }
+    /// Calls executed_next() and returns true if is_next() accepts `key`. Otherwise it changes
+    /// nothing and returns false.
     bool executed_alike(const request_key& key, byte_span reply) noexcept {
-        return last_ != nullptr && raftkit::detail::same_text(last_session_, key.session) &&
-               last_->expires >= key.until + bounds_.window &&
-               last_->try_extend_run(key.number, key.answered, as_text(reply));
+        if (!is_next(key)) return false;
+        executed_next(key, reply);
+        return true;
     }
     /// Passes every stored reply to `rewrite`, which changes it in place and must not enlarge it.
     /// If `rewrite` returns false, the reply is dropped and a retry fails with `reply_lost`.
@@ -206,8 +223,11 @@ private:
         link->generation = generation_;
         return *link;
     }
-    const record* find(std::string_view session) const noexcept;
-    record& mutable_record(std::string_view session);
+    bool is_last(std::string_view session) const noexcept {
+        return last_ != nullptr && raftkit::detail::same_text(last_session_, session);
+    }
+    record* find(std::string_view session) const noexcept;
+    record& mutable_record(std::string_view session, record* found = nullptr);
     template <class Change>
     void update_record(record& one, Change&& how) {
         bytes_ -= one.bytes();
@@ -286,8 +306,8 @@ inline table::frozen table::freeze() noexcept {
     return {root_, clock_};
 }
 
-inline auto table::find(std::string_view session) const noexcept -> const record* {
-    if (last_ != nullptr && last_session_ == session) return last_;
+inline auto table::find(std::string_view session) const noexcept -> record* {
+    if (is_last(session)) return last_;
     const bucket* in = root_ != nullptr ? root_->buckets[bucket_of(session)].get() : nullptr;
     if (in == nullptr) return nullptr;
     const auto found = in->records.find(session);
@@ -295,21 +315,25 @@ inline auto table::find(std::string_view session) const noexcept -> const record
 }
 
 // Returns the session's record for modification, and creates it if it is missing. The caller must
-// set the expiry of a new record.
-inline auto table::mutable_record(std::string_view session) -> record& {
-    if (last_ != nullptr && last_session_ == session) return *last_;
+// set the expiry of a new record. `found` may be the result of find(), which saves a second search.
+inline auto table::mutable_record(std::string_view session, record* found) -> record& {
+    if (is_last(session)) return *last_;
     last_session_ = session;
-    std::shared_ptr<record>& link =
-        make_writable(make_writable(root_).buckets[bucket_of(session)]).records[last_session_];
-    if (link == nullptr) bytes_ += record().bytes();
-    last_ = &make_writable(link);
+    last_ = found;
+    if (found == nullptr || found->generation != generation_) {
+        std::shared_ptr<record>& link =
+            make_writable(make_writable(root_).buckets[bucket_of(session)]).records[last_session_];
+        if (link == nullptr) bytes_ += record().bytes();
+        last_ = &make_writable(link);
+    }
     if (changes_) changes_->touch(last_session_, *last_);
     return *last_;
 }
 
 inline decision table::judge(const request_key& key) {
     using raftkit::detail::request_outcome;
-    record* const known = find(key.session) != nullptr ? &mutable_record(key.session) : nullptr;
+    record* known = find(key.session);
+    if (known != nullptr) known = &mutable_record(key.session, known);
     u64 answered = std::max<u64>(key.answered, 1);
     if (known != nullptr) {
         if (answered > known->answered())
@@ -317,7 +341,7 @@ inline decision table::judge(const request_key& key) {
         answered = known->answered();
         if (const auto* run = known->find(key.number)) {
             if (run->end == request_outcome::replied)
-                return {verdict::same_reply, as_bytes(run->reply)};
+                return {verdict::same_reply, as_bytes(run->reply.text())};
             return {run->end == request_outcome::settled ? verdict::never : verdict::reply_lost};
         }
     }
@@ -352,7 +376,7 @@ inline bool table::make_space_for_run(record& in, bool settles) {
     return fits();
 }
 
-inline void table::executed(const request_key& key, byte_span reply) {
+[[gnu::noinline]] inline void table::executed(const request_key& key, byte_span reply) {
     using raftkit::detail::request_outcome;
     const u64 cost = record::cost_of(reply.size());
     const u64 at_most = bytes_ + record().bytes() + cost;
@@ -362,8 +386,9 @@ inline void table::executed(const request_key& key, byte_span reply) {
                    kept ? reply : byte_span());
 }
 
-inline void table::record_outcome(const request_key& key, raftkit::detail::request_outcome end,
-                                  byte_span reply) {
+[[gnu::noinline]] inline void table::record_outcome(const request_key& key,
+                                                    raftkit::detail::request_outcome end,
+                                                    byte_span reply) {
     if (!is_valid_session(key.session)) return;
     record& one = mutable_record(key.session);
     std::size_t kept = bounds_.replies_a_session;

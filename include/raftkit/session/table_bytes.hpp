@@ -55,7 +55,7 @@ inline std::vector<std::byte> table::encode(const root* all, log_clock clock) {
             out.put_u64(run.last);
             out.put_u8(static_cast<u8>(run.end));
             out.put_u32(static_cast<u32>(run.reply.size()));
-            out.put_bytes(as_bytes(run.reply));
+            out.put_bytes(as_bytes(run.reply.text()));
         }
     });
     return bytes;
@@ -78,7 +78,7 @@ inline bool table::decode_record(byte_reader& from) {
                            end <= request_outcome::settled &&
                            (end == request_outcome::replied || reply.empty());
         if (!from.ok() || !sound) return false;
-        update_record(one, [&] { one.append({first, last, end, std::string(reply)}); });
+        update_record(one, [&] { one.append({first, last, end, reply}); });
     }
     return from.ok();
 }

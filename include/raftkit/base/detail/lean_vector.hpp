@@ -105,8 +105,11 @@ public:
         return *new (first_ + size_++) T(static_cast<T&&>(value));
     }
     template <class... Arguments>
-    T& emplace_back(Arguments&&... arguments) {
-        return push_back(T(static_cast<Arguments&&>(arguments)...));
+    [[gnu::always_inline]] T& emplace_back(Arguments&&... arguments) {
+        if (size_ == capacity_) return push_back(T(static_cast<Arguments&&>(arguments)...));
+        T& made = *new (first_ + size_) T(static_cast<Arguments&&>(arguments)...);
+        ++size_;
+        return made;
     }
     void pop_back() noexcept {
         back().~T();

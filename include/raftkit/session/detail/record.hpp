@@ -9,10 +9,11 @@
 #include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include <raftkit/base/bytes.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/instant.hpp>
+#include <raftkit/session/detail/stored_reply.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -29,9 +30,12 @@ inline bool same_text(std::string_view a, std::string_view b) noexcept {
 enum class request_outcome : u8 { replied, reply_lost, settled };
 
 struct request_run {
-    u64 first = 0, last = 0;
-    request_outcome end{};
-    std::string reply;
+    request_run(u64 from, u64 to, request_outcome how, std::string_view text)
+        : first(from), last(to), end(how), reply(text) {}
+
+    u64 first, last;
+    request_outcome end;
+    stored_reply reply;
 };
 
 class session_record {
@@ -52,9 +56,11 @@ public:
     u64 generation = 0;
 
     u64 answered() const noexcept { return answered_; }
-    std::span<const request_run> runs() const noexcept { return std::span(runs_).subspan(head_); }
+    std::span<const request_run> runs() const noexcept {
+        return {runs_.data() + head_, runs_.size() - head_};
+    }
     std::size_t replies() const noexcept { return replies_; }
-    u64 bytes() const noexcept {
+    [[gnu::always_inline]] u64 bytes() const noexcept {
         return base_bytes + run_bytes * std::max(runs().size(), runs_prepaid) + reply_bytes_;
     }
     // Returns the highest request number that has a stored result or is below answered(), or 0 if
@@ -69,19 +75,10 @@ public:
     void forget_below(u64 number) noexcept;
     // Records a result. `number` must be at least answered(), and must not have a result yet.
     void add(u64 number, request_outcome end, std::string_view reply);
-    // A fast path for forget_below(answered) followed by add(). It applies if the session has one
-    // run of results, `number` directly follows that run with the same reply, and bytes() stays the
-    // same. Returns true if it applied. Otherwise it returns false and changes nothing.
-    bool try_extend_run(u64 number, u64 answered, std::string_view reply) noexcept {
-        if (runs_.size() != head_ + 1 || answered > number) return false;
-        request_run& only = runs_.back();
-        if (only.last + 1 != number || only.end != request_outcome::replied ||
-            cost_of(reply.size()) != 0 || !same_text(only.reply, reply))
-            return false;
-        answered_ = std::max(answered_, answered);
-        only.first = std::max(only.first, answered_);
-        only.last = number;
-        return true;
+    // A faster form of add(), for a `number` above highest().
+    [[gnu::always_inline]] void add_last(u64 number, request_outcome end, std::string_view reply) {
+        if (runs_.size() == head_ || !try_extend(runs_.back(), number, end, reply))
+            count(runs_.emplace_back(number, number, end, reply));
     }
     // Appends `run` after all other runs, without merging it.
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
@@ -100,9 +97,19 @@ private:
                static_cast<std::size_t>(std::partition_point(runs().begin(), runs().end(), before) -
                                         runs().begin());
     }
-    void insert(std::size_t at, request_run run) {
-        replies_ += run.end == request_outcome::replied;
-        reply_bytes_ += cost_of(run.reply.size());
+    static bool try_extend(request_run& run, u64 number, request_outcome end,
+                           std::string_view reply) noexcept {
+        if (run.last + 1 != number || run.end != end || !same_text(run.reply.text(), reply))
+            return false;
+        run.last = number;
+        return true;
+    }
+    void count(const request_run& added) noexcept {
+        replies_ += added.end == request_outcome::replied;
+        reply_bytes_ += cost_of(added.reply.size());
+    }
+    [[gnu::noinline]] void insert(std::size_t at, request_run run) {
+        count(run);
         runs_.insert(runs_.begin() + static_cast<std::ptrdiff_t>(at), std::move(run));
     }
     void discard_reply(request_run& of) noexcept {
@@ -110,18 +117,22 @@ private:
         --replies_;
         reply_bytes_ -= cost_of(of.reply.size());
         of.end = request_outcome::reply_lost;
-        if (!of.reply.empty()) std::string().swap(of.reply);
+        of.reply.clear();
     }
-    void pop_front() noexcept {
-        if (++head_ * 2 < runs_.size()) return;
+    // Makes the runs before `head` count as removed. Their replies must have been discarded.
+    void remove_runs_before(std::size_t head) noexcept {
+        head_ = head;
+        if (head_ * 3 >= runs_.size() * 2) erase_removed();
+    }
+    [[gnu::noinline]] void erase_removed() noexcept {
         runs_.erase(runs_.begin(), runs_.begin() + static_cast<std::ptrdiff_t>(head_));
         head_ = 0;
         // Release the capacity left by a burst, because bytes() does not account for it.
-        if (runs_.capacity() > 16 + 4 * runs_.size()) runs_.shrink_to_fit();
+        if (runs_.capacity() > 16 + 6 * runs_.size()) runs_ = lean_vector(runs_);
     }
 
     u64 answered_ = 1;
-    std::vector<request_run> runs_;  // the elements before head_ have been removed
+    lean_vector<request_run> runs_;  // the elements before head_ have been removed
     std::size_t head_ = 0, replies_ = 0;
     u64 reply_bytes_ = 0;
 };
@@ -129,21 +140,17 @@ private:
 inline void session_record::forget_below(u64 number) noexcept {
     if (number <= answered_) return;
     answered_ = number;
-    while (!runs().empty() && runs_[head_].last < number) {
-        discard_reply(runs_[head_]);
-        pop_front();
-    }
-    if (!runs().empty()) runs_[head_].first = std::max(runs_[head_].first, number);
+    std::size_t kept = head_;
+    for (; kept != runs_.size() && runs_[kept].last < number; ++kept) discard_reply(runs_[kept]);
+    if (kept != runs_.size()) runs_[kept].first = std::max(runs_[kept].first, number);
+    if (kept != head_) remove_runs_before(kept);
 }
 
 inline void session_record::add(u64 number, request_outcome end, std::string_view reply) {
     const std::size_t at = run_index_of(number);
-    if (at > head_) {
-        request_run& before = runs_[at - 1];
-        if (before.last + 1 == number && before.end == end && before.reply == reply)
-            return void(before.last = number);
-    }
-    insert(at, {number, number, end, std::string(reply)});
+    if (at == runs_.size()) return add_last(number, end, reply);
+    if (at == head_ || !try_extend(runs_[at - 1], number, end, reply))
+        insert(at, {number, number, end, reply});
 }
 
 inline void session_record::discard_oldest_reply() noexcept {
@@ -155,18 +162,22 @@ inline void session_record::discard_oldest_reply() noexcept {
     if (!joins) return;
     runs_[at].first = runs_[at - 1].first;
     for (--at; at > head_; --at) runs_[at] = std::move(runs_[at - 1]);
-    pop_front();
+    remove_runs_before(head_ + 1);
 }
 
 inline void session_record::rewrite_replies(bool (*rewrite)(std::string& reply)) {
-    std::vector<request_run> old = std::exchange(runs_, {});
+    lean_vector<request_run> old = std::exchange(runs_, {});
     replies_ = 0;
     reply_bytes_ = 0;
-    for (request_run& run : std::span(old).subspan(std::exchange(head_, 0))) {
-        if (run.end == request_outcome::replied && !rewrite(run.reply))
-            run = {run.first, run.last, request_outcome::reply_lost, {}};
+    for (request_run& run : std::span(old.data(), old.size()).subspan(std::exchange(head_, 0))) {
+        if (run.end == request_outcome::replied) {
+            std::string reply(run.reply.text());
+            run = rewrite(reply)
+                      ? request_run{run.first, run.last, run.end, reply}
+                      : request_run{run.first, run.last, request_outcome::reply_lost, {}};
+        }
         if (!runs_.empty() && runs_.back().last + 1 == run.first && runs_.back().end == run.end &&
-            runs_.back().reply == run.reply) {
+            runs_.back().reply.text() == run.reply.text()) {
             runs_.back().last = run.last;
         } else {
             append(std::move(run));

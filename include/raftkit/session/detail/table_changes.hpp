@@ -27,12 +27,14 @@ public:
     struct session_changes {
         u64 stored_last_page = 0;
         std::vector<u64> pages;  // The other changed pages, possibly with repetitions.
+        const session_record* record = nullptr;  // Null if the session has expired.
     };
     std::map<std::string, session_changes, std::less<>> sessions;
 
     void touch(const std::string& name, const session_record& session) {
         current_ =
             &sessions.try_emplace(name, session_changes{last_page_of(session), {}}).first->second;
+        current_->record = &session;
     }
     void change_runs_up_to(const session_record& session, u64 number) {
         for (const request_run& run : session.runs()) {
@@ -54,6 +56,7 @@ public:
     void erase(const std::string& name, const session_record& session) {
         touch(name, session);
         change_all_runs(session);
+        current_->record = nullptr;
     }
 
 private:

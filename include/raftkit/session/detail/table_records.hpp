@@ -67,8 +67,7 @@ public:
         writer.put(any_member::once::table_version, static_cast<u32>(from.sessions()),
                    from.clock_.now.ns, from.clock_.last_stamp);
         batch.add(header_key, writer.value_);
-        for (auto& [name, changes] : from.changes_->sessions)
-            writer.write_session(name, from.find(name), changes);
+        for (auto& [name, changes] : from.changes_->sessions) writer.write_session(name, changes);
         from.changes_->sessions.clear();
         from.last_ = nullptr;  // The next change to the cached session must be tracked again.
     }
@@ -101,7 +100,7 @@ private:
             all.touch(name, session);
             all.change_all_runs(session);
             transactional::batch expected({});
-            table_records(expected).write_session(name, &session, all.sessions.begin()->second);
+            table_records(expected).write_session(name, all.sessions.begin()->second);
             for (const transactional::record each : expected) {
                 const auto found =
                     std::partition_point(sorted.begin(), sorted.end(),
@@ -135,9 +134,8 @@ private:
         return bytes;
     }
 
-    // `session` is null if the session has expired.
-    void write_session(std::string_view name, const session_record* session,
-                       table_changes::session_changes& changes) {
+    void write_session(std::string_view name, table_changes::session_changes& changes) {
+        const session_record* const session = changes.record;
         const u64 last_page = session != nullptr ? last_page_of(*session) : 0;
         key_.assign(session_prefix).append(1, static_cast<char>(name.size())).append(name);
         value_.clear();
@@ -169,7 +167,7 @@ private:
         for (; run != runs.end() && run->last / requests_per_page == page; ++run) {
             put(run->first, run->last, static_cast<u8>(run->end),
                 static_cast<u32>(run->reply.size()));
-            value_.append(run->reply);
+            value_.append(run->reply.text());
         }
     }
 
