@@ -1,7 +1,8 @@
 // Fuzzes idempotent requests: decodes a session table from snapshot bytes, and applies commands
-// that are prefixed with a request id.
+// that are prefixed with a request id. Also reads the input as a range of forwarded requests.
 #include "fuzz.hpp"
 
+#include <raftkit/node/detail/requests/forwarded_range.hpp>
 #include <raftkit/session/table.hpp>
 
 using namespace raftkit;
@@ -26,16 +27,27 @@ void apply_entries(once::table& table, byte_reader entries) {
         const bool forecast = once::table::forecast(table).executes(key, stamp);
         table.pass_time(stamp);
         if (key.session.empty()) continue;
+        const bool is_next = table.is_next(key);
         const bool executes = table.judge(key).what == once::verdict::execute;
-        FUZZ_PROPERTY(executes || !forecast);
+        FUZZ_PROPERTY(executes || !(forecast || is_next));
         if (executes) table.executed(key, command);
         FUZZ_PROPERTY(!executes || table.judge(key).what != once::verdict::execute);
         FUZZ_PROPERTY(table.bytes() <= small_bounds.table_bytes);
     }
 }
 
+void read_as_range(byte_span items) {
+    fuzz::bytes payload;
+    fuzz::append(payload, as_bytes("many"));
+    fuzz::append(payload, items);
+    const fuzz::exact_copy held(payload);
+    for (detail::range_reader rest(1, held.bytes()); rest.has_item(); rest.next())
+        FUZZ_PROPERTY(rest.bytes().end() <= held.bytes().end());
+}
+
 // The input is a u16 length, an encoded table of that length (possibly empty), and the entries.
 void run_once(byte_span input) {
+    read_as_range(input);
     byte_reader from(input);
     const fuzz::exact_copy held(from.take_bytes(from.take_u16()));
     result<once::table> table = held.bytes().empty()

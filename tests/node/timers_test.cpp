@@ -276,6 +276,18 @@ TEST_CASE("the leader keeps undecodable commands out of the log, even forwarded 
     CHECK(c.status(leader).last == last);
 }
 
+TEST_CASE("an undecodable command in a burst fails alone") {
+    lease_cluster c;
+    const u64 leader = c.start_and_elect();
+    std::deque<typed_request> requests;
+    const std::string valid = typed::encode<leases>(count{});
+    for (std::size_t place = 0; place < 40; ++place)
+        c.node(leader).propose(requests.emplace_back(place == 30 ? "text" : valid));
+    REQUIRE(c.run_until([&] { return requests.back().done(); }));
+    for (std::size_t place = 0; place < 40; ++place)
+        CHECK(requests[place].how.code == (place == 30 ? errc::incompatible : errc::ok));
+}
+
 TEST_CASE("a restarted leader holds typed commands until it has applied its log or is deposed") {
     for (const bool deposed : {false, true}) {
         CAPTURE(deposed);

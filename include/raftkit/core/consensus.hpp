@@ -78,6 +78,11 @@ public:
     result<log_id> propose(entry_kind kind, buffer command, i64 unix_ns = 0) noexcept;
     /// Appends `frame` and `command` as one entry. Only `command` counts for `command_bytes_max`.
     result<log_id> propose_framed(byte_span frame, byte_span command, i64 unix_ns) noexcept;
+    /// Appends many commands with one validation. Unless no command may be proposed, it calls
+    /// `add_all(append)`, which must not use the core otherwise. `append(frame, command)` returns
+    /// the index of the new entry, or 0 if the command must go through propose() instead.
+    template <class AddAll>
+    void propose_range(i64 unix_ns, AddAll add_all) noexcept;
     /// Begins a membership change, if `forced` even one that the responsive voters cannot commit.
     result<log_id> change_members(configuration next, bool forced = false) noexcept;
     /// Sends heartbeats at once, and returns the number of their ReadIndex round. Leader only.

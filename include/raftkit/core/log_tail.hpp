@@ -237,7 +237,7 @@ private:
             const u32 stride = run_view::record_stride(record);
             if (count > 0 && bytes + stride > limits.bytes_max) break;
             bytes += stride;
-            record += stride;
+            record = run_view::next_record(record);
             ++count;
         }
         return {count, static_cast<u32>(bytes)};

@@ -32,7 +32,7 @@ struct options {
     u64 uncommitted_bytes_max = 64u << 20;
     u64 tail_resident_bytes = 4u << 20;
     u64 tail_bytes_max = 64u << 20;
-    u32 apply_batch_entries_max = 1024;
+    u32 apply_batch_entries_max = 512;
     u64 apply_bytes_max = 16u << 20;
     u64 promotion_lag_max = 1000;
     u32 priority = 100;  // to lead, up to 100. Votes never look at it

@@ -39,7 +39,7 @@ struct run_view {
         entry_view operator*() const noexcept { return view_record(at_); }
         const std::byte* record() const noexcept { return at_; }
         iterator& operator++() noexcept {
-            at_ += record_bytes(load_le<u32>(at_ + 4));
+            at_ = next_record(at_);
             return *this;
         }
         friend bool operator==(iterator, iterator) noexcept = default;
@@ -75,6 +75,13 @@ struct run_view {
 
     static u32 record_stride(const std::byte* at) noexcept {
         return record_bytes(load_le<u32>(at + 4));
+    }
+    /// Returns the record after `at`. Only a header says where the next record is, so a walk would
+    /// take its cache misses one by one. The prefetch assumes that later records are equally large.
+    static const std::byte* next_record(const std::byte* at) noexcept {
+        const std::size_t stride = record_stride(at);
+        __builtin_prefetch(at + 8 * stride);
+        return at + stride;
     }
 };
 static_assert(sizeof(run_view) == 40 && std::is_trivially_copyable_v<run_view>);
@@ -182,20 +189,32 @@ public:
     run_view append(const log_id& at, entry_kind kind, byte_span body, i64 unix_ns,
                     byte_span frame = {}) noexcept {
         const u32 stamp = unix_ns != 0 ? record_stamp_bytes : 0;
-        const u32 payload = static_cast<u32>(frame.size() + body.size()) + stamp;
-        const u32 bytes = record_bytes(payload);
+        const u32 bytes = record_bytes(static_cast<u32>(frame.size() + body.size()) + stamp);
         if ((open_ == nullptr || end_ - used_ < bytes) && !begin_block(bytes)) return {};
-        std::byte* start = open_->bytes() + used_;
-        if (stamp != 0) store_le(start + record_header_bytes, unix_ns);
-        std::byte* const behind_stamp = start + record_header_bytes + stamp;
-        if (!frame.empty()) std::memcpy(behind_stamp, frame.data(), frame.size());
-        if (!body.empty()) std::memcpy(behind_stamp + frame.size(), body.data(), body.size());
-        seal_record(start, at, static_cast<u8>(kind), stamp != 0 ? record_flag_timed : u8{0},
-                    payload);
+        write(open_->bytes() + used_, at, kind, body, unix_ns, frame);
         const run_view made{open_, used_, bytes, at.index, at.term, 1};
+        commit(bytes);
+        return made;
+    }
+    /// Returns the unused bytes of the open block, as a run without entries that begins at `at`.
+    run_view free_space(const log_id& at) const noexcept {
+        return {open_, used_, end_ - used_, at.index, at.term, 0};
+    }
+    /// Encodes one record at `start`, which must have space for it.
+    static void write(std::byte* start, const log_id& at, entry_kind kind, byte_span body,
+                      i64 unix_ns, byte_span frame) noexcept {
+        const u32 stamp = unix_ns != 0 ? record_stamp_bytes : 0;
+        if (stamp != 0) store_le(start + record_header_bytes, unix_ns);
+        std::byte* const after_stamp = start + record_header_bytes + stamp;
+        if (!frame.empty()) std::memcpy(after_stamp, frame.data(), frame.size());
+        if (!body.empty()) std::memcpy(after_stamp + frame.size(), body.data(), body.size());
+        seal_record(start, at, static_cast<u8>(kind), stamp != 0 ? record_flag_timed : u8{0},
+                    static_cast<u32>(frame.size() + body.size()) + stamp);
+    }
+    /// Marks the first `bytes` of free_space() as used.
+    void commit(u32 bytes) noexcept {
         used_ += bytes;
         batch_bytes_ += bytes;
-        return made;
     }
     // What was appended so far leaves as one batch. If another of its size would not fit, the next
     // one begins a block: torn in two it would be two messages, and followers might sync the first

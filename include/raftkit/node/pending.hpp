@@ -148,8 +148,7 @@ inline void pending::displace_ring() {
 
 template <class Carry, class Refuse>
 void pending::take(index_t first, index_t last, term_t term, Carry&& carry, Refuse&& refuse) {
-    while (!ring_.empty() && ring_.first() <= last.value) {
-        const index_t index{ring_.first()};
+    for (index_t index{ring_.first()}; index <= last && !ring_.empty(); index = index.next()) {
         const slot front = ring_.front();
         ring_.pop_front();
         if (front.asked == nullptr) continue;

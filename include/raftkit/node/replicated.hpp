@@ -70,8 +70,8 @@ public:
     /// the log in the order of the calls.
     template <class Done>
     void execute(std::string_view command, detail::any_duration timeout, Done done) {
-        detail::run_with_callback<detail::command_call<copied_text>>(*node_, timeout, done,
-                                                                     command);
+        detail::run_with_callback<detail::command_call<borrowed_text>>(
+            *node_, timeout, done, detail::copied_text{command});
     }
     /// Returns an awaitable that yields the result of execute().
     template <class Scheduler = void>
@@ -101,8 +101,8 @@ public:
                       detail::any_duration timeout, Done done)
         requires detail::keyed_machine<Machine>
     {
-        detail::run_with_callback<detail::keyed_command_call<copied_text>>(
-            *node_, timeout, done, detail::owned_request_key(key), command);
+        detail::run_with_callback<detail::keyed_command_call<borrowed_text>>(
+            *node_, timeout, done, detail::owned_request_key(key), detail::copied_text{command});
     }
     /// Returns an awaitable that yields the result of execute_once().
     template <class Scheduler = void>
@@ -379,7 +379,6 @@ public:
 private:
     using admin_functions = detail::administration<Machine>;
     using borrowed_text = detail::text_codec<reply>;
-    using copied_text = detail::text_codec<reply, std::string>;
     template <class Command>
     using codec = detail::command_codec<Machine, std::remove_cvref_t<Command>>;
     template <class F>
@@ -397,15 +396,15 @@ template <class Machine>
 template <class Done>
     requires std::invocable<Done&, error, std::string_view>
 void replicated<Machine>::call(std::string_view command, duration timeout, Done done) {
-    struct undecoded : copied_text {
-        using copied_text::copied_text;
+    struct undecoded : borrowed_text {
+        using borrowed_text::borrowed_text;
         static auto decode(error why, byte_span bytes) { return std::pair(why, as_text(bytes)); }
     };
     auto unpack = [f = std::move(done)](std::pair<error, std::string_view> outcome) mutable {
         f(outcome.first, outcome.second);
     };
-    detail::run_with_callback<detail::command_call<undecoded>>(*node_, timeout, unpack, command,
-                                                               false);
+    detail::run_with_callback<detail::command_call<undecoded>>(*node_, timeout, unpack,
+                                                               detail::copied_text{command}, false);
 }
 
 RAFTKIT_NAMESPACE_END

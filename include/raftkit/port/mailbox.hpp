@@ -97,6 +97,19 @@ public:
     bool is_abandoned() const noexcept { return abandoned_.load(std::memory_order_seq_cst); }
     /// Returns the thread of the drive::loop that reads this mailbox. Other drives do not set it.
     detail::known_thread& reader() noexcept { return reader_; }
+    /// Exists while the event loop runs callbacks, after which it reads the mailbox at once.
+    class callback_scope {
+    public:
+        explicit callback_scope(const mailbox& of) noexcept
+            : outer_(std::exchange(read_next_, &of)) {}
+        callback_scope(callback_scope&&) = delete;
+        ~callback_scope() { read_next_ = outer_; }
+
+    private:
+        const mailbox* outer_;
+    };
+    /// Returns true if the calling thread is in a callback_scope of this mailbox.
+    bool is_read_next() const noexcept { return read_next_ == this; }
     /// Returns the steps that the node applies on other threads. Hosts use group_resources instead.
     detail::apply_steps& steps() noexcept { return steps_; }
     bool take_nudge() noexcept {
@@ -134,6 +147,7 @@ private:
         on_wake_ != nullptr ? on_wake_(on_wake_context_) : waker_.wake();
     }
 
+    static inline thread_local const mailbox* read_next_ = nullptr;
     std::mutex guard_;
     detail::lean_vector<event> inbound_;
     std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};

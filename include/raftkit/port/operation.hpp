@@ -43,6 +43,9 @@ struct operation {
     // While no leader is known the node holds it, until `deadline`, instead of refusing it. Not for
     // propose(span, operation), which can't keep its command.
     bool waits_for_leader = false;
+    /// If true, `deadline` counts from the time at which the node takes this operation from its
+    /// mailbox. The node then converts `deadline` and clears this flag.
+    bool has_relative_deadline = false;
 
     operation() noexcept = default;
     explicit operation(finish_fn done) noexcept : finish(done) {}

@@ -76,7 +76,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .command_bits = 6,
                                             .digest_at = 7,
                                             .digest = ~u64{0},
-                                            .digest_kind = u64{1} << 32}};
+                                            .digest_kind = u64{1} << 32,
+                                            .accepts_request_ranges = true}};
 
 }  // namespace
 

@@ -64,6 +64,32 @@ inline result<log_id> basic_consensus<Unused>::append_copy(entry_kind kind, byte
     return at;
 }
 
+// The range ends with the builder's open block, so the limits on the tail's memory hold throughout.
+template <class Unused>
+template <class AddAll>
+inline void basic_consensus<Unused>::propose_range(i64 unix_ns, AddAll add_all) noexcept {
+    if (!may_propose(entry_kind::command, 0)) return;
+    const u64 allowed = options_.uncommitted_bytes_max;
+    run_view range = builder_.free_space({log_.last_index().next(), gate_.term()});
+    const u64 space = std::min<u64>(std::exchange(range.bytes, 0),
+                                    allowed - std::min(allowed, uncommitted_bytes_));
+    const u64 overhead = record_header_bytes + (unix_ns != 0 ? record_stamp_bytes : 0);
+    add_all([&](byte_span frame, byte_span command) {
+        const u64 bytes = round_up(overhead + frame.size() + command.size(), 8);
+        if (range.bytes + bytes > space || command.size() > options_.command_bytes_max)
+            return index_t{};
+        const log_id at{range.end_index(), range.term};
+        run_builder::write(range.owner->bytes() + range.offset + range.bytes, at,
+                           entry_kind::command, command, unix_ns, frame);
+        range.bytes += static_cast<u32>(bytes);
+        ++range.count;
+        return at.index;
+    });
+    if (range.empty()) return;
+    builder_.commit(range.bytes);
+    append_own(entry_kind::command, range);
+}
+
 template <class Unused>
 inline result<log_id> basic_consensus<Unused>::propose(entry_kind kind, buffer command,
                                                        i64 unix_ns) noexcept {

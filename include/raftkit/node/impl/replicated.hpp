@@ -47,6 +47,16 @@ RAFTKIT_INLINE bool is_expiry(error why) noexcept {
            (why.code == errc::busy && std::string_view(why.where) == node_errors.timed_out.where);
 }
 
+// Commands from a node's own callbacks share the clock reading with which the node begins them.
+[[gnu::flatten]] RAFTKIT_INLINE void single_attempt::start(node_ref& node, operation& request,
+                                                           duration timeout) noexcept {
+    node_ = &node;
+    const bool is_relative = timeout.ns > 0 && node.inbox->is_read_next();
+    request.deadline = is_relative ? instant{timeout.ns} : monotonic_now() + timeout;
+    request.has_relative_deadline = is_relative;
+    node.submit(request, first_);
+}
+
 RAFTKIT_INLINE void call_attempts::start(node_ref& node, operation& request,
                                          duration timeout) noexcept {
     node_ = &node;
@@ -81,7 +91,7 @@ RAFTKIT_INLINE void call_attempts::on_pause_end(operation& self, error why, byte
     attempts.node_->submit(request, attempts.first_);
 }
 
-RAFTKIT_INLINE error call_attempts::explain(error why) const noexcept {
+RAFTKIT_INLINE error single_attempt::explain(error why) const noexcept {
     return why.code == errc::not_leader ? explain_first_start(why, node_->status()) : why;
 }
 

@@ -14,7 +14,8 @@ namespace detail {
 
 class rejection_frame {
 public:
-    static void reject(operation& request, const char* where) noexcept {
+    [[gnu::cold, gnu::noinline]] static void reject(operation& request,
+                                                    const char* where) noexcept {
         for (rejection_frame* frame = innermost_; frame != nullptr; frame = frame->outer_) {
             if (frame->finish_ == request.finish && frame->where_ == where)
                 return frame->push(request);

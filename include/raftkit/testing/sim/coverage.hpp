@@ -61,9 +61,10 @@
     X(sim_old_program_refuses) /* a directory of level 2 */                      \
     X(sim_dial_refused)                                                          \
     X(sim_raise_overwritten)                                                     \
-    X(sim_passed_on)      /* a request with a key, to the leader */              \
-    X(sim_asked_again)    /* and told the reply of an earlier try */             \
-    X(sim_never_executed) /* settled, or too late */                             \
+    X(sim_forwarded_range) /* several requests in one message */                 \
+    X(sim_passed_on)       /* a request with a key, to the leader */             \
+    X(sim_asked_again)     /* and told the reply of an earlier try */            \
+    X(sim_never_executed)  /* settled, or too late */                            \
     X(sim_request_forgotten)                                                     \
     X(sim_table_full)                                                            \
     X(sim_healed)          /* an emptied voter, without an operator */           \

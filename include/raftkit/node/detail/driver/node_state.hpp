@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/consensus.hpp>
 #include <raftkit/node/clocks.hpp>
@@ -64,12 +65,17 @@ struct node_state {
                !request.cancel_asked.load(std::memory_order_relaxed);
     }
 
+    /// Returns the current time, which may be later than `now`.
+    instant read_clock() const noexcept {
+        if (clocks.monotonic == nullptr) return now;
+        return std::max(now, call_expected<&monotonic_now>(clocks.monotonic));
+    }
     /// Reads the clock again if leases are enabled, because an event-loop iteration can take long.
     /// With the time from the start of the iteration, a leader would use its lease for too long,
     /// and a follower's promise not to vote for another candidate would expire too early.
     void refresh_time() noexcept {
         if (!options.lease_reads || clocks.monotonic == nullptr || !core) return;
-        now = std::max(now, clocks.monotonic());
+        now = read_clock();
         core->date(now);
     }
 

@@ -8,40 +8,52 @@
 //               └──────── pause ◀───────┘
 
 #include <concepts>
+#include <string_view>
 #include <utility>
 
 #include <raftkit/base/detail/awaited_temporary.hpp>
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/io/detail/completion_flag.hpp>
+#include <raftkit/node/detail/handle/call_memory.hpp>
 #include <raftkit/node/detail/handle/node_ref.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Submits the attempts of one call. To pause between two attempts, it submits itself as a wait that
-// expires, so a retry needs neither a thread nor a timer.
-class call_attempts : applied_wait {
+// Submits a call that is never retried.
+class single_attempt {
 public:
-    explicit call_attempts(kind first) noexcept : first_(first) {}
+    explicit single_attempt(operation::kind first) noexcept : first_(first) {}
 
     void start(node_ref& node, operation& request, duration timeout) noexcept;
-    // If `temporary` is true, schedules another attempt and returns true. Otherwise, if `why` says
-    // only that the timeout expired, replaces it with the error of the previous attempt.
-    bool retry_if(bool temporary, error& why) noexcept;
     // Returns `why`. If there is no leader because this node is still waiting in its first start,
     // the returned error also says what the node is waiting for.
     error explain(error why) const noexcept;
     node_ref& node() const noexcept { return *node_; }
 
+protected:
+    node_ref* node_ = nullptr;
+    operation::kind first_;
+};
+
+// Submits the attempts of one call. To pause between two attempts, it submits itself as a wait that
+// expires, so a retry needs neither a thread nor a timer.
+class call_attempts : public single_attempt, applied_wait {
+public:
+    using single_attempt::single_attempt;
+
+    void start(node_ref& node, operation& request, duration timeout) noexcept;
+    // If `temporary` is true, schedules another attempt and returns true. Otherwise, if `why` says
+    // only that the timeout expired, replaces it with the error of the previous attempt.
+    bool retry_if(bool temporary, error& why) noexcept;
+
 private:
     static void on_pause_end(operation& self, error why, byte_span) noexcept;
 
-    node_ref* node_ = nullptr;
     operation* request_ = nullptr;
     error previous_;
-    kind first_;
     bool gave_up_ = false;
 };
 
@@ -53,7 +65,7 @@ constexpr bool is_not_ready(error why) noexcept {
 }
 
 // The base of all calls. A call hides continues() if it retries, and outcome() if it has a value.
-template <class Request>
+template <class Request, class Attempts = call_attempts>
 struct basic_call : Request {
     explicit basic_call(operation::kind first) noexcept : attempts(first) {}
 
@@ -61,7 +73,7 @@ struct basic_call : Request {
     static bool continues(error&) noexcept { return false; }
     static result<void> outcome(error why, byte_span) noexcept { return why; }
 
-    call_attempts attempts;
+    Attempts attempts;
 };
 
 template <class Call>
@@ -88,7 +100,8 @@ private:
         call.done_(call.outcome(why ? call.attempts.explain(why) : why, bytes));
         // The result's destructor may use the caller's data, so it must run before wake().
         if constexpr (IsCallback) {
-            delete &call;
+            call.~running_call();
+            call_memory::deallocate(&call);
         } else {
             call.done_.wake();
         }
@@ -116,6 +129,22 @@ call_result<Call> run_blocking(node_ref& node, duration timeout, Arguments&&... 
     return std::move(*waiter.value);
 }
 
+// An argument of run_with_callback(). The call receives a view of a copy in its own memory.
+struct copied_text {
+    std::string_view text;
+};
+constexpr std::size_t bytes_to_copy(const auto&) noexcept { return 0; }
+constexpr std::size_t bytes_to_copy(copied_text argument) noexcept { return argument.text.size(); }
+template <class Argument>
+Argument&& pass_argument(Argument&& argument, std::byte*) noexcept {
+    return std::forward<Argument>(argument);
+}
+inline std::string_view pass_argument(copied_text&& argument, std::byte* space) noexcept {
+    if (!argument.text.empty()) std::memcpy(space, argument.text.data(), argument.text.size());
+    return as_text(byte_span(space, argument.text.size()));
+}
+
+// At most one of `arguments` may be a copied_text.
 template <class Call, class Done, class... Arguments>
 void run_with_callback(node_ref& node, duration timeout, Done& done, Arguments&&... arguments) {
     constexpr bool accepts_result = std::invocable<Done&, call_result<Call>>;
@@ -123,8 +152,13 @@ void run_with_callback(node_ref& node, duration timeout, Done& done, Arguments&&
                   "raftkit: the callback must accept the result<T> that the same function returns "
                   "when it is called without a callback");
     if constexpr (accepts_result) {
-        (new running_call<Call, Done, true>(std::move(done), std::forward<Arguments>(arguments)...))
-            ->start(node, timeout);
+        using running = running_call<Call, Done, true>;
+        call_memory memory((sizeof(running) + ... + bytes_to_copy(arguments)), alignof(running));
+        auto* const call = new (memory.get()) running(
+            std::move(done),
+            pass_argument(std::forward<Arguments>(arguments), memory.get() + sizeof(running))...);
+        memory.release();
+        call->start(node, timeout);
     }
 }
 

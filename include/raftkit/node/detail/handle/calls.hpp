@@ -38,9 +38,8 @@ result<Reply> decode_reply(error failure, byte_span bytes) {
     }
 }
 
-// Has the interface of command_codec, for a command that is already text. `Text` is std::string if
-// the call outlives the caller's bytes.
-template <class Reply, class Text = std::string_view>
+// Has the interface of command_codec, for a command that is already text. It borrows that text.
+template <class Reply>
 class text_codec {
 public:
     explicit text_codec(std::string_view command) : text_(command) {}
@@ -50,18 +49,18 @@ public:
     }
 
 private:
-    Text text_;
+    std::string_view text_;
 };
 
 // A command is never retried here, because a retry would let later commands overtake it. The node
 // holds the command until it knows a leader.
 template <class Codec, class Request = proposal>
-class command_call : public basic_call<Request> {
+class command_call : public basic_call<Request, single_attempt> {
 public:
     template <class Command>
     explicit command_call(const Command& unencoded, bool waits = true,
                           operation::kind first = operation::kind::propose)
-        : basic_call<Request>(first), encoded_(unencoded) {
+        : command_call::basic_call(first), encoded_(unencoded) {
         this->command = as_bytes(encoded_.text());
         this->waits_for_leader = waits;
     }

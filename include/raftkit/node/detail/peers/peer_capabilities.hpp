@@ -42,6 +42,7 @@ public:
             own_.speaks_max = core::wire_newest;
             own_.process = random.next() | 1;
             own_.accepts_large_notes = need::transport_large_notes<Transport>;
+            own_.accepts_request_ranges = true;
             own_.takes_no_lease = !state_.options.lease_reads;
             transport_.announce_program(own_);
         }
@@ -114,6 +115,11 @@ public:
     bool can_send_large_notes(node_id peer) const noexcept {
         const core::peer_programs::entry* last = others_.find(peer);
         return own_.accepts_large_notes && last != nullptr && last->program.accepts_large_notes;
+    }
+    /// Returns true if `peer` is connected, and reads the requests of a range_writer.
+    bool can_send_ranges(node_id peer) const noexcept {
+        const core::about* running = others_.running_at(peer);
+        return running != nullptr && running->accepts_request_ranges;
     }
     void send([[maybe_unused]] node_id to, [[maybe_unused]] const core::note& body) noexcept {
         if constexpr (has_extensions) {

@@ -5,7 +5,6 @@
 // by one leader with its monotonic clock, and a later leader starts measuring only after its
 // election. The replicated clock therefore never runs faster than real time. Event loop only.
 
-#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -24,9 +23,7 @@ inline bool timers_enabled(const node_state& state) noexcept {
 template <class Admission>
 error append_clock_entry(node_state& state, Admission& admission, duration age_max) noexcept {
     // `state.now` may be older than the command that follows, whose lease would then be too short.
-    const clock_fn clock = state.clocks.monotonic;
-    const instant now =
-        clock != nullptr ? std::max(state.now, call_expected<&monotonic_now>(clock)) : state.now;
+    const instant now = state.read_clock();
     appended_clock& last = state.last_clock;
     const bool continues = last.at.term == state.core->term();
     const duration elapsed = continues ? std::max(now - last.reading, duration{}) : duration{};

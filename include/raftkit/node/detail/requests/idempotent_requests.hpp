@@ -11,6 +11,7 @@
 // request was executed. Every other failure then becomes `outcome_unknown`. Event loop only.
 
 #include <raftkit/base/detail/call_expected.hpp>
+#include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/node/detail/requests/forwarding_window.hpp>
@@ -45,7 +46,7 @@ public:
     void start(prng& random, bool applies_inline) noexcept {
         RAFTKIT_ASSERT(open_.empty());
         this->applies_inline_ = applies_inline;
-        open_.restart(random.next() >> 1);
+        open_.restart(random.next() >> 2);  // The numbers stay below `range_bit`.
         store_le(session_, random.next());
     }
 
@@ -55,61 +56,97 @@ public:
         const bool own_id = submitted.what == operation::kind::propose_once;
         if (!own_id && !is_valid_request_key(static_cast<any_member::write&>(submitted).key))
             return state_.complete(submitted, {errc::invalid_option, 0, request_errors.bad_id});
-        advance();
+        advance_if_due();
         if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});
         if (const error why = own_id ? check_early(submitted) : error{})
             return state_.complete(submitted, why);
         const u64 number = open_.end();
-        open_request& request = open_.emplace_back();
-        request.submitted = &submitted;
-        request.sequence = own_id ? next_sequence_++ : next_sequence_;
-        if (own_id) request.must_apply = state_.core->leaders_commit();
+        open_request& request = add_request(submitted);
+        if (own_id && state_.now >= is_current_until_)
+            request.must_apply = state_.core->leaders_commit();
         advance_request(number, request);
         pop_completed();
     }
 
-    void advance() {
-        this->flush_replies();
-        const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
-        if (new_leader) {
-            leader_ = state_.leader();
-            term_ = state_.core->term();
-            disabled_since_ = never;
-            responses_ = {};
-            pacer_ = {};
-            last_answered_ = ~u64{0};
-            forget_attempts();
-        }
-        if (new_leader || state_.now >= due_) advance_all();
+    /// If this leader has just appended the first attempt of `previous`, appends the requests at
+    /// the head of the list `rest` together with it, and unlinks them.
+    void begin_range(const operation& previous, operation*& rest) {
+        if (open_.empty() || open_.back().submitted != &previous || !is_idempotent(*rest) ||
+            open_.back().local_attempts == 0 || id_of(open_.back()).settles || blocked_ ||
+            pacer_.is_limited() || state_.core->leaders_commit() > state_.core->applied())
+            return;
+        const instant expiry = machine_.latest_until();
+        command_frame own_frame(own_id_of(next_sequence_, expiry));
+        proposer_.propose_range([&](auto add) {
+            while (rest != nullptr && is_idempotent(*rest)) {
+                auto& submitted = static_cast<proposal&>(*rest);
+                if (submitted.large.valid() ||
+                    submitted.cancel_asked.load(std::memory_order_relaxed))
+                    return;
+                const bool own_id = submitted.what == operation::kind::propose_once;
+                lean_optional<command_frame> client_frame;
+                if (own_id) {
+                    own_frame.set_number(next_sequence_);
+                } else {
+                    const auto& id = static_cast<any_member::write&>(submitted).key;
+                    if (id.settles || !is_valid_request_key(id)) return;
+                    client_frame.emplace(id);
+                }
+                if (!this->add_to_range(add, {leader_, open_.end()},
+                                        (own_id ? own_frame : *client_frame).bytes(),
+                                        submitted.command, submitted.deadline))
+                    return;
+                ++state_.operations;
+                open_request& request = add_request(submitted);
+                if (own_id) request.expiry = expiry;
+                request.retry_at = never;
+                request.local_attempts = 1;
+                due_ = earliest(due_, submitted.deadline);
+                rest = std::exchange(submitted.next, nullptr);
+            }
+        });
     }
 
-    /// Handles the result of an attempt. `inside_apply` means that the caller is applying the
-    /// attempt's entry on the event loop, so the request's callback can run at once.
-    void on_attempt_result(node_id from, u64 number, error status, index_t at, byte_span reply,
-                           bool inside_apply) {
+    void advance() {
+        advance_if_due();
+        this->flush();
+    }
+
+    /// Handles the session table's decision about an attempt of this leader, while the event loop
+    /// applies the attempt's entry. Runs the request's callback at once and returns true, unless
+    /// the request is already decided.
+    bool complete_local(u64 number, error status, byte_span reply) {
+        if (!open_.contains(number)) return false;
+        open_request& request = open_[number];
+        if (request.submitted == nullptr || request.decided_at) return false;
+        // Usually the request has never been forwarded, and no attempt has been rejected.
+        if (status || request.timeout.ns != 0 || pacer_.is_limited()) {
+            on_response(request);
+            status = on_decision(state_.self.self, number, request, status);
+        }
+        proposal& submitted = *std::exchange(request.submitted, nullptr);
+        pop_completed();
+        --state_.operations;
+        submitted.finish(submitted, status, reply);
+        return true;
+    }
+
+    /// Handles any other result of an attempt.
+    [[gnu::noinline]] void on_attempt_result(node_id from, u64 number, error status, index_t at,
+                                             bytes_view reply) {
         if (!open_.contains(number) || open_[number].submitted == nullptr) return;
         open_request& request = open_[number];
         request.local_attempts -= from == state_.self.self;
         if (request.decided_at) return;
-        if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
-        remove_from_window(request);
-        if (pacer_.is_limited()) schedule_scan();
+        on_response(request);
         if (at && is_table_decision(status)) {
-            if (has_own_id(request)) pacer_.on_decided();
-            if (from == leader_ && request.timeout.ns != 0) record_response(number, request);
-            if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
-            if (inside_apply) {
-                proposal& submitted = release(request);
-                pop_completed();
-                --state_.operations;
-                return submitted.finish(submitted, status, reply);
-            }
-            request.reply = copy_reply(from, reply);
-            if (request.reply.size() != reply.size())
-                status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
-            request.status = status;
+            request.status = on_decision(from, number, request, status);
+            request.reply = keep_reply(from, reply);
+            if (request.reply.size() != reply.size)
+                request.status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
             request.decided_at = at;
             advance_request(number, request);
+            if (request.submitted != nullptr) decided_.push_back(number);
             return pop_completed();
         }
         // If a snapshot or a leader change has hidden the outcome of the attempt, a retry learns
@@ -154,6 +191,14 @@ public:
         if (peer == leader_ && window_.has_large_attempt()) forget_attempts();
     }
     void on_applied() {
+        for (; !decided_.empty(); decided_.pop_front()) {
+            if (!open_.contains(decided_.front())) continue;
+            open_request& request = open_[decided_.front()];
+            if (request.submitted == nullptr) continue;
+            if (request.decided_at > state_.core->applied()) break;
+            complete_decided(request);
+        }
+        pop_completed();
         if (awaited_index_ != index_max && awaited_index_ <= state_.core->applied()) advance_all();
     }
     void check_cancellations() noexcept { due_ = earliest(due_, state_.now); }
@@ -212,20 +257,59 @@ private:
         return proposer_.check_command(command, members.commands);
     }
 
+    open_request& add_request(proposal& submitted) {
+        open_request& request = open_.emplace_back();
+        request.submitted = &submitted;
+        request.sequence = has_own_id(request) ? next_sequence_++ : next_sequence_;
+        return request;
+    }
+    void advance_if_due() {
+        const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
+        if (new_leader) {
+            leader_ = state_.leader();
+            term_ = state_.core->term();
+            disabled_since_ = never;
+            responses_ = {};
+            pacer_ = {};
+            last_answered_ = ~u64{0};
+            forget_attempts();
+        }
+        if (new_leader || state_.now >= due_) advance_all();
+    }
+    void on_response(open_request& request) noexcept {
+        if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
+        remove_from_window(request);
+        if (pacer_.is_limited()) schedule_scan();
+    }
+    // Returns the status with which the request completes.
+    [[gnu::noinline]] error on_decision(node_id from, u64 number, const open_request& request,
+                                        error status) {
+        if (has_own_id(request)) pacer_.on_decided();
+        if (from == leader_ && request.timeout.ns != 0) record_response(number, request);
+        return status.code == errc::reply_lost ? explain_lost_reply(from, status) : status;
+    }
+
+    static bool is_idempotent(const operation& request) noexcept {
+        return request.what == operation::kind::propose_once ||
+               request.what == operation::kind::propose_keyed;
+    }
     static bool has_own_id(const open_request& request) noexcept {
         return request.submitted->what == operation::kind::propose_once;
     }
     any_member::request_key id_of(open_request& request) noexcept {
         if (!has_own_id(request)) return static_cast<any_member::write*>(request.submitted)->key;
         if (request.expiry == never) request.expiry = machine_.latest_until();
+        return own_id_of(request.sequence, request.expiry);
+    }
+    any_member::request_key own_id_of(u64 sequence, instant expiry) const noexcept {
         const u64 oldest_open = open_.front().sequence;
-        return {as_text(session_), request.sequence, oldest_open, request.expiry, true, false};
+        return {as_text(session_), sequence, oldest_open, expiry, true, false};
     }
     void pop_completed() noexcept {
         while (!open_.empty() && open_.front().submitted == nullptr) open_.pop_front();
     }
     void remove_from_window(open_request& request) noexcept {
-        window_.remove(std::exchange(request.forwarded_bytes, 0));
+        if (request.forwarded_bytes != 0) window_.remove(std::exchange(request.forwarded_bytes, 0));
     }
     void forget_attempts() noexcept {
         for (u64 number = open_.first(); number != open_.end(); ++number) {
@@ -237,13 +321,13 @@ private:
         due_ = earliest(due_, state_.now);
     }
     // Returns an empty buffer if there is no memory for the reply.
-    buffer copy_reply(node_id from, byte_span reply) noexcept {
-        const bool large = is_large_payload(reply.size());
+    buffer keep_reply(node_id from, bytes_view reply) noexcept {
+        const bool large = is_large_payload(reply.size);
         const bool limited = large && from != state_.self.self;
-        if (reply.empty() || (limited && large_reply_bytes_ >= large_reply_bytes_max)) return {};
-        buffer copy = buffer::copy_of(reply);
-        if (large) large_reply_bytes_ += copy.size();
-        return copy;
+        if (reply.size == 0 || (limited && large_reply_bytes_ >= large_reply_bytes_max)) return {};
+        buffer kept = reply.keep();
+        if (large) large_reply_bytes_ += kept.size();
+        return kept;
     }
     proposal& release(open_request& request) noexcept {
         remove_from_window(request);
@@ -252,6 +336,8 @@ private:
     }
 
     void complete_decided(open_request& request) noexcept {
+        if (request.timeout.ns != 0)
+            is_current_until_ = request.forwarded_at + state_.options.heartbeat_interval;
         proposal& submitted = release(request);
         state_.count_completion(submitted, request.status);
         applier_.finish(submitted, request.status, std::move(request.reply));
@@ -305,11 +391,11 @@ private:
             members.find(state_.self.self) == nullptr)
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
-        const bool is_paced = has_own_id(request) && !request.decided_at;
+        const bool is_paced = has_own_id(request);
         if (request.retry_at <= state_.now) postpone_retry(number, request);
-        if (request.decided_at) {
-            awaited_index_ = std::min(awaited_index_, request.decided_at);
-        } else if (enabled && request.must_apply > state_.core->applied()) {
+        due_ = earliest(due_, deadline);
+        if (request.decided_at) return;
+        if (enabled && request.must_apply > state_.core->applied()) {
             awaited_index_ = std::min(awaited_index_, request.must_apply);
             blocked_ = true;
         } else if (is_paced && !pacer_.has_room()) {
@@ -329,9 +415,7 @@ private:
             }
         }
         if (is_paced) pacer_.count();
-        due_ = earliest(due_, deadline);
-        if (!request.decided_at && request.retry_at > state_.now)
-            due_ = earliest(due_, request.retry_at);
+        if (request.retry_at > state_.now) due_ = earliest(due_, request.retry_at);
     }
 
     // Handles a request while the cluster has not enabled request ids. A newly bootstrapped cluster
@@ -399,7 +483,7 @@ private:
     // Returns `reply_has_pointer` instead of `status` if the reply type may contain pointers.
     // Neither the session table nor the leader's answer records why a reply was lost, so the cause
     // is inferred from the type. It is a mistake in the application, so it is logged once.
-    error explain_lost_reply(node_id from, error status) {
+    [[gnu::cold]] error explain_lost_reply(node_id from, error status) {
         const reply_codec* codec = state_.reply_converter;
         if (codec == nullptr || !codec->drops_replies) return status;
         if (!std::exchange(reported_pointer_reply_, true))
@@ -427,6 +511,8 @@ private:
     typename Types::levels& levels_;
     typename Types::notify notify_;
     ring<open_request> open_;  // Indexed by the request number that results carry.
+    // The requests that wait until their deciding entry is applied, in the order of their results.
+    ring<u64> decided_;
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
     std::byte session_[8]{};
@@ -439,7 +525,10 @@ private:
     node_id leader_;
     term_t term_;
     instant due_ = never, disabled_since_ = never;
-    // The lowest log index whose application a request is waiting for.
+    // A forwarded request that has completed shows that this node had applied everything that was
+    // committed before it. New requests need no `must_apply` until this time.
+    instant is_current_until_{};
+    // The lowest `must_apply` that a request is waiting for.
     index_t awaited_index_ = index_max;
     // True if a request cannot be sent yet. Later requests then wait too, to preserve their order.
     bool blocked_ = false;

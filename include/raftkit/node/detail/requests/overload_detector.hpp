@@ -44,9 +44,11 @@ public:
         keep_capacity();
     }
 
+    /// Returns false if admits() accepts every proposal.
+    bool is_overloaded() const noexcept { return capacity_.bytes != 0; }
     /// Returns true if a proposal of `bytes` is expected to commit before `deadline`.
     bool admits(u64 bytes, instant deadline) noexcept {
-        return capacity_.bytes == 0 || admits_under_overload(bytes, deadline);
+        return !is_overloaded() || admits_under_overload(bytes, deadline);
     }
 
 private:

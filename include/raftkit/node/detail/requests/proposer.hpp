@@ -125,6 +125,44 @@ public:
         track(request, state_.core->propose(entry_kind::command, std::move(large), timestamp()));
     }
 
+    /// Appends commands that arrived together with the one that was just appended. They share its
+    /// validation, clock readings and log space. Calls `add_all(add)`, unless the node is
+    /// overloaded. `add(request, frame, command)` counts and tracks `request`, and returns the
+    /// index of its entry. It rejects nothing, but returns 0 if `request` must be submitted alone.
+    template <class AddAll>
+    [[gnu::flatten]] void propose_range(AddAll add_all) noexcept {
+        if (overload_.is_overloaded()) return;
+        const term_t term = state_.core->term();
+        const bool is_framed = frames_commands();
+        const u32 stamp_bytes = is_framed ? record_stamp_bytes : 0;
+        state_.core->propose_range(is_framed ? session_timestamp() : timestamp(), [&](auto append) {
+            add_all([&](operation& request, byte_span frame, byte_span command) {
+                const u64 bytes = frame.size() + command.size();
+                if (state_.operations >= state_.options.operations_max ||
+                    !is_covered(request, bytes) || check_command(command, state_.agreed_commands))
+                    return index_t{};
+                const index_t at = append(frame, command);
+                if (!at) return at;
+                ++state_.operations;
+                admission_.add_to_batch(record_bytes(static_cast<u32>(bytes) + stamp_bytes));
+                in_flight_.add({at, term}, request);
+                return at;
+            });
+        });
+    }
+    /// Passes the proposals at the head of the list `rest` to propose_range(), and unlinks them.
+    void submit_range(operation*& rest) noexcept {
+        const command_frame without_id;
+        const byte_span frame = frames_commands() ? without_id.bytes() : byte_span();
+        propose_range([&](auto add) {
+            while (rest != nullptr && rest->what == operation::kind::propose) {
+                auto& request = static_cast<proposal&>(*rest);
+                if (request.large.valid() || !add(request, frame, request.command)) return;
+                rest = std::exchange(request.next, nullptr);
+            }
+        });
+    }
+
     /// Returns true, once, when the proposals that were held during the replay of the log
     /// must be submitted again, because the replay has completed or leadership was lost.
     bool take_replay_release() noexcept {
@@ -232,13 +270,16 @@ private:
         return true;
     }
 
-    // Returns true if `request` may be appended. Otherwise rejects it and returns false. If the
-    // request fits into log space that an earlier proposal of this batch has reserved, the checks
-    // that hold for the whole batch are skipped.
+    // Returns true if `request` is still wanted, and fits into log space that an earlier proposal
+    // of this batch has reserved. That proposal has passed the checks for the whole batch.
+    bool is_covered(const operation& request, u64 bytes) const noexcept {
+        return admission_.is_reserved(bytes) && request.deadline > state_.now &&
+               !request.cancel_asked.load(std::memory_order_relaxed);
+    }
+    // Returns true if `request` may be appended. Otherwise rejects it and returns false.
     bool admit(operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
-        const bool fast = admission_.is_reserved(bytes) && request.deadline > state_.now &&
-                          state_.operations <= state_.options.operations_max && !state_.closing &&
-                          !state_.failure && !request.cancel_asked.load(std::memory_order_relaxed);
+        const bool fast = is_covered(request, bytes) && !state_.closing && !state_.failure &&
+                          state_.operations <= state_.options.operations_max;
         if (!fast && !admit_slowly(request, bytes, over_limit_allowed)) return false;
         if (overload_.admits(bytes, request.deadline)) return true;
         state_.reject(request, overload_error);

@@ -15,6 +15,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/core/note.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
+#include <raftkit/node/detail/requests/forwarded_range.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/port/detail/reply_codec.hpp>
 
@@ -50,18 +51,20 @@ public:
 
     void send(node_id leader, u64 number, byte_span frame, byte_span command,
               instant deadline) noexcept {
-        if (leader == state_.self.self) return propose(leader, number, frame, command, deadline);
+        if (leader == state_.self.self)
+            return void(propose({leader, number}, frame, command, deadline));
         const i64 left_ms = deadline == never ? 0 : (deadline - state_.now).ns / 1'000'000 + 1;
         const auto timeout_ms = static_cast<u32>(std::min<i64>(left_ms, ~u32{0}));
         const auto size = static_cast<u32>(frame.size() + command.size());
         if (!is_large_payload(size)) {
-            if (number % requests_per_flush == 0) peers_.flush();
-            entry_.clear();
-            entry_.append(frame.data(), frame.data() + frame.size());
-            entry_.append(command.data(), command.data() + command.size());
-            const byte_span entry(entry_.data(), entry_.size());
-            return peers_.send(leader, core::pass_ask{number, timeout_ms, {bytes_view::of(entry)}});
+            const bool begins_part = number % requests_per_flush == 0;
+            if (begins_part || !requests_.accepts(leader, number, size) ||
+                !peers_.can_send_ranges(leader))
+                send_requests();
+            if (begins_part) peers_.flush();
+            return requests_.add(leader, number, timeout_ms, frame, command);
         }
+        send_requests();
         // The transport shares this buffer instead of copying it, and frees it once it is sent.
         buffer entry = buffer::allocate(size);
         if (!entry.valid()) return;  // The attempt is retried like a lost message.
@@ -70,48 +73,65 @@ public:
         peers_.send(leader, core::pass_ask{number, timeout_ms, {bytes_view::of(entry)}});
     }
 
-    /// Handles an attempt from another node. A command without a request id is rejected, because
-    /// the sender could not safely retry it.
-    void on_forwarded_request(node_id from, bool known, const core::pass_ask& request) noexcept {
-        const auto reject = [&](errc why) {
-            peers_.send(from, core::pass_tell{request.number, {}, state_.leader(), why, {}});
-        };
-        if (!state_.leads() || state_.only_votes()) return reject(errc::not_leader);
-        if (!known || state_.core->members().find(from) == nullptr) return reject(errc::not_member);
-        any_member::request_key id;
-        const byte_span entry = request.entry.bytes();
-        if (!read_command_frame(entry, id) || id.session.empty())
-            return reject(errc::invalid_option);
-        if (!proposer_.frames_commands()) return reject(errc::not_started);
-        const byte_span command = command_after_header(entry);
-        const instant deadline =
-            request.patience_ms == 0 ? never : state_.now + milliseconds(request.patience_ms);
-        propose(from, request.number, entry.first(entry.size() - command.size()), command,
-                deadline);
+    /// Sends the gathered requests and replies. The replies must not wait while the leader blocks
+    /// on its next log write.
+    void flush() noexcept {
+        send_requests();
+        if (!std::exchange(has_queued_replies_, false)) return;
+        send_replies();
+        peers_.flush();
+    }
+
+    /// Handles one attempt from another node, or a range of them.
+    void on_forwarded_request(node_id from, bool known, const core::pass_ask& message) noexcept {
+        const byte_span payload = message.entry.bytes();
+        if (!range_reader::is_range(payload)) {
+            propose_forwarded({from, message.number}, known, message.patience_ms, payload);
+            return;
+        }
+        for (range_reader rest(message.number, payload); rest.has_item();) {
+            const bool is_appended =
+                propose_forwarded({from, rest.number(), true}, known, rest.value(), rest.bytes());
+            rest.next();
+            if (is_appended && rest.has_item()) propose_forwarded_range(from, rest);
+        }
     }
 
     void on_forwarded_reply(node_id from, const core::pass_tell& message) noexcept {
-        error status{message.status, 0, request_errors.propose};
-        if (status.code == errc::not_leader) status.detail = message.leader.value;
-        if (status.code == errc::outcome_unknown && message.index)
-            status = unknown_outcome(errc::stale_session, request_errors.forgotten);
-        if (status.code == errc::stale_session) status.where = request_errors.never_executed;
-        byte_span reply = message.reply.bytes();
-        std::string converted;
-        if (state_.reply_converter != nullptr && !status) {
-            converted = as_text(reply);
-            if (!call_expected<expected_codec.to_local>(state_.reply_converter->to_local,
-                                                        converted))
-                status = reply_has_pointer;
-            reply = status ? byte_span() : as_bytes(converted);
+        if ((message.number & range_bit) == 0) {
+            error status{message.status, 0, request_errors.propose};
+            if (status.code == errc::not_leader) status.detail = message.leader.value;
+            if (status.code == errc::outcome_unknown && message.index)
+                status = unknown_outcome(errc::stale_session, request_errors.forgotten);
+            if (status.code == errc::stale_session) status.where = request_errors.never_executed;
+            return deliver(from, message.number, status, message.index,
+                           bytes_view::of(message.reply.bytes()));
         }
-        listener_.on_attempt_result(from, message.number, status, message.index, reply, false);
+        // A leader that has just restarted with an older version rejects a range, and sends no
+        // items. Its requests are retried after their timeout, as they are if this copy fails.
+        const buffer all = buffer::copy_of(message.reply.bytes());
+        for (range_reader rest(message.number, all.bytes()); rest.has_item(); rest.next()) {
+            const byte_span reply = rest.bytes();
+            deliver(from, rest.number(), {}, {message.index.value + rest.value()},
+                    {all.owner(), reply.data(), static_cast<u32>(reply.size())});
+        }
     }
 
 protected:
-    /// Sends the queued replies, which must not wait while the leader blocks on its next log write.
-    void flush_replies() noexcept {
-        if (std::exchange(has_queued_replies_, false)) peers_.flush();
+    /// The node that has submitted a request, and its number for that request.
+    struct origin {
+        node_id from;
+        u64 number = 0;
+        bool reads_ranges = false;
+    };
+
+    /// Passes an attempt to the `add` of proposer::propose_range(), and returns its log index or 0.
+    index_t add_to_range(auto& add, origin of, byte_span frame, byte_span command,
+                         instant deadline) noexcept {
+        attempt& next = take_attempt(of, deadline);
+        next.at = add(next, frame, command);
+        if (!next.at) next.next = std::exchange(free_, &next);
+        return next.at;
     }
 
     bool applies_inline_ = true;  // Entries are applied on the event loop.
@@ -124,8 +144,7 @@ private:
 
     struct attempt : operation {
         request_forwarder* owner = nullptr;
-        node_id from;
-        u64 number = 0;
+        origin of;
         index_t at;
         // `status` and `reply` carry the result from the thread that applies entries to the event
         // loop.
@@ -133,8 +152,7 @@ private:
         buffer reply;
     };
 
-    void propose(node_id from, u64 number, byte_span frame, byte_span command,
-                 instant deadline) noexcept {
+    attempt& take_attempt(origin of, instant deadline) noexcept {
         if (free_ == nullptr) free_ = attempts_.push_back(make_owned<attempt>()).get();
         attempt& next = *free_;
         free_ = static_cast<attempt*>(std::exchange(next.next, nullptr));
@@ -142,19 +160,93 @@ private:
         next.finish = &on_applied;
         next.what = operation::kind::propose;
         next.deadline = deadline;
-        next.from = from;
-        next.number = number;
+        next.of = of;
+        return next;
+    }
+    // Returns true if the attempt was appended to the log.
+    bool propose(origin of, byte_span frame, byte_span command, instant deadline) noexcept {
+        attempt& next = take_attempt(of, deadline);
+        const bool is_local = of.from == state_.self.self;
         ++state_.operations;
-        next.at = proposer_.propose_attempt(frame, command, next, from == state_.self.self);
-        if (next.at && from != state_.self.self) state_.core->expedite_commits(from, next.at);
+        next.at = proposer_.propose_attempt(frame, command, next, is_local);
+        if (next.at && !is_local) state_.core->expedite_commits(of.from, next.at);
+        return bool(next.at);
+    }
+
+    instant deadline_after(u32 timeout_ms) const noexcept {
+        return timeout_ms == 0 ? never : state_.now + milliseconds(timeout_ms);
+    }
+    // A command without a request id is rejected, because the sender could not safely retry it.
+    // Returns true if a command was appended to the log.
+    bool propose_forwarded(origin of, bool known, u32 timeout_ms, byte_span entry) noexcept {
+        const auto reject = [&](errc why) {
+            peers_.send(of.from, core::pass_tell{of.number, {}, state_.leader(), why, {}});
+            return false;
+        };
+        if (!state_.leads() || state_.only_votes()) return reject(errc::not_leader);
+        if (!known || state_.core->members().find(of.from) == nullptr)
+            return reject(errc::not_member);
+        any_member::request_key id;
+        if (!read_command_frame(entry, id) || id.session.empty())
+            return reject(errc::invalid_option);
+        if (!proposer_.frames_commands()) return reject(errc::not_started);
+        const byte_span command = command_after_header(entry);
+        return propose(of, entry.first(entry.size() - command.size()), command,
+                       deadline_after(timeout_ms)) &&
+               !id.settles;
+    }
+    void propose_forwarded_range(node_id from, range_reader& rest) noexcept {
+        index_t last;
+        proposer_.propose_range([&](auto add) {
+            for (any_member::request_key id; rest.has_item(); rest.next()) {
+                const byte_span entry = rest.bytes();
+                if (!read_command_frame(entry, id) || id.session.empty() || id.settles) return;
+                const byte_span command = command_after_header(entry);
+                const index_t at = add_to_range(add, {from, rest.number(), true},
+                                                entry.first(entry.size() - command.size()), command,
+                                                deadline_after(rest.value()));
+                if (!at) return;
+                last = at;
+            }
+        });
+        if (last) state_.core->expedite_commits(from, last);
+    }
+
+    void deliver(node_id from, u64 number, error status, index_t at, bytes_view reply) noexcept {
+        std::string converted;
+        if (state_.reply_converter != nullptr && !status) {
+            converted = as_text(reply.bytes());
+            if (!call_expected<expected_codec.to_local>(state_.reply_converter->to_local,
+                                                        converted))
+                status = reply_has_pointer;
+            reply = bytes_view::of(status ? byte_span() : as_bytes(converted));
+        }
+        listener_.on_attempt_result(from, number, status, at, reply);
+    }
+
+    void send_requests() noexcept {
+        requests_.flush([this](node_id to, u64 number, u32 timeout_ms, core::passed_bytes payload) {
+            if (state_.transport_open) peers_.send(to, core::pass_ask{number, timeout_ms, payload});
+        });
+    }
+    void send_replies() noexcept {
+        replies_.flush([this](node_id to, u64 number, u32, core::passed_bytes payload) {
+            if (!state_.transport_open) return;
+            peers_.send(to,
+                        core::pass_tell{number, replies_at_, state_.leader(), errc::ok, payload});
+        });
     }
 
     // Runs on the thread that applies entries. If that is not the event loop, the result is sent
     // back to the event loop as a job.
-    static void on_applied(operation& completed, error status, byte_span reply) noexcept {
+    [[gnu::flatten]] static void on_applied(operation& completed, error status,
+                                            byte_span reply) noexcept {
         auto& done = static_cast<attempt&>(completed);
-        if (done.owner->applies_inline_)
-            return done.owner->report_result(done, status, reply, true);
+        if (!done.owner->applies_inline_) return return_to_loop(done, status, reply);
+        done.owner->report_result(done, status, reply, true);
+    }
+    [[gnu::noinline]] static void return_to_loop(attempt& done, error status,
+                                                 byte_span reply) noexcept {
         done.reply = reply.empty() ? buffer() : buffer::copy_of(reply);
         const bool copied = done.reply.size() == reply.size();
         done.status =
@@ -170,16 +262,22 @@ private:
 
     void report_result(attempt& done, error status, byte_span reply, bool inside_apply) noexcept {
         RAFTKIT_ASSERT(done.owner == this);
-        const node_id from = done.from;
-        const u64 number = done.number;
+        const node_id from = done.of.from;
+        const u64 number = done.of.number;
         // An installed snapshot covers the attempt's entry, so this node never applied it. The next
         // attempt finds the reply in the session table.
         if (status.code == errc::reply_lost && status.where == pending::covered_by_snapshot)
+            [[unlikely]]
             status = unknown_outcome(errc::compacted, status.where);
         const index_t at = is_table_decision(status) ? done.at : index_t{};
         done.next = std::exchange(free_, &done);
-        if (from == state_.self.self)
-            return listener_.on_attempt_result(from, number, status, at, reply, inside_apply);
+        if (from != state_.self.self) return send_result(done.of, status, at, reply);
+        if (inside_apply && at && listener_.complete_local(number, status, reply)) return;
+        listener_.on_attempt_result(from, number, status, at, bytes_view::of(reply));
+    }
+
+    [[gnu::noinline]] void send_result(origin of, error status, index_t at,
+                                       byte_span reply) noexcept {
         if (!state_.transport_open) return;
         std::string converted;
         if (state_.reply_converter != nullptr && !status) {
@@ -189,14 +287,23 @@ private:
                 status = reply_has_pointer;
             reply = status ? byte_span() : as_bytes(converted);
         }
-        const bool fits =
-            !is_large_payload(reply.size()) ||
-            (reply.size() <= state_.options.command_bytes_max && peers_.can_send_large_notes(from));
-        const errc code = fits ? status.code : errc::reply_lost;
-        const bytes_view sent = bytes_view::of(fits ? reply : byte_span());
-        peers_.send(from, core::pass_tell{number, at, state_.leader(), code, {sent}});
+        const bool joins_range = of.reads_ranges && !status && !is_large_payload(reply.size());
+        if (!joins_range || !replies_.accepts(of.from, of.number, reply.size()) ||
+            at.value - replies_at_.value > ~u32{0})
+            send_replies();
+        if (joins_range) {
+            if (replies_.empty()) replies_at_ = at;
+            replies_.add(of.from, of.number, static_cast<u32>(at.value - replies_at_.value), reply);
+        } else {
+            const bool fits = !is_large_payload(reply.size()) ||
+                              (reply.size() <= state_.options.command_bytes_max &&
+                               peers_.can_send_large_notes(of.from));
+            const errc code = fits ? status.code : errc::reply_lost;
+            const bytes_view sent = bytes_view::of(fits ? reply : byte_span());
+            peers_.send(of.from, core::pass_tell{of.number, at, state_.leader(), code, {sent}});
+        }
         has_queued_replies_ = true;
-        if (number % replies_per_flush == 0) flush_replies();
+        if (of.number % replies_per_flush == 0) flush();
     }
 
     node_state& state_;
@@ -205,7 +312,8 @@ private:
     Listener& listener_;
     lean_vector<owned<attempt>> attempts_;
     attempt* free_ = nullptr;  // The list of attempts that are not in flight.
-    lean_vector<std::byte> entry_;
+    range_writer requests_, replies_;
+    index_t replies_at_;  // The log index of the first reply in `replies_`.
     bool has_queued_replies_ = false;
 };
 

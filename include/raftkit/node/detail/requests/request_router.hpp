@@ -24,7 +24,9 @@ struct no_idempotent_requests {
     static void on_congestion(core::peer_congested) noexcept {}
     static void on_disconnected(node_id) noexcept {}
     static void begin(proposal&) noexcept {}
+    static void begin_range(const operation&, operation*&) noexcept {}
     static void advance() noexcept {}
+    static void flush() noexcept {}
     static void on_applied() noexcept {}
     static void check_cancellations() noexcept {}
     static void fail_all(errc) noexcept {}
@@ -67,20 +69,14 @@ public:
         const bool released =
             proposals.take_replay_release() || (waiting.holds_any() && state_.knows_leader());
         if (released) resume_held();
-        operation* newest_first = state_.inbox.take_submitted();
-        if (newest_first == nullptr) return released;
-        operation* oldest_first = nullptr;
-        unlink_each(*newest_first, [&](operation& request) {
-            request.next = std::exchange(oldest_first, &request);
-        });
-        unlink_each(*oldest_first, [this](operation& request) {
-            if (request.what == operation::kind::job) return request.finish(request, {}, {});
-            if (request.what == operation::kind::listen ||
-                request.what == operation::kind::exclusive_job)
-                return run_between_steps(request);
-            ++state_.operations;
-            route(request);
-        });
+        operation* rest = take_submitted();
+        if (rest == nullptr) return released;
+        while (rest != nullptr) {
+            operation& request = *rest;
+            rest = std::exchange(request.next, nullptr);
+            begin(request, rest);
+        }
+        idempotent.flush();
         return true;
     }
 
@@ -162,6 +158,34 @@ public:
     }
 
 private:
+    // Returns the operations in the mailbox as a list, oldest first, with absolute deadlines.
+    operation* take_submitted() noexcept {
+        operation* oldest_first = nullptr;
+        instant taken_at = never;
+        for (operation* rest = state_.inbox.take_submitted(); rest != nullptr;) {
+            operation& request = *rest;
+            rest = std::exchange(request.next, std::exchange(oldest_first, &request));
+            if (!std::exchange(request.has_relative_deadline, false)) continue;
+            if (taken_at == never) taken_at = state_.read_clock();
+            request.deadline = taken_at + duration{request.deadline.ns};
+        }
+        return oldest_first;
+    }
+
+    // Begins `request`. If it is a command, the commands after it in `rest` may begin with it.
+    void begin(operation& request, operation*& rest) noexcept {
+        using enum operation::kind;
+        if (request.what == job) return request.finish(request, {}, {});
+        if (request.what == listen || request.what == exclusive_job)
+            return run_between_steps(request);
+        ++state_.operations;
+        const u64 in_flight = proposals.in_flight().size();
+        route(request);
+        if (rest == nullptr || proposals.in_flight().size() == in_flight) return;
+        if (request.what != propose) return idempotent.begin_range(request, rest);
+        if (rest->what == propose) proposals.submit_range(rest);
+    }
+
     [[gnu::cold]] void resume_held() noexcept {
         for (const auto& [request, command] : waiting.take_held())
             command.valid() ? proposals.propose_bytes(command.bytes(), *request) : route(*request);

@@ -7,6 +7,7 @@
 
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/core/snapshot_meta.hpp>
+#include <raftkit/node/detail/requests/forwarded_range.hpp>
 #include <raftkit/testing/sim/coverage.hpp>
 #include <raftkit/testing/sim/observed/witness.hpp>
 
@@ -43,6 +44,19 @@ inline std::string note_words(const core::note& said) {
                    name_of(m.status);
         }};
     return raftkit::detail::dispatch(said, print);
+}
+
+/// Returns true if `message` forwards at least one command, and each has a request id.
+inline bool has_request_ids(const core::pass_ask& message) noexcept {
+    const auto has_id = [](byte_span entry) {
+        any_member::request_key key;
+        return raftkit::detail::read_command_frame(entry, key) && !key.session.empty();
+    };
+    raftkit::detail::range_reader rest(message.number, message.entry.bytes());
+    if (!rest.has_item()) return has_id(message.entry.bytes());
+    RAFTKIT_MARK(sim_forwarded_range);
+    while (rest.has_item() && has_id(rest.bytes())) rest.next();
+    return !rest.has_item();
 }
 
 /// Connects a simulated node to the simulated network.
@@ -94,9 +108,7 @@ public:
                                "I-16 sends an extension message to a member that cannot read it");
         if (const auto* passed = std::get_if<core::pass_ask>(&mail.body)) {
             RAFTKIT_MARK(sim_passed_on);
-            any_member::request_key key;
-            if (!raftkit::detail::read_command_frame(passed->entry.bytes(), key) ||
-                key.session.empty())
+            if (!has_request_ids(*passed))
                 witness_->in->fail(witness_->id, "I-18 forwards a command that has no request id");
         }
         if (!witness_->disk->crashed() && !witness_->speaks_1)
