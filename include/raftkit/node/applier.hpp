@@ -91,6 +91,8 @@ public:
     void mark_replay(detail::owned<detail::replay_marker> marker) noexcept {
         marker_ = std::move(marker);
     }
+    /// Ends a step once it has applied this many entries with proposals, as if its slice were over.
+    void limit_proposals(u32 per_step) noexcept { proposals_per_step_ = per_step; }
     /// Lets `keeper` look after the state machine's storage. Call it before the first step.
     void use_storage(detail::storage_keeper& keeper) noexcept { storage_ = &keeper; }
     /// Passes `request` to the storage keeper, if there is one, in the next step.
@@ -278,6 +280,7 @@ private:
     log_feed<Machine> log_;
     detail::owned<detail::replay_marker> marker_;  // Null once the replay has ended.
     index_t applied_, stored_;
+    u32 proposals_per_step_ = ~u32{0};
     u32 restored_traits_ = 0;  // The traits of the snapshot that is being restored.
     bool awaits_state_ = false;
     bool half_restored_ = false;  // an in_place_machine: nobody may look at it
@@ -316,7 +319,9 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     instant now = began;
     detail::signal_receiver* const outer_receivers = std::exchange(
         detail::signal_receivers, listeners_ != nullptr ? listeners_->receivers() : nullptr);
-    while (taken_.next_item < taken_.items.size() && !is_postponed()) {
+    const std::size_t operations_end = taken_.next_operation + proposals_per_step_;
+    while (taken_.next_item < taken_.items.size() && taken_.next_operation < operations_end &&
+           !is_postponed()) {
         const item& next = taken_.items[taken_.next_item++];
         run<Expected>(next, clock);
         serve_reads();
@@ -456,11 +461,12 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
     // A finish adds to the staged queue alone, so this list stays where it is.
     operation* const* const all = taken_.operations.data() + taken_.next_operation;
     taken_.next_operation += entries.count;
-    for (u32 offset = 0; offset < entries.count; ++offset) {
-        operation* who = all[offset];
+    const bool has_failed = failed_ || has_lost_state();
+    index_t at = entries.first.previous();
+    for (operation* who : std::span(all, entries.count)) {
+        at = at.next();
         if (who == nullptr) continue;
-        const index_t at{entries.first.value + offset};
-        if (failed_ || has_lost_state()) {
+        if (has_failed) {
             who->finish(*who,
                         {errc::outcome_unknown, failed_.os, detail::request_errors.apply_failed,
                          static_cast<u64>(errc::io)},

@@ -176,6 +176,34 @@ TEST_CASE(
     runner.stop();
 }
 
+TEST_CASE("adaptive: only a large batch is committed on the thread while syncs are fast") {
+    sim_disk disk(1);
+    mailbox box;
+    wal_options options = small_options();
+    options.segment_bytes = 64U << 10;
+    options.sync_inline_max = minutes(1);
+    basic_wal<sim_files, adaptive_runner> log(options, disk.files());
+    REQUIRE(log.open(who, {&box}));
+    (void)log.flush();
+    REQUIRE(eventually([&] { return log.runner().thread_is_free() && log.prepared_bytes() > 0; }));
+    const hard_state hard{{1}, {1}, {}};
+    u64 next_index = 1;
+    ticket id;
+    for (const u32 count : {255U, 256U, 1U}) {
+        CAPTURE(count);
+        const run entries = make_run(next_index, 1, count, 8, 7);
+        persist_batch batch;
+        batch.id = id = id.next();
+        batch.hard = &hard;
+        batch.append = {&entries.view(), 1};
+        next_index += count;
+        log.persist(batch);
+        CHECK(eventually([&] { return log.flush_waits() == (count < 256); }));
+        if (count < 256) CHECK(log.flush().upto == id);
+        CHECK(wait_for(log, box, id).upto == id);
+    }
+}
+
 TEST_CASE("a thread tells a failure of the log through the port") {
     sim_disk disk(1);
     mailbox box;

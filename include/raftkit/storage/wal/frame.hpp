@@ -132,7 +132,7 @@ public:
     }
     void add_records(byte_span piece) noexcept {
         for (const std::byte* at = piece.data(); at != piece.data() + piece.size();
-             at += run_view::record_stride(at)) {
+             at = run_view::next_record(at)) {
             add_record(at);
         }
     }

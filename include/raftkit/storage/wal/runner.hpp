@@ -110,6 +110,12 @@ static_assert(wal_runner<inline_runner>);
 
 namespace wal_disk {
 
+template <class Runner>
+concept has_optional_thread = requires(Runner& runner) {
+    runner.thread_is_free();
+    runner.flush_on_thread();
+};
+
 // The thread of a runner: commits when it is told to, and between commits prepares segments and
 // looks at the mark. The engine is entered by whoever holds `engine`.
 class commit_thread {
@@ -142,6 +148,7 @@ public:
     // Where commits are done from now on.
     void commits_here(bool here) noexcept { commits_.store(here, std::memory_order_release); }
     bool commits_here() const noexcept { return commits_.load(std::memory_order_acquire); }
+    bool is_preparing() const noexcept { return is_preparing_.load(std::memory_order_relaxed); }
     std::mutex& engine() noexcept { return engine_; }
 
     // The moving average of a sync, over about eight of them. Under engine().
@@ -182,7 +189,12 @@ private:
             work_.port.post(done);
         }
         const instant now = monotonic_now();
+        // A commit that was requested during the last one goes first. That cannot starve the
+        // preparation, because the event loop commits by itself while there is some to do.
+        if (!commits_here() && asked_.load(std::memory_order_relaxed)) return now;
+        is_preparing_.store(true, std::memory_order_relaxed);
         const instant prepared = work_.prepare(now);
+        is_preparing_.store(false, std::memory_order_relaxed);
         prepared_.store(prepared > now + milliseconds(5), std::memory_order_relaxed);
         if (!commits_here()) return prepared;
         const std::lock_guard mine(engine_);
@@ -198,7 +210,7 @@ private:
     }
 
     wal_work work_;
-    std::atomic<bool> commits_, asked_{false}, prepared_{false};
+    std::atomic<bool> commits_, asked_{false}, prepared_{false}, is_preparing_{false};
     bool adapts_ = false;
     duration average_;
     std::mutex guard_, engine_;
@@ -245,11 +257,7 @@ public:
         return thread_->start();
     }
     persisted flush() noexcept {
-        if (!work_.waiting()) return work_.watermark();
-        if (thread_->commits_here()) {
-            thread_->ask();
-            return work_.watermark();
-        }
+        if (!flush_waits()) return flush_on_thread();
         const std::lock_guard mine(thread_->engine());
         const persisted done = work_.commit();
         thread_->measure(done.sync);
@@ -257,13 +265,23 @@ public:
         if (work_.wants_preparing()) thread_->wake_for_preparing();
         return done;
     }
+    /// Returns false if a commit on the thread might have to wait for work on segment files.
+    bool thread_is_free() const noexcept {
+        return !thread_->is_preparing() && !work_.wants_preparing();
+    }
+    /// Acts like flush(), but never waits for the disk.
+    persisted flush_on_thread() noexcept {
+        if (work_.waiting()) thread_->ask();
+        return work_.watermark();
+    }
     bool flush_waits() const noexcept { return work_.waiting() && !thread_->commits_here(); }
     instant tick(instant now) noexcept {
         if (!thread_) return never;
         instant idle = never;
         if (!thread_->commits_here()) {
-            const std::lock_guard mine(thread_->engine());
-            idle = work_.idle(now);
+            // The thread holds the engine while it commits for flush_on_thread().
+            const std::unique_lock mine(thread_->engine(), std::try_to_lock);
+            idle = mine ? work_.idle(now) : now + milliseconds(1);
         }
         // The last flush() may have asked just before the thread went to sleep, and
         // release_spares() creates work without a commit.

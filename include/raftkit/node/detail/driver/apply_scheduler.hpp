@@ -37,6 +37,7 @@ public:
     /// Decides where the steps run. `executor` is the policy `apply_on`.
     void open(const auto& executor) noexcept {
         stays_on_loop_ = !own_executor_ && detail::applies_in_poll(executor);
+        if (stays_on_loop_) applier_.limit_proposals(proposals_per_step);
     }
     /// Returns true if all steps run inside poll().
     bool stays_on_loop() const noexcept { return stays_on_loop_; }
@@ -58,6 +59,7 @@ public:
         if (!is_due()) return false;
         if (steps_in_poll()) {
             if (unfinished_ && slice_used_) return false;
+            const mailbox::callback_scope callbacks(state_.inbox);
             unfinished_ = applier_.template step<Expected>(state_.clocks.monotonic,
                                                            state_.options.apply_slice);
             slice_used_ = unfinished_;
@@ -101,6 +103,10 @@ public:
     void join() noexcept { own_executor_.reset(); }
 
 private:
+    // Completed commands are usually followed by new ones. The event loop sends those after this
+    // many completions, so that the network and the disks work while it applies the rest.
+    static constexpr u32 proposals_per_step = 256;
+
     // Whether jobs may take newly queued work: always, one more time, or not at all.
     enum class intake : u8 { open, last, closed };
     // The event loop does not touch these values while a step runs.

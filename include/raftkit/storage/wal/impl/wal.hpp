@@ -112,6 +112,7 @@ template <class Files, class Runner>
 persisted basic_wal<Files, Runner>::persist(const persist_batch& batch) noexcept {
     if (!is_open()) return stopped();
     parts_->engine->enqueue(batch);
+    for (const run_view& each : batch.append) unflushed_entries_ += each.count;
     return turns_end_by_flush_ ? parts_->engine->watermark() : parts_->runner.flush();
 }
 
@@ -139,12 +140,28 @@ void basic_wal<Files, Runner>::flush_unless_deferred() noexcept {
 template <class Files, class Runner>
 persisted basic_wal<Files, Runner>::flush() noexcept {
     turns_end_by_flush_ = true;
-    return is_open() ? parts_->runner.flush() : stopped();
+    if (!is_open()) return stopped();
+    const bool on_thread = flushes_on_thread();
+    unflushed_entries_ = 0;
+    if constexpr (wal_disk::has_optional_thread<Runner>) {
+        if (on_thread) return parts_->runner.flush_on_thread();
+    }
+    return parts_->runner.flush();
+}
+
+// During the write of a large batch, the event loop has other entries to apply or to receive. That
+// gains more than the handover to the thread costs.
+template <class Files, class Runner>
+bool basic_wal<Files, Runner>::flushes_on_thread() const noexcept {
+    constexpr u64 large_batch_entries = 256;
+    if constexpr (wal_disk::has_optional_thread<Runner>)
+        return unflushed_entries_ >= large_batch_entries && parts_->runner.thread_is_free();
+    return false;
 }
 
 template <class Files, class Runner>
 bool basic_wal<Files, Runner>::flush_waits() const noexcept {
-    return is_open() && std::as_const(parts_->runner).flush_waits();
+    return is_open() && !flushes_on_thread() && std::as_const(parts_->runner).flush_waits();
 }
 
 template <class Files, class Runner>
