@@ -43,11 +43,13 @@ constexpr cluster::body baseline_member = baseline::member;
 constexpr cluster::body baseline_member = nullptr;
 #endif
 const unsigned default_spares = raftkit::wal_options().spare_segments;
-const std::array<system_kind, 11> known_systems{{
+const std::array<system_kind, 12> known_systems{{
     {"probe", probe::member<probe::no_duties>, write_mode::buffered, 0},
     {"probe-direct", probe::member<probe::no_duties>, write_mode::direct, 0},
     {"minimal-node", probe::member<probe::node_duties>, write_mode::direct, 0},
     {"raftkit", kit::member<kit::counter>, write_mode::automatic, default_spares},
+    {"raftkit-thread", kit::member<kit::counter, kit::thread_client>, write_mode::automatic,
+     default_spares},
     {"raftkit-direct", kit::member<kit::counter>, write_mode::direct, default_spares},
     {"raftkit-buffered", kit::member<kit::counter>, write_mode::buffered, default_spares},
     {"keyed", kit::member<raftkit::exactly_once<kit::counter>>, write_mode::automatic,
@@ -55,7 +57,7 @@ const std::array<system_kind, 11> known_systems{{
     {"tls", tls_member, write_mode::automatic, default_spares},
     {"cowsql", cowsql_member, write_mode::automatic, 0},
     {"hashicorp", hashicorp::member, write_mode::automatic, 0},
-    {"baseline", baseline_member, write_mode::automatic, spare_segments},
+    {"baseline", baseline_member, write_mode::automatic, default_spares},
 }};
 
 struct settings {

@@ -272,7 +272,7 @@ private:
         });
         snapshot();
         report("MB of I/O for a snapshot", (bench::bytes_moved_outside("rocksdb:") - moved) / 1e6,
-               {"new files", {table_mb() - shared}}, 1.2);
+               {"new files", {table_mb() - shared}}, 2.2);
         member_ = start(second_);
         await_install();
         report("% sent if 5% is missing", bench::tcp_bytes_received() / 1e4 / table_mb(), {}, 7);

@@ -21,7 +21,7 @@
 
 namespace bench {
 
-// The logs of the baseline and the probe. A snapshot is due after two segments of log, so a third
+// The probe's log. A snapshot is due after two segments of log, so a third
 // is being written while it is saved.
 inline constexpr unsigned segments_a_snapshot = 2;
 inline constexpr unsigned live_segments = segments_a_snapshot + 1;

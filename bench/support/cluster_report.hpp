@@ -48,6 +48,7 @@ public:
             if (is_reference && probe != nullptr) compare_with_probe(each, *probe);
             if (!each.system.starts_with("raftkit")) continue;
             if (probe != nullptr) compare_with_probe(each, *probe);
+            if (each.system == "raftkit-thread") continue;  // The other systems submit on the loop.
             for (const system_rounds& peer : systems_) {
                 if (peer.system == "cowsql") compare_rates(each, peer, 8);
                 if (peer.system == "hashicorp" || peer.system == "baseline")

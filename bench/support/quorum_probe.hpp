@@ -107,8 +107,8 @@ public:
             command_.assign(wanted.payload_bytes, std::byte{});
             client_.begin(wanted, now_ns());
             slot_of_.assign(std::size_t{wanted.in_flight} * 2, 0);
-            for (std::uint32_t k = 0; k < wanted.in_flight; ++k) waiting_.push_back(k);
-            stamp_ = now_ns();
+            const std::int64_t now = now_ns();
+            for (std::uint32_t slot = 0; slot < wanted.in_flight; ++slot) propose(slot, now);
             while (!client_.over()) {
                 ship();
                 hear();
@@ -119,6 +119,10 @@ public:
     }
 
 private:
+    void propose(std::uint32_t slot, std::int64_t now) {
+        client_.proposed(slot, now);
+        waiting_.push_back(slot);
+    }
     void ship() {
         if (waiting_.empty()) return;
         const auto payload_bytes = static_cast<std::uint32_t>(command_.size());
@@ -135,7 +139,6 @@ private:
             std::memcpy(record + raftkit::record_header_bytes, command_.data(), payload_bytes);
             raftkit::seal_record(record, {{last_}, {1}}, 0, 0, payload_bytes);
             record += entry_bytes;
-            client_.proposed(slot, stamp_);
             slot_of_[last_ % slot_of_.size()] = slot;
         }
         waiting_.clear();
@@ -161,10 +164,10 @@ private:
         const std::uint64_t committed = sorted_[(sorted_.size() - 1) / 2];
         if (committed == ended_) return;
         duties_.apply_up_to(committed);
-        stamp_ = now_ns();
         while (ended_ < committed) {
             const std::uint32_t slot = slot_of_[++ended_ % slot_of_.size()];
-            if (client_.ended(slot, true, stamp_)) waiting_.push_back(slot);
+            const std::int64_t now = now_ns();  // Every system reads the clock once per command.
+            if (client_.ended(slot, true, now)) propose(slot, now);
         }
     }
 
@@ -178,7 +181,6 @@ private:
     std::vector<std::byte> command_;
     std::vector<std::uint32_t> waiting_, slot_of_;
     std::uint64_t last_ = 0, ended_ = 0;
-    std::int64_t stamp_ = 0;
 };
 
 template <class Duties>

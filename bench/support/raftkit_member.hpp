@@ -1,6 +1,9 @@
 #pragma once
 // One member of a durable raftkit cluster, written as an application would write it: open() starts
-// a state machine that counts, and the callback of each execute() submits the next command.
+// a state machine that counts, and each completed execute() is followed by the next one.
+
+#include <condition_variable>
+#include <mutex>
 
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/open.hpp>
@@ -35,6 +38,9 @@ struct member_options {
     raftkit::open_options open;
 };
 
+inline constexpr raftkit::duration timeout = raftkit::seconds(15);
+
+/// Submits each command from the callback of its predecessor.
 template <class Node>
 class client {
 public:
@@ -47,8 +53,6 @@ public:
     }
 
 private:
-    static constexpr raftkit::duration timeout = raftkit::seconds(15);
-
     void execute_first(const order& wanted) {
         command_.assign(wanted.payload_bytes, '\0');
         const std::int64_t now = now_ns();
@@ -73,14 +77,61 @@ private:
     std::string command_;
 };
 
-/// Runs the benchmark's orders on the result of open(). Returns only if open() has failed.
+/// Submits all commands from the calling thread, to which the callbacks pass their results.
 template <class Node>
+class thread_client {
+public:
+    thread_client(Node& node, seat& self) : node_(node), self_(self) {}
+
+    /// Runs the load, and reports its outcome.
+    void start(const order& wanted) {
+        command_.assign(wanted.payload_bytes, '\0');
+        const std::int64_t began = now_ns();
+        load_.begin(wanted, began);
+        for (std::uint32_t slot = 0; slot < wanted.in_flight; ++slot) execute(slot, began);
+        for (std::vector<completion> taken; !load_.over(); taken.clear()) {
+            std::unique_lock lock(mutex_);
+            has_completed_.wait(lock, [this] { return !completed_.empty(); });
+            taken.swap(completed_);
+            lock.unlock();
+            for (const auto& [slot, succeeded] : taken) {
+                const std::int64_t now = now_ns();
+                if (load_.ended(slot, succeeded, now)) execute(slot, now);
+            }
+        }
+        self_.answer(load_.result());
+    }
+
+private:
+    using completion = std::pair<std::uint32_t, bool>;
+
+    void execute(std::uint32_t slot, std::int64_t began) {
+        std::memcpy(command_.data(), &slot, sizeof slot);
+        load_.proposed(slot, began);
+        node_.execute(command_, timeout, [this, slot](const raftkit::result<long>& reply) {
+            const std::lock_guard lock(mutex_);
+            completed_.emplace_back(slot, reply.has_value());
+            if (completed_.size() == 1) has_completed_.notify_one();
+        });
+    }
+
+    Node& node_;
+    seat& self_;
+    load load_;
+    std::string command_;
+    std::mutex mutex_;
+    std::condition_variable has_completed_;
+    std::vector<completion> completed_;
+};
+
+/// Runs the benchmark's orders on the result of open(). Returns only if open() has failed.
+template <template <class> class Client = client, class Node>
 void serve(raftkit::result<Node> node, seat& self) {
     if (!node) {
         std::fprintf(stderr, "node %u: %s\n", self.id, to_string(node.error()).c_str());
         return;
     }
-    client<Node> writer(*node, self);
+    Client<Node> writer(*node, self);
     for (;;) {
         const raftkit::node_status status = node->status();
         self.leads->store(status.role == raftkit::role_kind::leader &&
@@ -92,10 +143,10 @@ void serve(raftkit::result<Node> node, seat& self) {
     }
 }
 
-template <class Machine>
+template <class Machine, template <class> class Client = client>
 void member(seat& self) {
     const member_options options(self);
-    serve(raftkit::open<Machine>(options.open), self);
+    serve<Client>(raftkit::open<Machine>(options.open), self);
 }
 
 #if defined(BENCH_HAS_TLS)
