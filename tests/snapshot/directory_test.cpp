@@ -4,6 +4,9 @@
 
 #include <doctest/doctest.h>
 
+#include <filesystem>
+#include <fstream>
+
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/policy/codec/zero_runs.hpp>
@@ -241,6 +244,39 @@ TEST_CASE_FIXTURE(two_replicas, "a corrupt file with a valid checksum is not ado
     verifying_tables state{follower.state, &verified};
     CHECK(restore(state, follower.store, meta, true).code == errc::corrupt);
     CHECK_FALSE(disk.exists("db/tables/0.sst"));
+}
+
+TEST_CASE("a large undeclared link is not read during the capture, but its change is noticed") {
+    namespace fs = std::filesystem;
+    struct linking_state {
+        const std::string& state_directory() const { return directory; }
+        result<void> checkpoint(const std::string& into) const {
+            return posix_files().hard_link(directory + "/data", into + "/data");
+        }
+        std::string directory;
+    };
+    std::string root = fs::temp_directory_path() / "raftkit-links-XXXXXX";
+    REQUIRE(::mkdtemp(root.data()) != nullptr);
+    linking_state state{root + "/state"};
+    const std::string data = state.directory + "/data";
+    fs::create_directory(state.directory);
+    std::ofstream(data) << 'a';
+    fs::resize_file(data, (16U << 20) + 1);
+    const auto earlier = fs::last_write_time(data) - std::chrono::hours(1);
+    char contents = 'a';
+    for (const bool keeps_time : {true, false}) {
+        fs::last_write_time(data, earlier);
+        auto image = checkpoints::capture(state).value();
+        std::fstream(data) << ++contents;
+        // Only a digest could notice this change.
+        if (keeps_time) fs::last_write_time(data, earlier);
+        std::vector<std::byte> bytes(1U << 20);
+        result<image_step> step = image.next(bytes);
+        while (step && !step->end) step = image.next(bytes);
+        CHECK(detail::is_caused_by(step.why(), detail::checkpoint_errors.file_changed) !=
+              keeps_time);
+    }
+    fs::remove_all(root);
 }
 
 TEST_CASE_FIXTURE(two_replicas, "an undeclared link is saved as a copy, unless the file changes") {

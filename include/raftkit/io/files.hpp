@@ -401,8 +401,14 @@ inline result<detail::file_status> posix_files::status_of(const std::string& pat
     if (::lstat(path.c_str(), &seen) != 0)
         return detail::path_error(detail::io_errors.status, errno, path);
     const detail::file_id id{static_cast<u64>(seen.st_dev), static_cast<u64>(seen.st_ino)};
-    return detail::file_status{S_ISREG(seen.st_mode), S_ISDIR(seen.st_mode), id,
-                               static_cast<u64>(seen.st_size)};
+#if defined(__APPLE__)
+    const timespec modified = seen.st_mtimespec;
+#else
+    const timespec modified = seen.st_mtim;
+#endif
+    return detail::file_status{
+        S_ISREG(seen.st_mode), S_ISDIR(seen.st_mode), id, static_cast<u64>(seen.st_size),
+        static_cast<i64>(static_cast<u64>(modified.tv_sec) * 1'000'000'000U) + modified.tv_nsec};
 }
 
 inline result<u64> posix_files::link_count(const std::string& path) noexcept {

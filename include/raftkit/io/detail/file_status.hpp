@@ -21,6 +21,7 @@ struct file_status {
     bool is_file = false, is_directory = false;  ///< A symbolic link is neither.
     file_id id;
     u64 bytes = 0;
+    i64 modified_ns = 0;  ///< The time of the last write, or 0 if it is unknown.
 };
 
 template <class Files>

@@ -2,9 +2,10 @@
 // The image of a directory snapshot. It yields the index (index.hpp) and then the files of a
 // checkpoint, and deletes the checkpoint when it is destroyed.
 //
-// A linked file that is not declared immutable may change with the live state. Its digest is taken
-// as soon as the checkpoint is written, and the image fails if it later reads other bytes. Unlike a
-// copy, that needs no space, and unlike a timestamp, it notices writes through a mapping.
+// A linked file that is not declared immutable may change with the live state, and the image fails
+// if it does. Its digest is taken as soon as the checkpoint is written, because a timestamp can
+// miss writes through a mapping. That may block the event loop, so after the first 16 MiB, the
+// files are compared only by their size and modification time.
 
 #include <algorithm>
 #include <atomic>
@@ -30,6 +31,8 @@ struct written_checkpoint {
     static result<void> write(const std::string&) noexcept { return {}; }
 };
 
+inline std::atomic<bool> has_warned_of_link{false};
+
 template <class Files, class Job>
 class directory_image {
 public:
@@ -53,7 +56,7 @@ public:
         index_ = std::move(*index);
         encoded_index_ = encode_directory_index(index_);
         for (directory_index::file& each : index_.files) {
-            if (const error why = each.is_immutable ? error{} : digest_if_linked(each)) return why;
+            if (const error why = each.is_immutable ? error{} : record_if_linked(each)) return why;
         }
         return {};
     }
@@ -98,17 +101,24 @@ private:
     const directory_index::file& file() const noexcept { return index_.files[section_ - 1]; }
     std::string file_path() const { return work_->path() + "/" + file().path; }
 
-    error digest_if_linked(directory_index::file& each) {
+    error record_if_linked(directory_index::file& each) {
         const std::string path = work_->path() + "/" + each.path;
         const result<u64> links = work_->files().link_count(path);
         if (!links || *links == 1) return links.why();
-        if (static std::atomic<bool> has_warned{false}; !has_warned.exchange(true)) {
+        if (!has_warned_of_link.exchange(true)) {
             (void)std::fprintf(
                 stderr,
-                "raftkit: each snapshot reads the checkpoint's hard link %s twice. Accept "
+                "raftkit: a snapshot fails if the checkpoint's hard link %s changes. Accept "
                 "the file in is_immutable() if it never changes, and otherwise copy it\n",
                 each.path.c_str());
         }
+        if (each.bytes > digest_bytes_left_) {
+            const result<file_status> status = work_->files().status_of(path);
+            if (!status) return status.why();
+            each.linked_modified_ns = status->modified_ns;
+            if (each.linked_modified_ns != 0) return {};
+        }
+        digest_bytes_left_ -= std::min(digest_bytes_left_, each.bytes);
         auto opened = work_->files().open(path, {});
         if (!opened) return opened.why();
         std::vector<std::byte> bytes(std::min<u64>(each.bytes, 256U << 10));
@@ -147,6 +157,11 @@ private:
             if (is_last && std::exchange(digest_, {}).finish() != file().linked_digest)
                 is_unchanged = false;
         }
+        if (is_last && file().linked_modified_ns != 0) {
+            const result<file_status> status = work_->files().status_of(file_path());
+            if (!status) return status.why();
+            is_unchanged = is_unchanged && status->modified_ns == file().linked_modified_ns;
+        }
         if (is_unchanged) return {};
         return about({errc::io, 0, checkpoint_errors.file_changed}, file().path);
     }
@@ -159,7 +174,7 @@ private:
     directory_index index_;
     std::string encoded_index_;
     std::size_t section_ = 0;
-    u64 offset_ = 0;
+    u64 offset_ = 0, digest_bytes_left_ = u64{16} << 20;
     digest128_builder digest_;  // Covers the bytes before `offset_`, if the file has a digest.
     std::optional<typename Files::handle> handle_;
 };

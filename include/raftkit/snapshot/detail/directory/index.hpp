@@ -43,8 +43,10 @@ struct directory_index {
     struct file {
         std::string path;
         bool is_immutable = false;
-        u64 bytes = 0;                             // The encoding omits the size and the digest.
-        std::optional<digest128> linked_digest{};  // See image.hpp.
+        // The encoding omits the remaining members. image.hpp explains the last two.
+        u64 bytes = 0;
+        std::optional<digest128> linked_digest{};
+        i64 linked_modified_ns = 0;
     };
     std::vector<std::string> directories;
     std::vector<file> files;
