@@ -20,6 +20,14 @@
 #define RAFTKIT_DETAIL_ABI(name) name##_portable
 #endif
 
+#if defined(__SANITIZE_ADDRESS__)
+#define RAFTKIT_DETAIL_ASAN 1
+#elif defined(__has_feature)
+#define RAFTKIT_DETAIL_ASAN __has_feature(address_sanitizer)
+#else
+#define RAFTKIT_DETAIL_ASAN 0
+#endif
+
 #define RAFTKIT_VERSION_MAJOR 0
 #define RAFTKIT_VERSION_MINOR 5
 #define RAFTKIT_VERSION_PATCH 0

@@ -1,5 +1,4 @@
-// Tests the allocator of the calls that complete with a callback. The sanitizers' builds also check
-// that each page is freed exactly once.
+// Tests the allocator of the calls that complete with a callback.
 
 #include <doctest/doctest.h>
 
@@ -56,7 +55,7 @@ TEST_CASE("consecutive calls share a page, except after the thread has closed it
         first = allocate(100, 8);
         second = allocate(100, 8);
     }).join();
-    CHECK(second.data() == first.data() + 112);
+    CHECK((second.data() == first.data() + 112) == (RAFTKIT_DETAIL_ASAN == 0));
     CHECK(late.data() != second.data() + 112);
     for (const std::span<std::byte> each : {first, second, late}) check_and_free(each);
 }

@@ -20,13 +20,7 @@ namespace detail::cow {
 // A reference that is kept across a write to its element sees the old value only while a snapshot
 // shares that element, so replicas could diverge. Under AddressSanitizer, every write therefore
 // replaces its element, and the sanitizer reports the use of such a reference.
-#if defined(__SANITIZE_ADDRESS__)
-inline constexpr bool writes_in_place = false;
-#elif defined(__has_feature)
-inline constexpr bool writes_in_place = !__has_feature(address_sanitizer);
-#else
-inline constexpr bool writes_in_place = true;
-#endif
+inline constexpr bool writes_in_place = RAFTKIT_DETAIL_ASAN == 0;
 
 /// The slot of an element's ancestor on each level, and 0 above the root.
 using path = std::array<u8, levels_max>;

@@ -42,7 +42,9 @@ public:
     }
 
 private:
-    static constexpr std::size_t page_bytes = 8192, shared_bytes_max = page_bytes / 4;
+    static constexpr std::size_t page_bytes = 8192;
+    // AddressSanitizer could not check a call that shares its page.
+    static constexpr std::size_t shared_bytes_max = RAFTKIT_DETAIL_ASAN != 0 ? 0 : page_bytes / 4;
 
     // An open page starts with more references than it can have calls, so that placing a call needs
     // no atomic operation. Closing the page drops the unused references.
