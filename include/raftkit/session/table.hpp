@@ -147,7 +147,7 @@ public:
     void executed_without_reply(const request_key& key) {
         record_outcome(key, raftkit::detail::request_outcome::reply_lost, {});
     }
-    /// Returns true if `key` directly follows the previous request, in the same session, and no
+    /// Returns true if `key` follows the highest request of the most recently used session, and no
     /// limit is near. judge() would then return `execute`, so the caller may skip it.
     [[gnu::always_inline]] bool is_next(const request_key& key) const noexcept {
         const u64 bytes_needed = record().bytes() + bounds_.reply_bytes;

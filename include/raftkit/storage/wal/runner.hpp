@@ -7,7 +7,7 @@
 //   adaptive_runner  commits in the caller's thread while the moving average of a sync stays below
 //                    sync_inline_max, on its thread above; preparing is always the thread's.
 //                    Inline has a little more throughput for half the CPU, the thread a loop that
-//                    answers while the disk is slow.
+//                    answers while the disk is slow. Large batches also go to the thread.
 //
 // A runner is started once, after the engine is open, and stopped once. A simulator's runner keeps
 // the `wal_work`, lets flush() schedule a commit() for later, and posts what it returns. The
