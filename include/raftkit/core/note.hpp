@@ -51,12 +51,12 @@ struct about {
     bool always_had_traits = false;
     /// The node's state differs from that of a majority of the voters.
     bool has_diverged = false;
+    /// The node can receive several forwarded requests in one `pass_ask`.
+    bool accepts_request_ranges = false;
     /// The bit `id % 64` of each typed command that the node knows, or 0 if that is unknown.
     u64 command_bits = 0;
     /// The node's latest digest, as in node_status. `digest_at` is 0 if there is none.
     u64 digest_at = 0, digest = 0, digest_kind = 0;
-    /// The node can receive several forwarded requests in one `pass_ask`.
-    bool accepts_request_ranges = false;
     friend bool operator==(const about&, const about&) = default;
 };
 

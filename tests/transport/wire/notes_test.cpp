@@ -73,11 +73,11 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .has_backlog = true,
                                             .always_had_traits = true,
                                             .has_diverged = true,
+                                            .accepts_request_ranges = true,
                                             .command_bits = 6,
                                             .digest_at = 7,
                                             .digest = ~u64{0},
-                                            .digest_kind = u64{1} << 32,
-                                            .accepts_request_ranges = true}};
+                                            .digest_kind = u64{1} << 32}};
 
 }  // namespace
 
