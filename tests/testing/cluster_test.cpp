@@ -204,6 +204,10 @@ TEST_CASE("a trusted founder whose backup is corrupt takes the history id of its
     CHECK(run_or_tell(replaced_now_and_then(74'000'150)).ok);
 }
 
+TEST_CASE("a cluster that has no leader because of downgraded members names one to upgrade") {
+    CHECK(run_or_tell(replaced_now_and_then(77'001'510)).ok);
+}
+
 // Most seeds agree on keys late, or never.
 TEST_CASE("a cluster whose clients ask again executes each request once") {  // I-18
     const seed_range seeds = seeds_from(4'000'001, seeds_default, 8);

@@ -82,7 +82,7 @@ struct status {
     u32 voters_away = 0;            // configuration::away
     member_care::status care{};
     /// A connected member whose software version cannot store the newest configuration, or 0.
-    /// Start the new version on that member. Only a leader reports it.
+    /// Start the new version on that member. A follower reports it only while it knows no leader.
     node_id needs_upgrade{};
     /// The node has a bootstrap list and `founds_cluster = false`, and waits for the instruction.
     bool awaits_founding = false;

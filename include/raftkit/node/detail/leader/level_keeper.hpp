@@ -106,6 +106,8 @@ public:
         into.level_next = into.level = agreed_.level;
         into.commands_next = into.commands = agreed_.commands;
         into.keyed = (agreed_.traits & core::trait_keyed) != 0;
+        // A leader that has stepped down for outdated members may get no successor.
+        if (state_.core && !state_.leader()) into.needs_upgrade = find_outdated_member();
         if (!state_.leads()) return;
         configuration wanted;
         wanted.traits = own_traits();
@@ -229,6 +231,15 @@ private:
         if (all.common.level == 1 || all.common.commands == ~u32{0}) all.common.commands = 0;
         if (all.common.level == 1) all.common.traits = 0;
         return all;
+    }
+
+    node_id find_outdated_member() const noexcept {
+        const configuration& now = state_.core->members();
+        for (const member& each : now.members) {
+            const core::about* announced = peers_.running_at(each.id);
+            if (announced != nullptr && !core::can_follow(*announced, now)) return each.id;
+        }
+        return {};
     }
 
     void raise_if_due() noexcept {
