@@ -76,8 +76,10 @@ TEST_CASE("forwarded requests that the network reorders need only a few entries 
     const node_id leader = nodes.leader();
     const index_t before = nodes.status(leader).last;
     constexpr u64 requests = 100;
-    for (u64 count = 0; count < requests; ++count)
+    for (u64 count = 0; count < requests; ++count) {
         nodes.write_once(network_cluster::other_than(leader, 0), 100, seconds(30));
+        nodes.run(microseconds(1));  // Simultaneous requests would travel in one message.
+    }
     REQUIRE(nodes.succeeds(nodes.requests().back()));
     CHECK(std::ranges::all_of(nodes.requests(), &request::succeeded));
     const u64 entries = nodes.status(leader).last.value - before.value;
