@@ -26,6 +26,8 @@ INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "command
             "needs_time": "detail::timed_machine", "commit_batch": "detail::transactional_machine",
             "load_records": "detail::stores_records", "on_manifest": "detail::reads_manifest",
             "applies_off_loop": "detail::off_loop_machine"}
+# Optional members that count only in the class that declares the required ones. A similar name gets no warning.
+NOT_INHERITED = {"chunk_destination": "detail::has_chunk_destination", "read_into": "detail::has_read_into"}
 # Members that only a hosted group's components have. The page lists them separately.
 HOSTED_ONLY = {"Storage": {"wants_compaction", "take_damage", "open_after", "exceeds_capacity"},
                "Transport": {"reaches", "allows_idle", "report"}}
@@ -68,12 +70,19 @@ def member_checks(component: str, members: Members) -> list[str]:
     lines = [f"struct {component} {{ {base} }};", f"struct {full} : {component} {{ {extra} }};",
              f"static_assert({CONCEPTS[component].format(component)});"]
     lines += [f"static_assert({concept}<{component}>);" for _, concept in required if concept]
+    warned = 0
     for signature, concept in optional:
-        concept = concept or INTERNAL[re.split(r" = |\(", signature)[0].split()[-1]]
+        name = re.split(r" = |\(", signature)[0].split()[-1]
+        if concept_together := NOT_INHERITED.get(name):
+            lines += [f"struct with_{name} {{ {base} {signature}; }};",
+                      f"static_assert({concept_together}<with_{name}> && !{concept_together}<{full}>);"]
+            continue
+        concept = concept or INTERNAL[name]
         lines.append(f"static_assert({concept}<{full}> && !{concept}<{component}>);")
+        warned += 1
     if component in LISTS:
         known = f"detail::optional_in_{LISTS[component]}::all{{}}"
-        lines.append(f'static_assert(lists("{extra}", {len(optional)}, {known}));')
+        lines.append(f'static_assert(lists("{extra}", {warned}, {known}));')
     return lines
 
 

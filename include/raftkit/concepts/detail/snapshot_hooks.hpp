@@ -65,12 +65,19 @@ bool link_stored_file(Writer& writer, const std::string& path) {
     if constexpr (requires { writer.link_stored_file(path); }) return writer.link_stored_file(path);
     return false;
 }
+template <class Writer>
+concept has_chunk_destination =
+    requires { requires declared_together<&Writer::write, &Writer::chunk_destination>; };
+template <class Reader>
+concept has_read_into = requires(Reader& reader, u32 section, u64 offset, mutable_byte_span into) {
+    { reader.read_into(section, offset, into) } -> need::gives<bool>;
+    requires declared_together<&Reader::read, &Reader::read_into>;
+};
+
 /// Returns the memory into which the writer wants a chunk to be read, or an empty span.
 template <class Writer>
 mutable_byte_span chunk_destination(Writer& writer, u32 section, u64 offset, u32 bytes) {
-    if constexpr (requires {
-                      requires declared_together<&Writer::write, &Writer::chunk_destination>;
-                  })
+    if constexpr (has_chunk_destination<Writer>)
         return writer.chunk_destination(section, offset, bytes);
     return {};
 }
@@ -91,11 +98,7 @@ concept shares_files = std::same_as<typename T::file_sharing_type, T>;
 /// Fills `into` with verified bytes. If the result is false, the caller must use read() instead.
 template <class Reader>
 result<bool> read_into(Reader& reader, u32 section, u64 offset, mutable_byte_span into) {
-    if constexpr (requires {
-                      { reader.read_into(section, offset, into) } -> need::gives<bool>;
-                      requires declared_together<&Reader::read, &Reader::read_into>;
-                  })
-        return reader.read_into(section, offset, into);
+    if constexpr (has_read_into<Reader>) return reader.read_into(section, offset, into);
     return false;
 }
 
