@@ -7,7 +7,8 @@ build_packages=("${basic_packages[@]}" libcurl4-openssl-dev libsqlite3-dev nlohm
 test_packages=("${build_packages[@]}" redis-tools openssl sqlite3 curl)
 extended_packages=("${test_packages[@]}" g++ git pkgconf redis-server python3-redis prometheus
                    nodejs npm flake8 mypy librocksdb-dev python3-yaml)
-lint_packages=(git clang-format-16 clang-tidy-16 libclang-16-dev llvm-16-dev flake8 mypy librocksdb-dev)
+lint_packages=(git clang-format-16 clang-tidy-16 libclang-16-dev llvm-16-dev flake8 mypy librocksdb-dev
+               valgrind)
 bench_packages=(libbenchmark-dev libraft-dev libuv1-dev valgrind golang-go golang-github-hashicorp-raft-dev
                 golang-github-hashicorp-raft-boltdb-dev iproute2)
 
