@@ -15,6 +15,7 @@ namespace {
 enum class defect : u8 {
     none,
     no_term,
+    narrow_index,
     index_lags,
     keeps_nothing,
     restores_no_index,
@@ -36,6 +37,7 @@ struct ledger {
     void apply(const command& next, reply_sink&) {
         written.text += as_text(next.body);
         if (how != defect::index_lags || next.at.index.value % 2 == 0) written.at = next.at;
+        if (how == defect::narrow_index) written.at.index.value &= 0xffff'ffff;
         if (how == defect::no_term) written.at.term = {};
         if (how == defect::syncs_index_alone) synced.at = written.at;
         if (next.at.index.value % 10 == 0) synced = written;
@@ -76,6 +78,8 @@ struct restarting_fixture : plain_fixture {
 
 constexpr conform_support::defect_case<defect> cases[] = {
     {defect::no_term, "stores no term", "after a restart the state matches durable_index()"},
+    {defect::narrow_index, "stores 32 bits of its index",
+     "a large durable_index() survives a restart"},
     {defect::index_lags, "stores its index now and then",
      "after a restart the state matches durable_index()"},
     {defect::keeps_nothing, "begins anew",

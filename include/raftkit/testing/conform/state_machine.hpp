@@ -46,6 +46,7 @@ public:
         an_empty_state_is_a_state();
         a_restore_replaces_everything();
         a_restored_machine_goes_on();
+        check_large_indexes();
         if constexpr (incremental_machine<machine>) deltas_follow_their_image();
         if constexpr (!in_place_machine<machine>) a_restore_happens_in_commit_alone();
         an_image_may_be_read_in_another_thread();
@@ -80,7 +81,7 @@ private:
     }
     // Restores `from` into `to`, `piece` bytes a chunk.
     bool install(user& to, const detail::described_image& from, u64 piece, u64 at) {
-        auto writer = to.restore();
+        auto writer = to.restore({{to.applied() + 1}, {9}}, at);
         if (!writer || !fill_writer(*writer, from, piece)) return false;
         writer->commit();
         to.now_at(at);
@@ -288,6 +289,24 @@ private:
             "the replies differ; the snapshot may omit a field");
     }
 
+    void check_large_indexes() {
+        user original(places_), restored(places_);
+        bool same = original.restore_at_large_index(still_at(some).bytes, some);
+        original.apply_upto(more, range_cut::anywhere);
+        detail::described_image bytes;
+        if (auto image = original.capture()) same &= bytes.append<machine>(*image, 4096);
+        same = same && restored.restore_at_large_index(bytes, more) &&
+               restored.fingerprint() == original.fingerprint();
+        if (same) {
+            original.apply_upto(all, range_cut::whole);
+            restored.apply_upto(all, range_cut::whole);
+            same = restored.replies_from(more + 1) == original.replies_from(more + 1);
+        }
+        say("snapshots and replies preserve large log indexes",
+            same && original.succeeds && original.replies_within,
+            "a call failed, or the states or replies differ; store all 64 bits of an index");
+    }
+
     void deltas_follow_their_image() {
         user of(places_), restored(places_);
         detail::described_image sections = still_at(some).bytes;
@@ -312,7 +331,7 @@ private:
         user of(places_), twin(places_);
         of.apply_upto(some - 40, range_cut::whole);
         twin.apply_upto(some - 40, range_cut::whole);
-        auto writer = of.restore();
+        auto writer = of.restore({{of.applied() + 1}, {9}}, some);
         const bool filled = writer && fill_writer(*writer, then.bytes, 64);
         say("a restore does not change the state before commit()",
             filled && of.fingerprint() == twin.fingerprint(),
@@ -364,7 +383,7 @@ private:
         const still then = still_at(some);
         user of(places_);
         of.apply_upto(more, range_cut::whole);
-        auto begun = of.restore();
+        auto begun = of.restore({{more + 1}, {9}}, some);
         say("restore() succeeds", bool(begun), "restore() failed");
         if (!begun) return;
         struct filler {

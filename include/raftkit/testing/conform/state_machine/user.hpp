@@ -50,12 +50,25 @@ run run_of(u64 first, u64 last, term_t term, EntryOf&& entry_of) {
     return run({owner, 0, bytes, {first}, term, static_cast<u32>(all.size())}, run::adopt_t{});
 }
 
-inline byte_string some_membership(u64 seed = 0) {
-    auto made = random_values(seed).make<configuration>();
-    made.commands = made.traits = 0;  // A state machine may reject values that it does not know.
-    byte_string body;
-    encode(made, body);
-    return body;
+// Returns the configuration of entry `index`. As in a cluster, the feature level, the command
+// version and the traits only increase, and stay within what the state machine supports. Request
+// ids stay disabled, because they would change the format of the fixture's commands.
+inline configuration random_configuration(u64 index,
+                                          const raftkit::detail::machine_capabilities& supported) {
+    constexpr u64 first_upgrade = 20, last_upgrade = 100;
+    auto made = random_values(index).make<configuration>();
+    core::copy_level({}, made);
+    if (index < first_upgrade) made.away.clear();
+    const u32 traits = core::trait_typed_deltas | (supported.keeps_clock ? core::trait_timers : 0);
+    prng random(1);
+    for (u64 at = first_upgrade; at <= std::min(index, last_upgrade); at += first_upgrade) {
+        const bool is_last = at == last_upgrade;
+        made.level = core::level_newest;
+        made.commands = static_cast<u32>(
+            is_last ? supported.commands : random.between(made.commands, supported.commands));
+        made.traits |= is_last ? traits : traits & static_cast<u32>(random.next());
+    }
+    return made;
 }
 
 }  // namespace detail
@@ -165,6 +178,20 @@ public:
     static log_id place_of(u64 index) noexcept {  // A term has 56 random bits.
         return {{index}, {(index / 50 + 1) << 56 | prng(index / 50).next() >> 8}};
     }
+    /// Returns the position of the suite's entry `number` in this state machine's log.
+    log_id position_of(u64 number) const noexcept {
+        return {{index_offset_ + number}, place_of(number).term};
+    }
+    /// Restores `from` as the state after the suite's entry `number`, in a log whose indexes have
+    /// 60 random bits. Returns false if the restore fails.
+    bool restore_at_large_index(const detail::described_image& from, u64 number) {
+        index_offset_ = u64{1} << 60 | prng(60).next() >> 4;
+        auto writer = restore(position_of(number));
+        if (!writer || !fill_writer(*writer, from, 4096)) return false;
+        writer->commit();
+        now_at(number);
+        return !raftkit::detail::commit_error_of(*writer);
+    }
     void apply_upto(u64 last, range_cut how, u64 seed = 1) {
         prng random(seed);
         while (applied_ < last) {
@@ -172,15 +199,20 @@ public:
             u64 end = std::min(last, (first / 50 + 1) * 50 - 1);
             if (how == range_cut::one_by_one) end = first;
             if (how == range_cut::anywhere) end = std::min(end, first + random.below(9));
-            apply(detail::run_of(first, end, place_of(first).term,
-                                 [this](u64 index) { return entry_of(index); }));
+            apply(detail::run_of(index_offset_ + first, index_offset_ + end, place_of(first).term,
+                                 [this](u64 index) { return entry_of(index - index_offset_); }));
         }
     }
     result<image_of<Machine>> capture() { return machine_.capture(); }
     result<restore_writer_of<Machine>> restore() { return restore({{applied_ + 1}, {9}}); }
     result<restore_writer_of<Machine>> restore(log_id at) {
+        return restore(at, at.index.value - index_offset_);
+    }
+    /// Begins a restore at position `at`, with the configuration as of the suite's entry `number`.
+    result<restore_writer_of<Machine>> restore(log_id at, u64 number) {
         snapshot_meta of;
         of.id = {at, 1};
+        if (number >= 5) of.members = configuration_at(number - (number - 5) % 11);
         of.schema = raftkit::detail::capabilities_of(machine_).schema;
         return machine_.restore(of);
     }
@@ -214,9 +246,19 @@ public:
     bool replies_ordered = true, replies_within = true, succeeds = true;
 
 private:
+    configuration configuration_at(u64 number) const {
+        auto made =
+            detail::random_configuration(number, raftkit::detail::capabilities_of(machine_));
+        made.index = position_of(number).index;
+        return made;
+    }
     std::pair<entry_kind, byte_string> entry_of(u64 index) {
+        if (index % 11 == 5) {
+            byte_string body;
+            encode(configuration_at(index), body);
+            return {entry_kind::membership, body};
+        }
         if (index % 7 == 3) return {entry_kind::barrier, {}};
-        if (index % 11 == 5) return {entry_kind::membership, detail::some_membership(index)};
         return {entry_kind::command, places_->command(index)};
     }
     void apply(const run& entries) {
@@ -226,13 +268,13 @@ private:
         if constexpr (raftkit::detail::transactional_machine<Machine>) {
             transactional::batch batch({view.last(), view.term});
             if (raftkit::detail::stores_records<Machine>)
-                detail::add_sample_records(applied_, batch);
+                detail::add_sample_records(applied_, applied_ + view.count, batch);
             judge([&] { return result<void>(detail::commit_and_retry(machine_, batch)); });
         }
-        applied_ = view.last().value;
+        applied_ += view.count;
         replies_ordered = replies_ordered && sink_.ordered();
         replies_within = replies_within && sink_.within(view.first, view.last());
-        for (u64 index = view.first.value; index <= applied_; ++index) {
+        for (u64 index = view.first.value; index <= view.last().value; ++index) {
             // Padding may differ between equal replies, so it must not be compared.
             using conversions =
                 raftkit::detail::reply_conversions<raftkit::detail::reply_object_of<Machine>>;
@@ -277,7 +319,7 @@ private:
 
     Places* places_;
     Machine machine_;
-    u64 applied_ = 0;
+    u64 applied_ = 0, index_offset_ = 0;
     reply_sink sink_;
     std::vector<byte_string> replies_;
 };

@@ -67,10 +67,10 @@ inline record_map sample_records(u64 index) {
     return all;
 }
 
-/// Adds the changes of the suite's records since entry `previous` to `batch`.
-inline void add_sample_records(u64 previous, transactional::batch& batch) {
+/// Adds the changes of the suite's records between the entries `previous` and `last` to `batch`.
+inline void add_sample_records(u64 previous, u64 last, transactional::batch& batch) {
     record_map before = sample_records(previous);
-    for (const auto& [key, value] : sample_records(batch.at().index.value)) {
+    for (const auto& [key, value] : sample_records(last)) {
         if (before[key] != value) batch.add(key, value);
         before.erase(key);
     }

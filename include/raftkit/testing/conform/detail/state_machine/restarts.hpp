@@ -22,6 +22,7 @@ public:
             check_restarts();
             check_restart_after_restore();
             check_restart_during_restore();
+            check_restart_at_large_index();
         } else {
             RAFTKIT_NOT_CHECKED(report_, "restarts of a durable machine", "no reopen(machine&)");
         }
@@ -166,6 +167,21 @@ private:
         check("a restore without commit() leaves the old state, or an empty one",
               resume_from_durable_index(subject),
               "after a restart the state does not match durable_index()");
+    }
+
+    void check_restart_at_large_index() {
+        user subject(places_);
+        const snapshot from = snapshot_at_barrier();
+        const u64 restored = std::min(from.at.index.value, all);
+        bool is_known = false;
+        if (subject.restore_at_large_index(from.bytes, restored)) {
+            subject.apply_upto(all, range_cut::anywhere);
+            places_.reopen(subject.machine());
+            for (u64 number = restored; number <= all; ++number)
+                is_known |= subject.machine().durable_index() == subject.position_of(number);
+        }
+        check("a large durable_index() survives a restart", is_known,
+              "the restore failed, or no entry had that position; store all 64 bits of the index");
     }
 
     void check_power_cuts() {
