@@ -147,3 +147,12 @@ TEST_CASE("an unreachable peer is reported once, with its address and the cause"
     CHECK(has(a.unreached[0], expected));
     CHECK(a.states.empty());
 }
+
+TEST_CASE("an empty address of a peer in the options is reported") {
+    network net;
+    tcp_options options;
+    options.addresses.emplace_back(node_id{2}, "");
+    const tcp_node& a = net.add(who(1), options);
+    REQUIRE(net.until([&] { return !a.unreached.empty(); }));
+    CHECK_MESSAGE(has(a.unreached[0], "is not a valid address"), a.unreached[0]);
+}

@@ -9,10 +9,11 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 // A peer that has left the configuration is no longer dialled. Its open connections remain, so that
-// it can learn of its removal.
+// it can learn of its removal. An empty address in the options is reported like any invalid one.
 template <class Stream>
 bool tcp_state<Stream>::should_dial(node_id id, const tcp_peer& peer) const noexcept {
-    return id != self_.self && !peer.address.empty() && (peer.listed || !configured_);
+    const bool has_address = peer.pinned || !peer.address.empty();
+    return id != self_.self && has_address && (peer.listed || !configured_);
 }
 
 // Runs the work that is due: closes connections whose handshake has timed out, resumes accepting
