@@ -107,7 +107,9 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
             made = end_load(next.at, {around.seed, in.take_u64(), sql_rules::of_0_2, around});
             break;
         case entry_kind::load_commit:
-            made = end_load(next.at, {in.take_u64(), in.take_u64(), sql_rules::of_0_3, around});
+        case entry_kind::load_ignoring_checks:
+            made = end_load(next.at, {in.take_u64(), in.take_u64(), sql_rules::of_0_3, around,
+                                      kind == entry_kind::load_ignoring_checks});
             break;
     }
     if (!made) return made.why();
@@ -291,7 +293,7 @@ result<database::loaded> database::assemble_and_check(log_id at, const upload& o
     }
     // A CHECK constraint may read the time. The `load_end` entries of earlier releases have none.
     if (of.around.unix_ms != 0) set_entry_time(of.around.unix_ms);
-    auto objection = objection_to_file(on, of.rules, of.around);
+    auto objection = objection_to_file(on, of.rules, of.around, of.ignores_checks);
     set_entry_time({});
     if (objection) return loaded{std::move(*filled), std::move(*objection)};
     if (objection.why().code != errc::corrupt) return objection.why();

@@ -47,9 +47,9 @@ public:
         std::shared_ptr<state_file> old_;  // dies with this writer, on the work executor
     };
 
-    /// The command version. Version 1 added the entry kinds from `request` on, and version 2
-    /// added the rules of 0.4.
-    static constexpr u32 commands = 2;
+    /// The command version. Version 1 added the entry kinds from `request` on, version 2 added the
+    /// rules of 0.4, and version 3 added `load_ignoring_checks`.
+    static constexpr u32 commands = 3;
     /// The leader calls this before it appends an entry. Fails with `incompatible` if the entry
     /// needs a higher command version than the cluster has agreed on.
     static constexpr auto check_command = +[](raftkit::byte_span bytes, u32 agreed) noexcept {
@@ -91,6 +91,7 @@ private:
         u64 id, bytes;
         sql_rules rules;
         surroundings around;
+        bool ignores_checks = false;
     };
     struct loaded {
         std::unique_ptr<state_file> file;

@@ -7,7 +7,7 @@ namespace sqlited {
 namespace {
 
 constexpr u8 first_version = 1, version_of_0_4 = 2;
-constexpr entry_kind newest_kind = entry_kind::load_commit;
+constexpr entry_kind newest_kind = entry_kind::load_ignoring_checks;
 constexpr request_flags newest_flag = request_flags::without_foreign_keys;
 
 template <class Integer>
@@ -68,11 +68,11 @@ std::string entry_of_end(u64 load, u64 bytes, raftkit::i64 unix_ms) {
     return entry_of(entry_kind::load_end, {unix_ms, load, 0}, body);
 }
 
-std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes) {
+std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes, entry_kind kind) {
     std::string body;
     put(body, load);
     put(body, bytes);
-    return entry_of(entry_kind::load_commit, around, body);
+    return entry_of(kind, around, body);
 }
 
 std::string needs_raised_level(std::string_view feature) {

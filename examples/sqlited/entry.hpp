@@ -28,6 +28,9 @@ enum class entry_kind : u8 {
     load_end,     ///< The end of upload `seed`, checked under the rules of 0.2: u64 bytes.
     request,      ///< A JSON list of statements, executed under the rules of 0.3.
     load_commit,  ///< The end of an upload under the rules of 0.3: u64 upload id | u64 bytes.
+    /// A `load_commit` that accepts rows which fail a CHECK constraint. A constraint may read the
+    /// time or a random number, so a row that passed when it was written can fail later.
+    load_ignoring_checks,
 };
 
 /// The options of a `request` entry. An entry has at most one of them.
@@ -49,6 +52,7 @@ struct entry {
 
     /// Returns the command version that a node needs to execute the entry.
     u32 command_version() const noexcept {
+        if (kind == entry_kind::load_ignoring_checks) return 3;
         if (around.rules_of_0_4) return 2;
         return kind < entry_kind::request ? 0 : 1;
     }
@@ -67,8 +71,9 @@ std::string entry_of_request(const surroundings& around, std::string_view statem
 std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
 /// Encodes a `load_end` entry. The file's constraints are checked at `unix_ms`, unless it is 0.
 std::string entry_of_end(u64 load, u64 bytes, raftkit::i64 unix_ms = 0);
-/// Encodes a `load_commit` entry. `around` applies to a dump and to the file's constraints.
-std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes);
+/// Encodes the end of an upload. `around` applies to a dump and to the file's constraints.
+std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes,
+                            entry_kind kind = entry_kind::load_commit);
 
 /// Returns the message that `feature` is unavailable until the feature level has been raised.
 std::string needs_raised_level(std::string_view feature);

@@ -171,8 +171,15 @@ result<std::string> objection_to_schema(const connection& on, sql_rules rules) {
 }
 
 result<std::string> objection_to_file(const connection& on, sql_rules rules,
-                                      const surroundings& around) {
-    const result<bool> intact = passes_integrity_check(on, around);
+                                      const surroundings& around, bool ignores_checks) {
+    // The first pass compiles the CHECK constraints, which rejects unknown and unsafe functions.
+    result<bool> intact = passes_integrity_check(on, around);
+    if (intact && !*intact && ignores_checks) {
+        if (auto done = on.run("PRAGMA ignore_check_constraints = ON"); !done) return done.why();
+        intact = passes_integrity_check(on, around);
+        if (!intact) return intact.why();
+        if (auto done = on.run("PRAGMA ignore_check_constraints = OFF"); !done) return done.why();
+    }
     if (!intact) return intact.why();
     if (!*intact) return std::string("the uploaded database is corrupt");
     const auto virtual_tables = count_virtual_tables(on);

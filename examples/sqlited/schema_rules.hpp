@@ -18,7 +18,7 @@ inline constexpr const char* load_table =
 raftkit::result<std::string> objection_to_schema(const connection& on, sql_rules rules);
 // The same of a database that somebody else made, with all that is in it.
 raftkit::result<std::string> objection_to_file(const connection& on, sql_rules rules,
-                                               const surroundings& around);
+                                               const surroundings& around, bool ignores_checks);
 
 /// Returns why a later statement could corrupt the database through a trigger or an index of this
 /// schema, or "". `objection_to_schema` includes this check under the rules of 0.3.

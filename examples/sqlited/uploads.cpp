@@ -47,9 +47,11 @@ u64 new_upload_id(const server& host, bool is_dump) {
 bool is_dump_upload(u64 upload) noexcept { return (upload & dump_bit) != 0; }
 
 void commit_upload(server& host, u64 upload, u64 bytes, server::answered then) {
-    const auto encode = [upload, bytes](surroundings around) {
+    const entry_kind kind =
+        host.has_agreed_on(3) ? entry_kind::load_ignoring_checks : entry_kind::load_commit;
+    const auto encode = [upload, bytes, kind](surroundings around) {
         around.steps_max += bytes * steps_per_dump_byte;
-        return entry_of_commit(around, upload, bytes);
+        return entry_of_commit(around, upload, bytes, kind);
     };
     propose_with_newest_rules(
         host, encode, load_timeout,

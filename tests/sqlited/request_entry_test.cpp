@@ -32,10 +32,11 @@ surroundings oldest_rules_that_load() {
 }
 
 std::string upload(member& node, const std::string& bytes, std::size_t chunk = 100,
-                   const surroundings& around = oldest_rules_that_load()) {
+                   const surroundings& around = oldest_rules_that_load(),
+                   entry_kind kind = entry_kind::load_commit) {
     for (std::size_t offset = 0; offset < bytes.size(); offset += chunk)
         node.entry(entry_of_piece(7, offset, bytes.substr(offset, chunk)));
-    return node.entry(entry_of_commit(around, 7, bytes.size()));
+    return node.entry(entry_of_commit(around, 7, bytes.size(), kind));
 }
 
 std::string backup_of(member& node) {
@@ -316,6 +317,31 @@ TEST_CASE("the constraints of a loaded database are checked at the time of the e
     CHECK(mentions(upload(node, file, 4096, then), by_older_rules));
     node.entry(entry_of_piece(1, 0, file));
     CHECK(mentions(node.entry(entry_of_end(1, file.size(), then.unix_ms)), by_older_rules));
+}
+
+TEST_CASE("a backup loads after its rows have stopped passing a CHECK that reads the time") {
+    const folder place("expired-check");
+    member node(place.path);
+    surroundings next_day = then_in_0_4;
+    next_day.unix_ms += 86'400'000;
+    const auto load = [&](const std::string& file) {
+        return upload(node, file, 4096, next_day, entry_kind::load_ignoring_checks);
+    };
+    REQUIRE(succeeded(node.request("CREATE TABLE t(a UNIQUE CHECK (a = CURRENT_DATE))")));
+    REQUIRE(succeeded(node.request("INSERT INTO t VALUES('2023-11-14')")));
+    std::string backup = backup_of(node);
+    REQUIRE(succeeded(node.request("DELETE FROM t")));
+
+    CHECK(load(backup) == "{}");
+    CHECK(value_of(node, "SELECT count(*) FROM t") == 1);
+    CHECK(mentions(node.request("INSERT INTO t VALUES('1999')"), "CHECK constraint failed"));
+
+    backup.at(backup.rfind("2023-11-14")) = '3';  // The index now differs from the table.
+    CHECK(mentions(load(backup), "corrupt"));
+
+    const std::string commit = entry_of_commit(next_day, 7, 1, entry_kind::load_ignoring_checks);
+    CHECK(database::check_command(raftkit::as_bytes(commit), 2));
+    CHECK_FALSE(database::check_command(raftkit::as_bytes(commit), 3));
 }
 
 TEST_CASE("a dump may use unistr() under the rules of 0.4") {
