@@ -4,7 +4,9 @@
 #include <raftkit/node/detail/compiled/store_proxy.hpp>
 #include <raftkit/node/exactly_once.hpp>
 #include <raftkit/snapshot/jobs/restore_job.hpp>
+#include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
+#include <raftkit/snapshot/store/tiered.hpp>
 #include <raftkit/testing/sim/disk.hpp>
 #include <raftkit/timers.hpp>
 
@@ -177,6 +179,27 @@ TEST_CASE("the file store reads sections of any size into the restore writer's m
             CHECK(machine.copied == 0);
         }
     }
+}
+
+TEST_CASE("a chain of snapshots and a tiered store also read into the restore writer's memory") {
+    stored_snapshot base({text_of(200)}), delta({text_of(70, 'k'), text_of(90)});
+    const auto read_section = [](auto& reader, u32 section, std::size_t size) {
+        std::string text(size, '#');
+        const result<bool> filled =
+            detail::read_into(reader, section, 0, std::as_writable_bytes(std::span(text)));
+        return filled && *filled ? text : "not read";
+    };
+    std::vector<sim_store::reader> links;
+    for (stored_snapshot* each : {&base, &delta}) links.push_back(*each->store.open(each->meta.id));
+    const auto home = std::make_shared<decorated_store<sim_store, broken_links>>(
+        sim_store("unused", base.disk.files()));
+    chained<sim_store>::reader chain(home, {}, std::move(links));
+    CHECK(read_section(chain, 0, 200) == text_of(200));
+    CHECK(read_section(chain, 2, 90) == text_of(90));
+    CHECK(read_section(chain, 3, 1) == "not read");
+
+    tiered<sim_store, sim_store>::reader far({}, *delta.store.open(delta.meta.id));
+    CHECK(read_section(far, 0, 70) == text_of(70, 'k'));
 }
 
 TEST_CASE("a destination that is too small for the chunk is not used") {

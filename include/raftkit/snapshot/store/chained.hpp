@@ -151,6 +151,14 @@ public:
 
     const snapshot_manifest& manifest() const noexcept { return whole_; }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept;
+    /// Reads directly into a restore writer's memory. Returns false if read() must be used instead.
+    result<bool> read_into(u32 section, u64 offset, mutable_byte_span into) noexcept {
+        inner_reader* const link = link_of(section);
+        if (link == nullptr) return false;
+        const result<bool> filled = detail::read_into(*link, section, offset, into);
+        home_->how.note(link->manifest().meta.id, filled.why());
+        return filled;
+    }
     result<void> read_from_disk() noexcept
         requires doubting_reader<inner_reader>
     {

@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/snapshot/copy.hpp>
 #include <raftkit/snapshot/detail/backup.hpp>
@@ -186,6 +187,11 @@ public:
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
         return near_ ? near_->read(section, offset, bytes_max)
                      : far_->read(section, offset, bytes_max);
+    }
+    /// Reads directly into a restore writer's memory. Returns false if read() must be used instead.
+    result<bool> read_into(u32 section, u64 offset, mutable_byte_span into) {
+        return near_ ? detail::read_into(*near_, section, offset, into)
+                     : detail::read_into(*far_, section, offset, into);
     }
     result<void> read_from_disk() noexcept
         requires(doubting_reader<near_reader> && doubting_reader<far_reader>)
