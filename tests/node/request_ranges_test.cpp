@@ -123,6 +123,31 @@ TEST_CASE("a command in a range expires at its own deadline") {
     }
 }
 
+TEST_CASE("a forwarded command that expires in a range has an unknown outcome") {
+    keyed_cluster cluster;
+    cluster.enable_idempotent_requests();
+    cluster.at(cluster.lead).heard.drops_extension_messages = true;
+    burst requests(100);
+    requests[60].deadline = cluster.now + milliseconds(20);
+    for (proposal& each : requests) cluster.node(cluster.other).propose_once(each);
+    cluster.run(milliseconds(35));
+    CHECK(requests[60].how.code == errc::outcome_unknown);
+    CHECK(cluster.count(cluster.lead) == 101);
+    cluster.at(cluster.lead).heard.drops_extension_messages = false;
+    wait_for_all(cluster, requests);
+    CHECK(count_of(requests, errc::ok) == 99);
+}
+
+TEST_CASE("a forwarded burst ends at the follower's limit on operations") {
+    keyed_cluster cluster(0, [](node_options& each) { each.operations_max = 50; });
+    cluster.enable_idempotent_requests();
+    burst requests;
+    submit_own(cluster, cluster.other, requests, 200);
+    wait_for_all(cluster, requests);
+    CHECK(count_of(requests, errc::ok) == 50);
+    CHECK(count_of(requests, errc::busy) == 150);
+}
+
 TEST_CASE("a burst ends at the limits of the leader") {
     using adjustment = void (*)(node_options&);
     const adjustment few_operations = [](node_options& each) { each.operations_max = 50; };

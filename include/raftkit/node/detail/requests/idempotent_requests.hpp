@@ -7,16 +7,14 @@
 //                   ▲                   │
 //                   └───────────────────┘ timeout, new leader, or temporary rejection
 //
-// Invariant: once an attempt has been sent, only the session table can establish whether the
-// request was executed. Every other failure then becomes `outcome_unknown`. Event loop only.
+// Event loop only.
 
 #include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
-#include <raftkit/node/detail/requests/forwarding_window.hpp>
+#include <raftkit/node/detail/requests/open_request.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
-#include <raftkit/node/detail/requests/response_timer.hpp>
 #include <raftkit/node/detail/requests/session_pacer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -58,7 +56,7 @@ public:
             return state_.complete(submitted, {errc::invalid_option, 0, request_errors.bad_id});
         advance_if_due();
         if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});
-        if (const error why = own_id ? check_early(submitted) : error{})
+        if (const error why = own_id ? check_early(command_of(submitted)) : error{})
             return state_.complete(submitted, why);
         const u64 number = open_.end();
         open_request& request = add_request(submitted);
@@ -68,43 +66,20 @@ public:
         pop_completed();
     }
 
-    /// If this leader has just appended the first attempt of `previous`, appends the requests at
-    /// the head of the list `rest` together with it, and unlinks them.
+    /// If the first attempt of `previous` has just been appended or forwarded, sends the requests
+    /// at the head of the list `rest` together with it, and unlinks them.
     void begin_range(const operation& previous, operation*& rest) {
         if (open_.empty() || open_.back().submitted != &previous || !is_idempotent(*rest) ||
-            open_.back().local_attempts == 0 || id_of(open_.back()).settles || blocked_ ||
-            pacer_.is_limited() || state_.core->leaders_commit() > state_.core->applied())
+            blocked_ || pacer_.is_limited())
             return;
-        const instant expiry = machine_.latest_until();
-        command_frame own_frame(own_id_of(next_sequence_, expiry));
-        proposer_.propose_range([&](auto add) {
-            while (rest != nullptr && is_idempotent(*rest)) {
-                auto& submitted = static_cast<proposal&>(*rest);
-                if (submitted.large.valid() ||
-                    submitted.cancel_asked.load(std::memory_order_relaxed))
-                    return;
-                const bool own_id = submitted.what == operation::kind::propose_once;
-                lean_optional<command_frame> client_frame;
-                if (own_id) {
-                    own_frame.set_number(next_sequence_);
-                } else {
-                    const auto& id = static_cast<any_member::write&>(submitted).key;
-                    if (id.settles || !is_valid_request_key(id)) return;
-                    client_frame.emplace(id);
-                }
-                if (!this->add_to_range(add, {leader_, open_.end()},
-                                        (own_id ? own_frame : *client_frame).bytes(),
-                                        submitted.command, submitted.deadline))
-                    return;
-                ++state_.operations;
-                open_request& request = add_request(submitted);
-                if (own_id) request.expiry = expiry;
-                request.retry_at = never;
-                request.local_attempts = 1;
-                due_ = earliest(due_, submitted.deadline);
-                rest = std::exchange(submitted.next, nullptr);
-            }
-        });
+        open_request& head = open_.back();
+        const bool lags = state_.core->leaders_commit() > state_.core->applied();
+        if (head.local_attempts != 0) {
+            if (!lags && !id_of(head).settles) append_range(rest);
+        } else if (head.forwarded.is_unanswered() && state_.knows_leader()) {
+            if (!lags || state_.now < is_current_until_)
+                forward_range(rest, head.forwarded, head.retry_at);
+        }
     }
 
     void advance() {
@@ -120,7 +95,7 @@ public:
         open_request& request = open_[number];
         if (request.submitted == nullptr || request.decided_at) return false;
         // Usually the request has never been forwarded, and no attempt has been rejected.
-        if (status || request.timeout.ns != 0 || pacer_.is_limited()) {
+        if (status || request.forwarded.any() || pacer_.is_limited()) {
             on_response(request);
             status = on_decision(state_.self.self, number, request, status);
         }
@@ -157,29 +132,21 @@ public:
         // This result is from an earlier leader. The retry with the new leader is already
         // scheduled.
         if (from != leader_) return;
-        // After a rejection for overload, a retry would have even less time to commit.
-        const bool too_late = status.code == errc::busy && status.detail == u64(errc::timed_out) &&
-                              !request.may_have_executed;
-        const bool permanent = too_late || status.code == errc::too_large ||
-                               status.code == errc::not_member ||
-                               status.code == errc::invalid_option ||
-                               (status.code == errc::incompatible && from == state_.self.self) ||
-                               (status.code == errc::busy && !has_own_id(request));
-        if (permanent) {
+        if (request.is_rejected_for_good(from == state_.self.self)) {
             fail(request, status);
             return pop_completed();
         }
         request.retry_at = state_.now + state_.options.heartbeat_interval / 2;
         due_ = earliest(due_, request.retry_at);
-        if (rejected && has_own_id(request)) {
+        if (rejected && request.has_own_id()) {
             pacer_.on_rejected();
             schedule_scan();
         }
         // A later attempt has reached the leader, so the oldest one is no longer being transferred.
         open_request& oldest = open_.front();
-        if (window_.has_large_attempt() && oldest.forwarded_bytes != 0 &&
-            oldest.attempt < request.attempt)
-            oldest.retry_at = earliest(oldest.retry_at, state_.now + oldest.timeout);
+        if (window_.has_large_attempt() && oldest.forwarded.is_unanswered() &&
+            oldest.forwarded.position < request.forwarded.position)
+            oldest.retry_at = earliest(oldest.retry_at, state_.now + oldest.forwarded.timeout);
     }
 
     void on_congestion(core::peer_congested report) noexcept {
@@ -215,38 +182,75 @@ private:
     // The limit for the large replies that wait until this node has applied their entries.
     static constexpr u64 large_reply_bytes_max = 64U << 20;
 
-    struct open_request {
-        proposal* submitted = nullptr;  // Null once the request has completed.
-        // The request's sequence number in this node's session. If the client supplied the request
-        // id, this is the number that the session will use next.
-        u64 sequence = 0;
-        // The log time at which the request id expires. It is set at the first attempt, and only
-        // for a request in this node's session.
-        instant expiry = never;
-        // The first attempt waits until this index is applied. Before that, the state machine's
-        // clock lags, and `expiry` could be set to a time in the past.
-        index_t must_apply;
-        instant retry_at{};
-        instant forwarded_at{};  // The time of the first attempt with the current leader.
-        duration timeout{};  // The wait for the leader's reply, which doubles with each attempt.
-        u64 attempt = 0;     // The position of the latest attempt among all forwarded attempts.
-        u32 forwarded_bytes = 0;
-        u8 back_off = 1;                 // The factor for the transfer time of large attempts.
-        bool may_have_executed = false;  // An attempt was forwarded, or had an unknown outcome.
-        u32 local_attempts = 0;          // The undecided attempts in this node's log.
-        error status;
-        // The log index of the entry that decided the request. If it is set, `status` and `reply`
-        // are the final result.
-        index_t decided_at;
-        buffer reply;
-    };
+    // Begins the requests at the head of `rest`, until one must begin alone. `send(submitted,
+    // frame)` makes the first attempt and returns the result of add_request(), or returns null.
+    void take_range(operation*& rest, auto send) {
+        const instant expiry = machine_.latest_until();
+        command_frame own_frame(own_id_of(next_sequence_, expiry));
+        while (rest != nullptr && is_idempotent(*rest)) {
+            auto& submitted = static_cast<proposal&>(*rest);
+            if (submitted.large.valid() || submitted.cancel_asked.load(std::memory_order_relaxed))
+                return;
+            const bool own_id = submitted.what == operation::kind::propose_once;
+            lean_optional<command_frame> client_frame;
+            if (own_id) {
+                own_frame.set_number(next_sequence_);
+            } else {
+                const auto& id = static_cast<any_member::write&>(submitted).key;
+                if (id.settles || !is_valid_request_key(id)) return;
+                client_frame.emplace(id);
+            }
+            open_request* const request =
+                send(submitted, (own_id ? own_frame : *client_frame).bytes());
+            if (request == nullptr) return;
+            ++state_.operations;
+            if (own_id) request->expiry = expiry;
+            due_ = earliest(due_, submitted.deadline);
+            rest = std::exchange(submitted.next, nullptr);
+        }
+    }
+    void append_range(operation*& rest) {
+        proposer_.propose_range([&](auto add) {
+            take_range(rest, [&](proposal& submitted, byte_span frame) -> open_request* {
+                if (!this->add_to_range(add, {leader_, open_.end()}, frame, submitted.command,
+                                        submitted.deadline))
+                    return nullptr;
+                open_request& request = add_request(submitted);
+                request.retry_at = never;
+                request.local_attempts = 1;
+                return &request;
+            });
+        });
+    }
+    void forward_range(operation*& rest, forwarding_window::attempts head, instant retry_at) {
+        const u32 agreed = state_.core->members().commands;
+        take_range(rest, [&](proposal& submitted, byte_span frame) -> open_request* {
+            const byte_span command = submitted.command;
+            const u64 bytes = frame.size() + command.size();
+            if (state_.operations >= state_.options.operations_max ||
+                submitted.deadline <= state_.now || check_size(command) ||
+                is_large_payload(bytes) || !window_.has_space(bytes) ||
+                proposer_.check_command(command, agreed))
+                return nullptr;
+            this->send(leader_, open_.end(), frame, command, submitted.deadline);
+            open_request& request = add_request(submitted);
+            request.forwarded = window_.add_beside(head, bytes);
+            request.may_have_executed = true;
+            request.retry_at = retry_at;
+            return &request;
+        });
+    }
 
+    static byte_span command_of(const proposal& submitted) noexcept {
+        return submitted.large.valid() ? submitted.large.bytes() : submitted.command;
+    }
+    error check_size(byte_span command) const noexcept {
+        if (command.size() <= state_.options.command_bytes_max) return {};
+        return {errc::too_large, 0, core_errors.command_too_large, command.size()};
+    }
     // A command that is rejected after it has got its number holds up its successors for a retry.
-    error check_early(const proposal& submitted) const noexcept {
-        const byte_span command =
-            submitted.large.valid() ? submitted.large.bytes() : submitted.command;
-        if (command.size() > state_.options.command_bytes_max)
-            return {errc::too_large, 0, core_errors.command_too_large, command.size()};
+    error check_early(byte_span command) const noexcept {
+        if (const error why = check_size(command)) return why;
         const configuration& members = state_.core->members();
         const bool is_upgrading =
             members.commands < peers_.own().commands_max || state_.unknown_command_bits != 0;
@@ -260,7 +264,7 @@ private:
     open_request& add_request(proposal& submitted) {
         open_request& request = open_.emplace_back();
         request.submitted = &submitted;
-        request.sequence = has_own_id(request) ? next_sequence_++ : next_sequence_;
+        request.sequence = request.has_own_id() ? next_sequence_++ : next_sequence_;
         return request;
     }
     void advance_if_due() {
@@ -269,23 +273,23 @@ private:
             leader_ = state_.leader();
             term_ = state_.core->term();
             disabled_since_ = never;
-            responses_ = {};
             pacer_ = {};
-            last_answered_ = ~u64{0};
+            window_.on_new_leader();
             forget_attempts();
         }
         if (new_leader || state_.now >= due_) advance_all();
     }
     void on_response(open_request& request) noexcept {
-        if (blocked_ && request.forwarded_bytes != 0) due_ = earliest(due_, state_.now);
-        remove_from_window(request);
+        if (blocked_ && request.forwarded.is_unanswered()) due_ = earliest(due_, state_.now);
+        window_.remove(request.forwarded);
         if (pacer_.is_limited()) schedule_scan();
     }
     // Returns the status with which the request completes.
     [[gnu::noinline]] error on_decision(node_id from, u64 number, const open_request& request,
                                         error status) {
-        if (has_own_id(request)) pacer_.on_decided();
-        if (from == leader_ && request.timeout.ns != 0) record_response(number, request);
+        if (request.has_own_id()) pacer_.on_decided();
+        if (from == leader_ && request.forwarded.any())
+            window_.on_decided(number, request.forwarded, state_.now, state_.options);
         return status.code == errc::reply_lost ? explain_lost_reply(from, status) : status;
     }
 
@@ -293,11 +297,8 @@ private:
         return request.what == operation::kind::propose_once ||
                request.what == operation::kind::propose_keyed;
     }
-    static bool has_own_id(const open_request& request) noexcept {
-        return request.submitted->what == operation::kind::propose_once;
-    }
     any_member::request_key id_of(open_request& request) noexcept {
-        if (!has_own_id(request)) return static_cast<any_member::write*>(request.submitted)->key;
+        if (!request.has_own_id()) return static_cast<any_member::write*>(request.submitted)->key;
         if (request.expiry == never) request.expiry = machine_.latest_until();
         return own_id_of(request.sequence, request.expiry);
     }
@@ -308,15 +309,12 @@ private:
     void pop_completed() noexcept {
         while (!open_.empty() && open_.front().submitted == nullptr) open_.pop_front();
     }
-    void remove_from_window(open_request& request) noexcept {
-        if (request.forwarded_bytes != 0) window_.remove(std::exchange(request.forwarded_bytes, 0));
-    }
     void forget_attempts() noexcept {
         for (u64 number = open_.first(); number != open_.end(); ++number) {
             open_request& request = open_[number];
-            remove_from_window(request);
+            window_.remove(request.forwarded);
             request.retry_at = {};
-            request.timeout = {};
+            request.forwarded.timeout = {};
         }
         due_ = earliest(due_, state_.now);
     }
@@ -330,31 +328,17 @@ private:
         return kept;
     }
     proposal& release(open_request& request) noexcept {
-        remove_from_window(request);
+        window_.remove(request.forwarded);
         if (is_large_payload(request.reply.size())) large_reply_bytes_ -= request.reply.size();
         return *std::exchange(request.submitted, nullptr);
     }
 
     void complete_decided(open_request& request) noexcept {
-        if (request.timeout.ns != 0)
-            is_current_until_ = request.forwarded_at + state_.options.heartbeat_interval;
+        if (request.forwarded.any())
+            is_current_until_ = request.forwarded.first_at + state_.options.heartbeat_interval;
         proposal& submitted = release(request);
         state_.count_completion(submitted, request.status);
         applier_.finish(submitted, request.status, std::move(request.reply));
-    }
-
-    void record_response(u64 number, const open_request& request) noexcept {
-        responses_.add_sample(state_.now - request.forwarded_at, state_.options);
-        last_answered_ = number;
-        last_answered_at_ = state_.now;
-    }
-    // The leader answers in order. While earlier requests are still being answered, a later one is
-    // waiting in a queue and is not lost, so its timeout starts again with each response.
-    // After a rejection, the responses belong to retries, which say nothing about older attempts.
-    void postpone_retry(u64 number, open_request& request) const noexcept {
-        if (request.forwarded_bytes == 0 || number <= last_answered_ || pacer_.is_limited()) return;
-        const duration timeout = std::max(request.timeout, responses_.timeout(state_.options));
-        request.retry_at = std::max(request.retry_at, last_answered_at_ + timeout);
     }
 
     // The scan waits for the next event-loop iteration, so that it serves a whole batch of results.
@@ -391,8 +375,10 @@ private:
             members.find(state_.self.self) == nullptr)
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
-        const bool is_paced = has_own_id(request);
-        if (request.retry_at <= state_.now) postpone_retry(number, request);
+        const bool is_paced = request.has_own_id();
+        // After a rejection, the responses belong to retries, which say nothing about older attempts.
+        if (request.retry_at <= state_.now && !pacer_.is_limited())
+            request.retry_at = window_.queued_until(number, request.forwarded, state_.options);
         due_ = earliest(due_, deadline);
         if (request.decided_at) return;
         if (enabled && request.must_apply > state_.core->applied()) {
@@ -400,10 +386,10 @@ private:
             blocked_ = true;
         } else if (is_paced && !pacer_.has_room()) {
             // The request follows its predecessors as soon as they succeed, without its own pause.
-            if (request.forwarded_bytes == 0 && request.local_attempts == 0) request.retry_at = {};
+            if (!request.forwarded.is_unanswered() && request.local_attempts == 0)
+                request.retry_at = {};
         } else if (request.retry_at <= state_.now) {
-            if (request.forwarded_bytes != 0 && request.back_off < 8) request.back_off *= 2;
-            remove_from_window(request);
+            window_.remove_for_retry(request.forwarded);
             const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_ &&
                                !proposer_.waits_for_replay();
             if (!enabled) wait_or_fall_back(request);
@@ -429,7 +415,7 @@ private:
         // The fallback is unsafe once an attempt has been made (`expiry` is set). That attempt used
         // a configuration with request ids, which is overwritten on this node but may survive on
         // others.
-        if (!has_own_id(request) || request.expiry != never)
+        if (!request.has_own_id() || request.expiry != never)
             return fail(request, {errc::busy, 0, request_errors.not_enabled});
         proposal& plain = release(request);
         plain.what = operation::kind::propose;
@@ -438,12 +424,8 @@ private:
 
     void send_attempt(u64 number, open_request& request) {
         const proposal& submitted = *request.submitted;
-        const byte_span command =
-            submitted.large.valid() ? submitted.large.bytes() : submitted.command;
-        if (command.size() > state_.options.command_bytes_max) {
-            return fail(request,
-                        {errc::too_large, 0, core_errors.command_too_large, command.size()});
-        }
+        const byte_span command = command_of(submitted);
+        if (const error why = check_size(command)) return fail(request, why);
         pop_completed();  // id_of() reads the oldest open request.
         const any_member::request_key id = id_of(request);
         const command_frame frame(id);
@@ -461,21 +443,15 @@ private:
                 }
                 if (state_.core->is_congested(leader_)) return;
             }
-            if (!window_.try_add(bytes)) return;
-            request.forwarded_bytes = static_cast<u32>(bytes);
+            if (!window_.has_space(bytes)) return;
             // The leader validates typed commands too, but its rejection of a forwarded attempt
             // could be reported only as `outcome_unknown`.
             if (!id.settles) {
                 const error why = proposer_.check_command(command, state_.core->members().commands);
                 if (why) return fail(request, why);
             }
-            request.attempt = ++forwarded_attempts_;
             request.may_have_executed = true;
-            if (request.timeout.ns == 0) request.forwarded_at = state_.now;
-            request.timeout = std::clamp(request.timeout * 2, responses_.timeout(state_.options),
-                                         state_.options.election_timeout_max);
-            request.retry_at = state_.now + request.timeout +
-                               window_.transfer_time(state_.options) * request.back_off;
+            request.retry_at = window_.add(request.forwarded, bytes, state_.now, state_.options);
         }
         this->send(leader_, number, frame.bytes(), command, submitted.deadline);
     }
@@ -492,13 +468,7 @@ private:
     }
 
     void fail(open_request& request, error why) {
-        if (request.may_have_executed || request.local_attempts != 0 || request.decided_at) {
-            errc cause = request.submitted->deadline <= state_.now ? errc::timed_out : why.code;
-            const bool has_cause =
-                why.detail == u64(errc::timed_out) || why.detail == u64(errc::cancelled);
-            if (why.code == errc::busy && has_cause) cause = errc(why.detail);
-            why = unknown_outcome(cause, request_errors.propose);
-        }
+        why = request.failure(why, state_.now);
         state_.complete(release(request), why);
         request.reply.reset();
     }
@@ -516,12 +486,9 @@ private:
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
     std::byte session_[8]{};
-    u64 next_sequence_ = 1, forwarded_attempts_ = 0, large_reply_bytes_ = 0;
+    u64 next_sequence_ = 1, large_reply_bytes_ = 0;
     forwarding_window window_;
     session_pacer pacer_;
-    response_timer responses_;  // Measures the responses of `leader_` to forwarded requests.
-    u64 last_answered_ = ~u64{0};
-    instant last_answered_at_{};
     node_id leader_;
     term_t term_;
     instant due_ = never, disabled_since_ = never;

@@ -224,10 +224,11 @@ public:
         const bool digests = state_.options.digest_interval.ns != 0;
         operation** waiters = applier.range(entries, has_proposals, digests);
         if (!has_proposals) return;
-        const auto on_committed = [&](index_t at, operation& request) {
+        const auto on_committed = [this, waiters, first = entries.first](index_t at,
+                                                                         operation& request) {
             if (request.what == operation::kind::change) return waiting_.wait_left(request, at);
             --state_.operations;
-            waiters[at.value - entries.first.value] = &request;
+            waiters[at.value - first.value] = &request;
         };
         in_flight_.take(entries.first, entries.last(), entries.term, on_committed,
                         [this](operation& request) { on_overwritten(request); });

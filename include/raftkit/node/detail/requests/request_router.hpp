@@ -181,9 +181,10 @@ private:
         ++state_.operations;
         const u64 in_flight = proposals.in_flight().size();
         route(request);
-        if (rest == nullptr || proposals.in_flight().size() == in_flight) return;
+        if (rest == nullptr) return;
         if (request.what != propose) return idempotent.begin_range(request, rest);
-        if (rest->what == propose) proposals.submit_range(rest);
+        if (rest->what == propose && proposals.in_flight().size() != in_flight)
+            proposals.submit_range(rest);
     }
 
     [[gnu::cold]] void resume_held() noexcept {
