@@ -19,7 +19,7 @@ TEST_CASE("copy_for_device copies exactly the given bytes at every alignment") {
     std::vector<std::byte> from(30'000);
     for (std::size_t at = 0; at < from.size(); ++at) from[at] = std::byte(1 + at % 251);
     for (const std::size_t size : {0U, 1U, 8191U, 8192U, 8193U, 20'007U}) {
-        for (std::size_t at = 0; at < 18; ++at) {
+        for (std::size_t at = 0; at < 66; ++at) {
             std::fill(to.begin(), to.end(), std::byte{});
             const byte_span piece = byte_span(from).subspan(at / 2, size);
             raftkit::detail::copy_for_device(to.data() + at, piece);

@@ -383,7 +383,7 @@ TEST_CASE("a stale read waits for no other read, and no read for a range behind 
     CHECK(story == "stale= a second= b c linear= ");
 }
 
-TEST_CASE("a reply that no operation awaits is freed before the next command of its range") {
+TEST_CASE("a long reply that no operation awaits is freed before the next command of its range") {
     struct inspecting : teller {
         result<void> apply(const command& asked, reply_sink& replies) noexcept {
             story += "(" + std::string(as_text(replies.given_for(asked.at.index.previous()))) + ")";
@@ -392,12 +392,15 @@ TEST_CASE("a reply that no operation awaits is freed before the next command of 
     } machine;
     bench b;
     applier<inspecting> queue{machine};
-    run_view entries = b.log.command("a");
-    for (const char* text : {"b", "c"}) entries = b.log.both(entries, b.log.command(text));
+    const std::string unawaited(22, 'a'), awaited(22, 'b');
+    run_view entries = b.log.command(unawaited.c_str());
+    for (const char* text : {awaited.c_str(), "c"})
+        entries = b.log.both(entries, b.log.command(text));
     named second("B");
     queue.range(entries, true)[1] = &second;
     CHECK_FALSE(queue.step(nullptr, {}));
-    CHECK(story == "()a ()b (re:b)c B=re:b ");
+    CHECK(story ==
+          "()" + unawaited + " ()" + awaited + " (re:" + awaited + ")c B=re:" + awaited + " ");
 }
 
 TEST_CASE("entries that the state already contains are skipped, and no snapshot lies among them") {

@@ -85,6 +85,14 @@ inline u64 crc_byte(u64 crc, u8 byte) noexcept { return __crc32cb(static_cast<u3
 inline constexpr bool crc_in_hardware = true;
 #endif
 
+// Adds `Count` words to `crc`, and moves `at` past them.
+template <std::size_t Count>
+[[gnu::always_inline]] inline u64 crc_words(u64 crc, const std::byte*& at) noexcept {
+#pragma GCC unroll 16
+    for (std::size_t word = 0; word < Count; ++word, at += 8) crc = crc_word(crc, load_le<u64>(at));
+    return crc;
+}
+
 // Requires: size >= 3 * crc_stream_bytes. Consumes as many triples of streams as there are.
 RAFTKIT_CRC_TARGET inline u32 crc_three_streams(const std::byte*& at, std::size_t& size,
                                                 u32 crc) noexcept {
@@ -146,14 +154,12 @@ inline u32 crc32c_of_words(const std::byte* at, std::size_t size, u32 seed) noex
 #if defined(RAFTKIT_CRC_TARGET)
     if (crc_in_hardware && size < crc_three_streams_min) [[likely]] {
         u64 crc = static_cast<u32>(~seed);
-        for (const std::byte* const end = at + (size - size % 32); at != end; at += 32) {
-            crc = crc_word(crc_word(crc, load_le<u64>(at)), load_le<u64>(at + 8));
-            crc = crc_word(crc_word(crc, load_le<u64>(at + 16)), load_le<u64>(at + 24));
-        }
-        size %= 32;
-        if (size >= 8) crc = crc_word(crc, load_le<u64>(at));
-        if (size >= 16) crc = crc_word(crc, load_le<u64>(at + 8));
-        if (size >= 24) crc = crc_word(crc, load_le<u64>(at + 16));
+        for (; size >= 128; size -= 128) crc = crc_words<16>(crc, at);
+        if (size == 0) return ~static_cast<u32>(crc);
+        if ((size & 64) != 0) crc = crc_words<8>(crc, at);
+        if ((size & 32) != 0) crc = crc_words<4>(crc, at);
+        if ((size & 16) != 0) crc = crc_words<2>(crc, at);
+        if ((size & 8) != 0) crc = crc_words<1>(crc, at);
         return ~static_cast<u32>(crc);
     }
 #endif

@@ -462,16 +462,21 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
     operation* const* const all = taken_.operations.data() + taken_.next_operation;
     taken_.next_operation += entries.count;
     const bool has_failed = failed_ || has_lost_state();
+    const index_t incomplete_replacement = log_.incoming().in_vain();
+    const bool all_succeeded =
+        !has_failed && incomplete_replacement < entries.first && !replies_.has_refusals();
     index_t at = entries.first.previous();
     for (operation* who : std::span(all, entries.count)) {
         at = at.next();
         if (who == nullptr) continue;
-        if (has_failed) {
+        if (all_succeeded) {
+            detail::call_expected<Expected>(who->finish, *who, error{}, replies_.reply_of(at));
+        } else if (has_failed) {
             who->finish(*who,
                         {errc::outcome_unknown, failed_.os, detail::request_errors.apply_failed,
                          static_cast<u64>(errc::io)},
                         {});
-        } else if (at == log_.incoming().in_vain()) {
+        } else if (at == incomplete_replacement) {
             who->finish(*who, {errc::restore_failed, 0, detail::snapshot_errors.replace_incomplete},
                         {});
         } else {

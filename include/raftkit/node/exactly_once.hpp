@@ -146,8 +146,10 @@ public:
         requires(!batch_machine<inner>)
     {
         return has_request_ids_
-                   ? apply_one(entry, replies,
-                               [&](const command& plain) { return call_inner(plain, replies); })
+                   ? apply_one(
+                         entry, replies,
+                         [&](const command& plain)
+                             __attribute__((always_inline)) { return call_inner(plain, replies); })
                    : call_inner(entry, replies);
     }
     result<void> apply(command_range batch, reply_sink& replies)
@@ -233,7 +235,7 @@ public:
 
 private:
     template <class Commands>
-    error call_inner(const Commands& plain, reply_sink& replies) {
+    [[gnu::always_inline]] error call_inner(const Commands& plain, reply_sink& replies) {
         replies.record_up_to(Bounds.reply_bytes);
         if constexpr (std::is_void_v<decltype(inner_.apply(plain, replies))>) {
             inner_.apply(plain, replies);

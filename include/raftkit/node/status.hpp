@@ -170,6 +170,7 @@ private:
     static constexpr std::size_t word_count = sizeof(node_status) / sizeof(u64);
 
     void store(const std::byte* status, std::size_t begin, std::size_t end) noexcept {
+#pragma GCC unroll 8
         for (std::size_t word = begin; word < end; ++word) {
             u64 value = 0;
             std::memcpy(&value, status + word * sizeof(u64), sizeof(u64));

@@ -94,7 +94,7 @@ public:
             ordered_ = false;
             return;
         }
-        replies_.push_back({at, arena_.size(), bytes.size()});
+        replies_.emplace_back(entry{at, arena_.size(), bytes.size()});
         arena_.append(bytes.data(), bytes.data() + bytes.size());
     }
 
@@ -114,6 +114,9 @@ public:
     // Instead of a reply: the entry's proposal ends with this error. Requires: indexes rise.
     void refuse(index_t at, error why) noexcept { refusals_.push_back({at, why}); }
 
+    /// Returns whether refuse() has been called in this batch.
+    bool has_refusals() const noexcept { return !refusals_.empty(); }
+
     bool ordered() const noexcept { return ordered_; }
     index_t last() const noexcept { return replies_.empty() ? index_t{} : replies_.back().at; }
     // Every reply was for one of these entries.
@@ -122,10 +125,11 @@ public:
     }
     // For the applier: walks with rising indexes. Amortised O(1).
     byte_span reply_of(index_t at) noexcept {
+        if (next_ + 1 < replies_.size() && replies_[next_ + 1].at == at)
+            return bytes_of(replies_[++next_]);
         while (next_ < replies_.size() && replies_[next_].at < at) ++next_;
         if (next_ == replies_.size() || replies_[next_].at != at) return {};
-        const std::byte* const arena = arena_.data();
-        return {arena + replies_[next_].offset, replies_[next_].bytes};
+        return bytes_of(replies_[next_]);
     }
     error refusal_of(index_t at) noexcept {  // as reply_of()
         for (; next_refusal_ < refusals_.size(); ++next_refusal_) {
@@ -136,14 +140,14 @@ public:
     }
     // For a machine around another one: what that has answered. Valid until the next reply.
     byte_span given_for(index_t at) const noexcept {
+        if (replies_.empty() || replies_.back().at < at) return {};
+        if (replies_.back().at == at) return bytes_of(replies_.back());
         std::size_t low = 0, high = replies_.size();
-        if (high != 0 && replies_.back().at <= at) low = high - 1;
         while (high - low > 1) {
             const std::size_t middle = low + (high - low) / 2;
             (replies_[middle].at <= at ? low : high) = middle;
         }
-        if (high == 0 || replies_[low].at != at) return {};
-        return {arena_.data() + replies_[low].offset, replies_[low].bytes};
+        return replies_[low].at == at ? bytes_of(replies_[low]) : byte_span();
     }
     bool has_refused(index_t at) const noexcept {  // as given_for()
         std::size_t low = 0, high = refusals_.size();
@@ -162,10 +166,11 @@ public:
         awaits_all_ = false;
     }
     void await_all() noexcept { awaits_all_ = true; }
-    // For the applier: frees the last reply unless it is awaited. Requires: every wrapper and watch
-    // has read it.
+    // For the applier: frees the last reply unless it is awaited or short. Requires: every wrapper
+    // and watch has read it.
     void discard_unawaited() noexcept {
-        if (replies_.empty() || is_awaited(replies_.back().at)) return;
+        if (replies_.empty() || replies_.back().bytes <= sizeof(entry)) return;
+        if (is_awaited(replies_.back().at)) return;
         arena_.resize(replies_.back().offset);
         replies_.back().bytes = 0;
     }
@@ -193,6 +198,10 @@ private:
         index_t at;
         error why;
     };
+    byte_span bytes_of(const entry& stored) const noexcept {
+        return {arena_.data() + stored.offset, stored.bytes};
+    }
+
     detail::lean_vector<refusal> refusals_;
     std::size_t next_refusal_ = 0;
     detail::lean_vector<std::byte> arena_;

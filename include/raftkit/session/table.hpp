@@ -161,10 +161,10 @@ public:
     [[gnu::always_inline]] void executed_next(const request_key& key, byte_span reply) {
         if (changes_ || reply.size() > bounds_.reply_bytes) return executed(key, reply);
         record& one = *last_;
-        const u64 other_bytes = bytes_ - one.bytes();
-        one.forget_below(key.answered);
-        one.add_last(key.number, raftkit::detail::request_outcome::replied, as_text(reply));
-        bytes_ = other_bytes + one.bytes();
+        if (key.answered > one.answered())
+            update_record(one, [&] { one.forget_below(key.answered); });
+        bytes_ +=
+            one.add_last(key.number, raftkit::detail::request_outcome::replied, as_text(reply));
     }
     /// Calls executed_next() and returns true if is_next() accepts `key`. Otherwise it changes
     /// nothing and returns false.

@@ -125,7 +125,7 @@ public:
         return first_ + index;
     }
     // Appends copies of [from, end), which must not be elements of this vector.
-    void append(const T* from, const T* end) {
+    [[gnu::always_inline]] void append(const T* from, const T* end) {
         const std::size_t count = static_cast<std::size_t>(end - from);
         reserve(size_ + count);
         if constexpr (__is_trivially_copyable(T)) {

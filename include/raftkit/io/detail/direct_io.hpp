@@ -63,16 +63,20 @@ inline void copy_for_device(std::byte* to, byte_span from) noexcept {
     using lane = long long __attribute__((vector_size(16)));
     constexpr std::size_t streamed_min = 8u << 10;
     if (from.size() >= streamed_min) {
-        const std::size_t head = -reinterpret_cast<std::uintptr_t>(to) % sizeof(lane);
+        constexpr std::size_t cache_line_bytes = 64, step_bytes = 16 * sizeof(lane);
+        const std::size_t head = -reinterpret_cast<std::uintptr_t>(to) % cache_line_bytes;
         std::memcpy(to, from.data(), head);
         to += head;
-        for (from = from.subspan(head); from.size() >= sizeof(lane); to += sizeof(lane)) {
-            lane bytes;
-            std::memcpy(&bytes, from.data(), sizeof bytes);
-            asm volatile("movntdq {%1, %0|%0, %1}"
-                         : "=m"(*reinterpret_cast<lane*>(to))
-                         : "x"(bytes));
-            from = from.subspan(sizeof(lane));
+        for (from = from.subspan(head); from.size() >= step_bytes; to += step_bytes) {
+#pragma GCC unroll 16
+            for (std::size_t at = 0; at < step_bytes; at += sizeof(lane)) {
+                lane bytes;
+                std::memcpy(&bytes, from.data() + at, sizeof bytes);
+                asm volatile("movntdq {%1, %0|%0, %1}"
+                             : "=m"(*reinterpret_cast<lane*>(to + at))
+                             : "x"(bytes));
+            }
+            from = from.subspan(step_bytes);
         }
         asm volatile("sfence" ::: "memory");
     }

@@ -30,7 +30,7 @@ inline bool same_text(std::string_view a, std::string_view b) noexcept {
 enum class request_outcome : u8 { replied, reply_lost, settled };
 
 struct request_run {
-    request_run(u64 from, u64 to, request_outcome how, std::string_view text)
+    [[gnu::always_inline]] request_run(u64 from, u64 to, request_outcome how, std::string_view text)
         : first(from), last(to), end(how), reply(text) {}
 
     u64 first, last;
@@ -75,10 +75,12 @@ public:
     void forget_below(u64 number) noexcept;
     // Records a result. `number` must be at least answered(), and must not have a result yet.
     void add(u64 number, request_outcome end, std::string_view reply);
-    // A faster form of add(), for a `number` above highest().
-    [[gnu::always_inline]] void add_last(u64 number, request_outcome end, std::string_view reply) {
-        if (runs_.size() == head_ || !try_extend(runs_.back(), number, end, reply))
-            count(runs_.emplace_back(number, number, end, reply));
+    // A faster form of add(), for a `number` above highest(). Returns the growth of bytes().
+    [[gnu::always_inline]] u64 add_last(u64 number, request_outcome end, std::string_view reply) {
+        const std::size_t earlier = runs().size();
+        if (earlier != 0 && try_extend(runs_.back(), number, end, reply)) return 0;
+        count(runs_.emplace_back(number, number, end, reply));
+        return (earlier < runs_prepaid ? 0 : run_bytes) + cost_of(reply.size());
     }
     // Appends `run` after all other runs, without merging it.
     void append(request_run run) { insert(runs_.size(), std::move(run)); }
@@ -148,7 +150,7 @@ inline void session_record::forget_below(u64 number) noexcept {
 
 inline void session_record::add(u64 number, request_outcome end, std::string_view reply) {
     const std::size_t at = run_index_of(number);
-    if (at == runs_.size()) return add_last(number, end, reply);
+    if (at == runs_.size()) return void(add_last(number, end, reply));
     if (at == head_ || !try_extend(runs_[at - 1], number, end, reply))
         insert(at, {number, number, end, reply});
 }

@@ -18,7 +18,11 @@ public:
     stored_reply() noexcept = default;
     [[gnu::always_inline]] explicit stored_reply(std::string_view text) : size_(text.size()) {
         char* const to = is_inline() ? bytes_.here : bytes_.heap = new char[size_];
-        if (size_ != 0) std::memcpy(to, text.data(), size_);
+        if (text.size() == 8) {  // A number is the most common reply, and needs no call.
+            std::memcpy(to, text.data(), 8);
+        } else if (!text.empty()) {
+            std::memcpy(to, text.data(), text.size());
+        }
     }
     stored_reply(const stored_reply& other) : stored_reply(other.text()) {}
     stored_reply(stored_reply&& other) noexcept
