@@ -683,3 +683,32 @@ TEST_CASE("a query that throws after a failed read leaves the database usable") 
     CHECK_THROWS((void)state.query(read));
     CHECK(write(state, 2, {"key", "more"}));
 }
+
+TEST_CASE("the files of RocksDB's info log stay within max_log_file_size") {
+    disk place;
+    place.options.max_log_file_size = 16 << 10;
+    place.options.keep_log_file_num = 2;
+    {
+        stored_notebook state = place.open();
+        for (u64 index = 1; index <= 30; ++index) {
+            REQUIRE(write(state, index, {"key", "text"}));
+            REQUIRE(state.flush());
+        }
+    }
+    int files = 0;
+    for (const auto& file : fs::directory_iterator(place.root + "/state/db")) {
+        if (!file.path().filename().string().starts_with("LOG")) continue;
+        ++files;
+        CHECK(file.file_size() < 48 << 10);  // RocksDB's own logger repeats a header in each file.
+    }
+    CHECK(files == 2);
+}
+
+TEST_CASE("the adapter's info log resumes after it could not create its file") {
+    const disk place;
+    detail::rocksdb_log_file log(place.root + "/later/LOG", place.options);
+    rocksdb::Warn(&log, "lost");
+    fs::create_directory(place.root + "/later");
+    rocksdb::Warn(&log, "written");
+    CHECK(fs::file_size(place.root + "/later/LOG") > 0);
+}

@@ -162,8 +162,7 @@ public:
         options.max_background_flushes = 1;
         options.listeners.push_back(listener_ = std::make_shared<rocksdb_shortage_listener>());
         if (rocksdb_version < 802 && !options.info_log && options.db_log_dir.empty()) {
-            options.info_log =
-                std::make_shared<rocksdb_log_file>(directory_ + "/LOG", options.info_log_level);
+            options.info_log = std::make_shared<rocksdb_log_file>(directory_ + "/LOG", options);
         }
         is_corrupt_ = false;
         if (const error why = error_of(open_rocksdb(options, directory_, db_))) return why;

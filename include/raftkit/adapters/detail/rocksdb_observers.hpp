@@ -73,12 +73,14 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
 };
 
 /// Writes the file LOG for a RocksDB before 8.2. Its own logger fails an assertion after a failed
-/// write, and Debian's build has assertions.
+/// write, and Debian's build has assertions. A full file replaces LOG.old.
 class rocksdb_log_file : public rocksdb::Logger {
 public:
-    rocksdb_log_file(const std::string& path, rocksdb::InfoLogLevel level) : Logger(level) {
-        (void)std::rename(path.c_str(), (path + ".old").c_str());
-        file_ = std::fopen(path.c_str(), "we");
+    rocksdb_log_file(std::string path, const rocksdb::Options& options)
+        : Logger(options.info_log_level),
+          path_(std::move(path)),
+          bytes_max_(options.max_log_file_size != 0 ? options.max_log_file_size : 16 << 20) {
+        rotate();
     }
     ~rocksdb_log_file() override {
         if (file_ != nullptr) (void)std::fclose(file_);
@@ -86,8 +88,10 @@ public:
 
     using Logger::Logv;
     [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
-        if (file_ == nullptr) return;
         const std::lock_guard lock(mutex_);
+        // The last rotation may have lacked space or a descriptor.
+        if (file_ == nullptr || std::cmp_greater_equal(std::ftell(file_), bytes_max_)) rotate();
+        if (file_ == nullptr) return;
         (void)std::fprintf(file_, "%lld ", static_cast<long long>(std::time(nullptr)));
         (void)std::vfprintf(file_, format, arguments);
         (void)std::fputc('\n', file_);
@@ -95,8 +99,16 @@ public:
     }
 
 private:
+    void rotate() {
+        if (file_ != nullptr) (void)std::fclose(file_);
+        (void)std::rename(path_.c_str(), (path_ + ".old").c_str());
+        file_ = std::fopen(path_.c_str(), "we");
+    }
+
+    std::string path_;
+    u64 bytes_max_;
     std::mutex mutex_;
-    std::FILE* file_;
+    std::FILE* file_ = nullptr;
 };
 
 }  // namespace detail
