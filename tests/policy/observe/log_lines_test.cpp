@@ -57,7 +57,8 @@ TEST_CASE(
     log.line("%s", "all members\nhave joined");
     CHECK(new_log_lines(errors) ==
           "words[1] cannot create the next log file, failed_attempts=5: free some space on the "
-          "log's disk. log = false turns these lines off\nwords[1] all members?have joined\n");
+          "log's disk, or raise the limit on open files. log = false turns these lines "
+          "off\nwords[1] all members?have joined\n");
     log.shows = log_lines::level::nothing;
     tell(log, prepare_failed{});
     log.line("never");
@@ -166,7 +167,7 @@ TEST_CASE("the keep callback gets problem lines, without the hint, even if loggi
     log.line("advice");
     CHECK(kept ==
           "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
-          "log's disk|words[1] advice|");
+          "log's disk, or raise the limit on open files|words[1] advice|");
     CHECK(new_log_lines(errors) == "");
 }
 
@@ -187,8 +188,9 @@ TEST_CASE("the keep callback gets problem lines as they are written to the log")
     tell(log, disk_measured{});
     CHECK(kept ==
           "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
-          "log's disk|words[1] a?line|words[1] cannot create the next log file, failed_attempts=3: "
-          "free some space on the log's disk (repeated 2 times)|");
+          "log's disk, or raise the limit on open files|words[1] a?line|words[1] cannot create the "
+          "next log file, failed_attempts=3: free some space on the log's disk, or raise the "
+          "limit on open files (repeated 2 times)|");
     CHECK(new_log_lines(errors).find("phase=") != std::string::npos);
 }
 

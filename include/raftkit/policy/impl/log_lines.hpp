@@ -53,10 +53,10 @@ RAFTKIT_INLINE void log_lines::on(const core::transfer_begun& now) noexcept {
              name_of(now.reason));
 }
 RAFTKIT_INLINE void log_lines::on(const prepare_failed& now) noexcept {
-    log_line(
-        level::problems, log_text::key_of('p'),
-        "cannot create the next log file, failed_attempts=%llu: free some space on the log's disk",
-        log_text::n(now.count));
+    log_line(level::problems, log_text::key_of('p'),
+             "cannot create the next log file, failed_attempts=%llu: free some space on the log's "
+             "disk, or raise the limit on open files",
+             log_text::n(now.count));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_begun& now) noexcept {
     log_line(level::all, 0, "snapshot started index=%llu cause=%s", log_text::n(now.at.index.value),
