@@ -34,7 +34,7 @@ endforeach()
 set(main_scenarios resp failover snapshots)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
 list(APPEND names service tls users readiness advice disk_advice identity histories sharding raftctl manifest group_recovery)
-list(APPEND names application_bugs)
+list(APPEND names application_bugs soak_checks)
 if(TARGET kvd_judge)
     list(APPEND names judged nemesis reads expiry remote_client)
 endif()
@@ -68,10 +68,11 @@ if(TARGET raftkit_rocksdb AND faults)
         "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
     set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60
         ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
-
+endif()
+if(TARGET raftkit_rocksdb AND faults AND OPENSSL_FOUND)
     # CI runs each case of the fault model in one configuration, and tests/run.sh --long runs all four.
     add_executable(ledger ledger.cpp)
-    target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb)
+    target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb examples_tls)
     set(run_cells bash "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" fault_model "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>"
         "${faults}")
     add_test(NAME e2e/fault_model COMMAND ${run_cells})
@@ -80,6 +81,12 @@ if(TARGET raftkit_rocksdb AND faults)
         COST 100 ENVIRONMENT
         "LEDGER=$<TARGET_FILE:ledger>;RAFTCTL=$<TARGET_FILE:raftctl>;KVD_PROXY=$<TARGET_FILE:kvd_proxy>")
     set_property(TEST e2e/fault_model/all APPEND PROPERTY ENVIRONMENT FAULT_MODEL_CELLS=all)
+
+    foreach(configuration IN ITEMS memory_node rocksdb_host)
+        add_test(NAME e2e/soak/${configuration} CONFIGURATIONS Long
+            COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/soak.sh" "${PROJECT_BINARY_DIR}" ${configuration} --minutes 15)
+        set_tests_properties(e2e/soak/${configuration} PROPERTIES LABELS "e2e;extended" COST 900)
+    endforeach()
 endif()
 if(TARGET kvd_judge)
     add_executable(remote_texts remote_texts.cpp)

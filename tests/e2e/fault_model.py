@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Callable, Optional
 
 import ledger_faults as faults
-from ledger import History, Ledger
+from ledger import History, Ledger, parse_listing
 from mounts import enter_mount_namespace
 from support import NotRun, folder, print_line, run
 
@@ -113,7 +113,7 @@ class Cell(Ledger):
         self.wait(has_health, f"{member} to report {expected}")
 
     def check_logs(self, member, pattern):
-        self.wait(lambda: re.search(pattern, member.log_since_start()), f"{member} to log '{pattern}'")
+        self.wait(lambda: re.search(pattern, member.recent_log()), f"{member} to log '{pattern}'")
 
     def check_leader_is_replaced(self):
         def is_replaced():
@@ -124,7 +124,7 @@ class Cell(Ledger):
     def check_leader_steps_down(self, cause):
         self.check_leader_is_replaced()
         deadline = time.monotonic() + LONGER_THAN_AN_ELECTION
-        while not re.search(f"stepped down as leader.*({cause})", self.victim.log_since_start()):
+        while not re.search(f"stepped down as leader.*({cause})", self.victim.recent_log()):
             if time.monotonic() > deadline:
                 raise Disturbed(f"the leader was replaced without logging '{cause}'")
             time.sleep(0.1)
@@ -139,7 +139,7 @@ class Cell(Ledger):
 
     def newest_row(self):
         """Returns the last acknowledged row of group 1."""
-        return max(row for row, (group, _) in self.history.update().positions.items() if group == 1)
+        return next(row for row, (group, _) in reversed(self.history.update().positions.items()) if group == 1)
 
     def replace_victim(self):
         """Follows the runbook's procedure for a member whose directory is lost or corrupt."""
@@ -161,7 +161,7 @@ class Cell(Ledger):
         else:
             assert self.victim.process.wait() == 1
             self.victim.kill()
-            assert re.search(pattern, self.victim.log_since_start())
+            assert re.search(pattern, self.victim.recent_log())
             self.check_unready(self.victim, answers=False)
 
 
@@ -255,7 +255,7 @@ def isolated_leader(cell):
 @case(NETWORK, "memory_host")
 def unreliable_links(cell):
     """the cluster serves while connections are reset, corrupt, delayed, misrouted or unread"""
-    leader, follower, third = cell.nodes
+    leader, (follower, third) = cell.victim, cell.others
     for rules, counter in [([("*", "*", "reset", 50, 400)], "resets"),
                            ([("*", "*", "corrupt", 30000)], "corrupted"),
                            ([("*", "*", "delay", 20, 40)], "bytes"),
@@ -318,7 +318,7 @@ def log_fills_disk(cell):
 def needing_snapshot(cell):
     """Yields a follower, which is isolated until the block ends and then needs a snapshot."""
     with faults.isolation(cell.others[0]):
-        cell.wait_for_service(160)
+        cell.wait_for_service(3 * cell.arguments["snapshot_entries"] + 10)
         yield cell.others[0]
 
 
@@ -480,7 +480,7 @@ def corrupt_state(cell):
 
 
 def has_logged_corruption(cell):
-    return "corrupt" in cell.victim.log_since_start().lower()
+    return "corrupt" in cell.victim.recent_log().lower()
 
 
 @case(BAD_SECTOR, "rocksdb_node", repair="yes", **MANUAL_SNAPSHOTS)
@@ -492,8 +492,7 @@ def corrupt_state_is_read(cell):
         if listed.returncode != 0:
             assert "corrupt" in listed.stderr.lower(), listed
         else:
-            answered_by, *rows = map(int, listed.stdout.split())
-            cell.history.check_rows(1, rows, f"member {answered_by}")
+            cell.history.check_listing(1, parse_listing(listed), "the leader")
             if not has_logged_corruption(cell):
                 raise Disturbed(f"nothing has read {path}")
     else:

@@ -2,15 +2,19 @@
 // node or in each group of a host. ledger.py runs it, and every argument has the form NAME=VALUE.
 //
 //   ledger mode=serve id= directory= peers= listen= status= state=memory|rocksdb groups=
-//          snapshot_entries= [join=CLUSTER] [repair=yes]
+//          snapshot_entries= [join=CLUSTER] [repair=yes] [backup=DIRECTORY]
 //       Runs a member, which is a single node if `groups` is 0. See obey() for its standard input.
-//   ledger mode=load servers= groups= first= padding=
+//   ledger mode=load servers= groups= first= padding= interval_ms= lifetime_s=
 //       Appends rows and reads the length until its standard input ends, and prints every call.
 //   ledger mode=list servers= group=
-//       Prints a line for each page of rows: the member that answered, and the ids of the rows.
+//       Prints a line for each page of rows, with the fields of `page`.
+//
+// In every mode, tls=DIRECTORY enables TLS with the files that examples/tls_directory.hpp expects.
 
 #include <fcntl.h>
+#include <malloc.h>
 #include <poll.h>
+#include <rocksdb/table.h>
 
 #include <atomic>
 #include <cstdio>
@@ -23,12 +27,16 @@
 
 #include <raftkit/adapters/rocksdb.hpp>
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/groups_custom.hpp>
 #include <raftkit/open.hpp>
 #include <raftkit/remote/admin.hpp>
 #include <raftkit/remote/client.hpp>
 #include <raftkit/remote/commands.hpp>
 #include <raftkit/remote/status.hpp>
 #include <raftkit/replica_set.hpp>
+#include <raftkit/timers.hpp>
+
+#include "../../examples/tls_directory.hpp"
 
 using namespace raftkit;
 
@@ -39,16 +47,30 @@ std::atomic<bool> apply_is_blocked{false};
 
 u64 number(const std::string& name) { return std::stoull(arguments.at(name)); }
 
+const examples::tls_directory& certificates() {
+    static const examples::tls_directory loaded(
+        arguments.contains("tls") ? arguments.at("tls") : "", "ledger",
+        arguments.contains("id") ? "node-" + arguments.at("id") : "client");
+    return loaded;
+}
+
 // ---- the service ----
 
 struct row {
     u64 id;
     std::string text;
+    instant expires = never;
+};
+// A timer deletes the oldest rows, which still count towards the length.
+struct expired_rows {
+    u64 count = 0;
+    u64 hash = 0;
 };
 struct append {
     using reply = u64;  // The new length.
     row added;
     std::string padding;  // Takes space only in the log.
+    u32 lifetime_s;       // With 0, the row never expires.
 };
 struct length {
     using reply = u64;
@@ -56,6 +78,7 @@ struct length {
 struct page {
     static constexpr u64 rows_max = 2000;
     u64 member;
+    expired_rows expired;
     std::vector<u64> ids;  // A row whose text is wrong has the id 0.
 };
 struct read_page {
@@ -74,41 +97,86 @@ std::string text_of(u64 id) {
 }
 u64 checked_id(const row& stored) { return stored.text == text_of(stored.id) ? stored.id : 0; }
 
+row row_of(const append& request, const command& entry) {
+    row added = request.added;
+    if (request.lifetime_s != 0) added.expires = entry.now + seconds(request.lifetime_s);
+    return added;
+}
+// The delay lets one timer delete several rows.
+instant deletion_time(const row& oldest) {
+    return oldest.expires == never ? never : oldest.expires + milliseconds(500);
+}
+// hash_of() in ledger.py computes the same hash.
+void add_expired(expired_rows& expired, const row& oldest) {
+    expired = {expired.count + 1, (expired.hash ^ checked_id(oldest)) * 0x100000001b3};
+}
+
 struct memory_ledger {
     using command_set = ledger_api::command_set;
-    std::vector<row> rows;
+    struct state {
+        expired_rows expired;
+        std::vector<row> rows;
+    };
+    state now;
 
-    u64 apply(const append& request) {
+    u64 apply(const append& request, const command& entry) {
         apply_is_blocked.wait(true);
-        rows.push_back(request.added);
-        return rows.size();
+        now.rows.push_back(row_of(request, entry));
+        return answer(length{});
     }
-    u64 answer(const length&) const { return rows.size(); }
+    instant next_due() const { return now.rows.empty() ? never : deletion_time(now.rows.front()); }
+    void on_due(const command& entry) {
+        auto oldest = now.rows.begin();
+        for (; oldest != now.rows.end() && oldest->expires <= entry.now; ++oldest)
+            add_expired(now.expired, *oldest);
+        now.rows.erase(now.rows.begin(), oldest);
+    }
+    u64 answer(const length&) const { return now.expired.count + now.rows.size(); }
     page answer(const read_page& query) const {
-        page found{number("id"), {}};
-        for (u64 at = query.from; at < rows.size() && found.ids.size() < page::rows_max; ++at)
-            found.ids.push_back(checked_id(rows[at]));
+        page found{number("id"), now.expired, {}};
+        for (u64 at = query.from - std::min(query.from, now.expired.count);
+             at < now.rows.size() && found.ids.size() < page::rows_max; ++at)
+            found.ids.push_back(checked_id(now.rows[at]));
         return found;
     }
-    std::vector<row> snapshot() const { return rows; }
-    void restore(std::vector<row>&& saved) { rows = std::move(saved); }
+    state snapshot() const { return now; }
+    void restore(state&& saved) { now = std::move(saved); }
 };
 
 struct rocksdb_logic {
     using command_set = ledger_api::command_set;
 
-    static u64 apply(rocks::transaction& db, const append& request) {
+    static expired_rows load_expired(const rocks::transaction& db) {
+        return db.get<expired_rows>("expired").value_or(expired_rows{});
+    }
+    static u64 apply(rocks::transaction& db, const append& request, const command& entry) {
         apply_is_blocked.wait(true);
         const u64 position = answer(db, length{});
-        db.put(rocks::key("row/", position), request.added);
+        const row added = row_of(request, entry);
+        db.put(rocks::key("row/", position), added);
         db.put("length", position + 1);
+        if (deletion_time(added) < next_due(db)) db.put("due", deletion_time(added));
         return position + 1;
+    }
+    static instant next_due(const rocks::transaction& db) {
+        return db.get<instant>("due").value_or(never);
+    }
+    static void on_due(rocks::transaction& db, const command& entry) {
+        expired_rows expired = load_expired(db);
+        std::optional<row> oldest = db.get<row>(rocks::key("row/", expired.count));
+        while (oldest && oldest->expires <= entry.now) {
+            db.erase(rocks::key("row/", expired.count));
+            add_expired(expired, *oldest);
+            oldest = db.get<row>(rocks::key("row/", expired.count));
+        }
+        db.put("expired", expired);
+        db.put("due", oldest ? deletion_time(*oldest) : never);
     }
     static u64 answer(const rocks::transaction& db, const length&) {
         return db.get<u64>("length").value_or(0);
     }
     static page answer(const rocks::transaction& db, const read_page& query) {
-        page found{number("id"), {}};
+        page found{number("id"), load_expired(db), {}};
         for (const auto& each :
              db.scan<row>("row/", page::rows_max, rocks::key("row/", query.from)))
             found.ids.push_back(checked_id(each.value));
@@ -135,19 +203,29 @@ struct opener {
             tuning.write_buffer_size = 64 << 10;  // Every fault then meets flushes and compactions.
             tuning.compression = rocksdb::kNoCompression;
             tuning.max_file_opening_threads = 1;
+            // The soak test reaches these limits while it warms up.
+            tuning.max_manifest_file_size = 32 << 10;
+            tuning.max_log_file_size = 64 << 10;
+            tuning.keep_log_file_num = 2;
+            rocksdb::BlockBasedTableOptions tables;
+            tables.block_cache = rocksdb::NewLRUCache(256 << 10);
+            tuning.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
             return Ledger::open(state_directory(group), tuning);
         }
     }
-    static result<replicated<service>> open_replica(u64 group, auto options, auto open_with) {
+    static result<replicated<service>> open_replica(u64 group, auto options, auto open_with,
+                                                    auto... transport) {
         result<Ledger> state = open_state(group);
         if (!state) return state.why();
         const trigger::entries trigger{number("snapshot_entries")};
         service machine(std::move(*state));
         if (arguments.contains("repair")) {
-            return open_with(options.with(trigger, compaction::to_snapshot{}, corruption::repair{}),
+            return open_with(options.with(trigger, compaction::to_snapshot{}, corruption::repair{},
+                                          transport...),
                              std::move(machine));
         }
-        return open_with(options.with(trigger, compaction::to_snapshot{}), std::move(machine));
+        return open_with(options.with(trigger, compaction::to_snapshot{}, transport...),
+                         std::move(machine));
     }
 
     result<replicated<service>> operator()(group_host& host, const group_options& options) const {
@@ -159,12 +237,16 @@ struct opener {
 };
 
 // Injects the faults that arise inside an application, and confirms each line with "ok".
+// "measure heap" prints the number of allocated bytes before that word.
 void obey() {
     std::vector<int> hoard;
     for (std::string line; std::getline(std::cin, line); std::cout << "ok" << std::endl) {
         if (line == "block apply" || line == "unblock apply") {
             apply_is_blocked = line == "block apply";
             apply_is_blocked.notify_all();
+        } else if (line == "measure heap") {
+            const auto heap = mallinfo2();
+            std::cout << heap.uordblks + heap.hblkhd << ' ';
         } else if (line == "take descriptors") {
             for (int fd = 0; (fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)) >= 0;)
                 hoard.push_back(fd);
@@ -197,6 +279,10 @@ void configure(auto& options, wal_options& log) {
     options.node.snapshot_free_min = 256 << 10;
 }
 
+remote::command_options command_port() {
+    return {.listen = arguments.at("listen"), .tls = certificates().remote};
+}
+
 void serve_operators(auto& node_or_host) {
     const auto status = or_exit(remote::serve_status(node_or_host, arguments.at("status")));
     const auto admin = or_exit(remote::serve_admin(node_or_host));
@@ -211,10 +297,15 @@ void run_node() {
     open_options options;
     configure(options, log);
     if (arguments.contains("join")) options.node.who.cluster = number("join");
-    auto node = or_exit(opener<Ledger>::open_replica(1, options, [](auto chosen, service machine) {
+    if (arguments.contains("backup")) options.begin_with = arguments.at("backup");
+    const auto open_node = [](auto chosen, service machine) {
         return raftkit::open<service>(std::move(chosen), std::move(machine));
-    }));
-    const auto commands = or_exit(remote::serve_commands<ledger_api>(node, arguments.at("listen")));
+    };
+    auto node =
+        or_exit(arguments.contains("tls")
+                    ? opener<Ledger>::open_replica(1, options, open_node, certificates().peers)
+                    : opener<Ledger>::open_replica(1, options, open_node));
+    const auto commands = or_exit(remote::serve_commands<ledger_api>(node, command_port()));
     serve_operators(node);
 }
 
@@ -225,13 +316,21 @@ void run_host() {
     configure(options, log);
     options.spread_leaders = false;  // Only a fault or the test moves leadership.
     hosting::replica_set<exactly_once<Ledger>, opener<Ledger>> replicas;
-    or_exit(replicas.start(options));
+    or_exit(arguments.contains("tls") ? replicas.start(certificates().secure(options))
+                                      : replicas.start(options));
     if (!arguments.contains("join") && replicas.host().groups().empty()) {
-        for (u64 group = 1; group <= number("groups"); ++group)
-            or_exit(replicas.open(group_options(group).members({1, 2, 3})));
+        for (u64 group = 1; group <= number("groups"); ++group) {
+            group_options founded(group);
+            if (arguments.contains("backup")) {
+                founded.members({1}).begin_with =
+                    arguments.at("backup") + '/' + std::to_string(group);
+            } else {
+                founded.members({1, 2, 3});
+            }
+            or_exit(replicas.open(founded));
+        }
     }
-    replicas.serve_with(
-        or_exit(remote::command_server<ledger_api>::start({.listen = arguments.at("listen")})));
+    replicas.serve_with(or_exit(remote::command_server<ledger_api>::start(command_port())));
     serve_operators(replicas.host());
 }
 
@@ -243,6 +342,11 @@ void run_member() {
 // ---- the clients ----
 
 using ledger_client = remote::client<ledger_api>;
+
+ledger_client connect_client() {
+    return or_exit(
+        remote::connect<ledger_api>(arguments.at("servers"), {.tls = certificates().remote}));
+}
 
 void print_line(const std::string& line) {
     std::puts(line.c_str());
@@ -271,14 +375,16 @@ void run_load() {
         std::atomic<int> commands{0}, queries{0};
     };
     std::deque<calls_in_flight> groups(std::max<u64>(number("groups"), 1));
-    ledger_client client = or_exit(remote::connect<ledger_api>(arguments.at("servers")));
+    ledger_client client = connect_client();
     const std::string padding(number("padding"), '.');
+    const auto interval_ms = static_cast<int>(number("interval_ms"));
+    const auto lifetime_s = static_cast<u32>(number("lifetime_s"));
     u64 id = number("first"), round = 0;
-    for (pollfd input{STDIN_FILENO, POLLIN, 0}; poll(&input, 1, 40) != 1; ++round) {
+    for (pollfd input{STDIN_FILENO, POLLIN, 0}; poll(&input, 1, interval_ms) != 1; ++round) {
         for (u64 group = 1; group <= groups.size(); ++group) {
             calls_in_flight& calls = groups[group - 1];
             if (calls.commands < 8) {
-                const append request{{++id, text_of(id)}, padding};
+                const append request{{++id, text_of(id)}, padding, lifetime_s};
                 record_call(client, group, id, "append", request, calls.commands);
             }
             if (calls.queries == 0 && round % 4 == 0)
@@ -291,14 +397,15 @@ void run_load() {
 }
 
 void run_list() {
-    ledger_client client = or_exit(remote::connect<ledger_api>(arguments.at("servers")));
-    for (u64 from = 0;; from += page::rows_max) {
+    ledger_client client = connect_client();
+    for (u64 from = 0;;) {
         const page found =
             or_exit(client.group(number("group")).execute(read_page{from}, minutes(2)));
-        std::cout << found.member;
+        std::cout << found.member << ' ' << found.expired.count << ' ' << found.expired.hash;
         for (const u64 id : found.ids) std::cout << ' ' << id;
         std::cout << '\n';
         if (found.ids.size() < page::rows_max) return;
+        from = std::max(from, found.expired.count) + page::rows_max;
     }
 }
 

@@ -4,7 +4,7 @@ import http.client
 import json
 import os
 import subprocess
-from collections import Counter
+from collections import Counter, namedtuple
 from pathlib import Path
 
 from support import DEADLINE, FAULTS, Node, case_seed, free_port, spawn, wait_until
@@ -22,10 +22,29 @@ def command_line(**arguments):
     return [PROGRAM, *(f"{name}={value}" for name, value in arguments.items())]
 
 
+def hash_of(rows):
+    """Returns the hash that ledger.cpp keeps of its expired rows."""
+    value = 0
+    for row in rows:
+        value = (value ^ row) * 0x100000001b3 % 2**64
+    return value
+
+
+# The state of a group: the members that answered, the number and the hash of the expired rows, and the other rows.
+Listing = namedtuple("Listing", "members expired hash rows")
+
+
+def parse_listing(process):
+    """`process` is the result of Ledger.list_rows()."""
+    assert process.returncode == 0, process.stderr
+    pages = [[int(word) for word in line.split()] for line in process.stdout.splitlines()]
+    return Listing({page[0] for page in pages}, *pages[0][1:3], [row for page in pages for row in page[3:]])
+
+
 class Member(Node):
     def __init__(self, cluster, number):
         super().__init__(cluster, number)
-        self.status_port = free_port()
+        self.status_port, self.log_mark = free_port(), 0
 
     def __repr__(self):
         return f"member {self.id}"
@@ -38,9 +57,10 @@ class Member(Node):
             environment["KVD_POWER"], environment["KVD_POWER_KEPT"] = cluster.power_of(self)
         words = command_line(mode="serve", id=self.id, directory=self.data, listen=f"127.0.0.1:{self.client}",
                              status=f"127.0.0.1:{self.status_port}",
-                             peers=",".join(map(self.address_of, cluster.nodes)), **cluster.arguments, **arguments)
+                             peers=",".join(map(self.address_of, cluster.nodes)), **cluster.arguments, **cluster.tls,
+                             **arguments)
+        self.mark_log("start")
         with open(self.log, "a") as log:
-            print("--- start", file=log, flush=True)
             self.process = spawn(["prlimit", "--core=0", "--nofile=256", *words], stdin=subprocess.PIPE,
                                  stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
         return self.process.stdout.readline() == "serving\n"
@@ -48,6 +68,7 @@ class Member(Node):
     def kill(self):
         if self.process is not None:
             super().kill()
+            self.process.communicate()  # This closes the pipes, of which a long run would collect too many.
         self.process = None
 
     def has_crashed(self):
@@ -55,10 +76,20 @@ class Member(Node):
 
     def tell(self, line):
         print(line, file=self.process.stdin, flush=True)
-        assert self.process.stdout.readline() == "ok\n", f"{self} has exited with {self.process.wait()}"
+        reply = self.process.stdout.readline()
+        assert reply.endswith("ok\n"), f"{self} has exited with {self.process.wait()}"
+        return reply.removesuffix("ok\n")
 
-    def log_since_start(self):
-        return self.log_text().rpartition("--- start\n")[2]
+    def mark_log(self, title):
+        with open(self.log, "a") as log:
+            print("---", title, file=log, flush=True)
+            self.log_mark = log.tell()
+
+    def recent_log(self):
+        """Returns the log since the last start or mark_log()."""
+        with open(self.log, errors="replace") as log:
+            log.seek(self.log_mark)
+            return log.read()
 
     def get(self, path, timeout=DEADLINE):
         """Returns the HTTP status and the body, or None and the error if the status server does not answer."""
@@ -83,7 +114,9 @@ class Member(Node):
         return {each["number"]: each for each in overview["groups"]} if "groups" in overview else {1: overview["node"]}
 
     def files(self, pattern):
-        return sorted(path for path in Path(self.data).rglob(pattern) if path.is_file())
+        """Unlike rglob(), this tolerates that a running member deletes directories."""
+        paths = (Path(directory, name) for directory, _, names in os.walk(self.data) for name in names)
+        return sorted(path for path in paths if path.match(pattern))
 
 
 class History:
@@ -125,31 +158,46 @@ class History:
         if kind == "append":
             self.positions[call] = group, length
 
-    def check_rows(self, group, rows, member):
-        """Requires that the loads have ended."""
+    def check_listing(self, group, listing, member, length_before=None):
+        """Checks the hash of the expired rows, and then calls check_rows(). Returns all rows."""
+        acknowledged = {place: row for row, place in self.positions.items()}
+        expired = [acknowledged.get((group, position), 0) for position in range(1, listing.expired + 1)]
+        assert hash_of(expired) == listing.hash, f"group {group} on {member} has expired the wrong rows"
+        self.check_rows(group, expired + listing.rows, member, length_before)
+        return expired + listing.rows
+
+    def check_rows(self, group, rows, member, length_before=None):
+        """Requires that all calls have completed that began before the rows were read.
+
+        If the load was running, `length_before` is the group's known length before the rows were requested."""
+        required = self.length[group] if length_before is None else max(length_before, len(rows))
         where = f"group {group} on {member}"
         assert 0 not in rows, f"{where} has a corrupt row at position {rows.index(0) + 1}"
         repeated = [row for row, count in Counter(rows).items() if count > 1]
         assert not repeated, f"{where} has repeated the rows {repeated[:10]}"
         found = {row: (group, position) for position, row in enumerate(rows, 1)}
-        lost = [row for row, place in self.positions.items() if place[0] == group and found.get(row) != place]
+        lost = [row for row, place in self.positions.items()
+                if place[0] == group and place[1] <= required and found.get(row) != place]
         assert not lost, f"{where} has lost or moved the acknowledged rows {lost[:10]}"
         extra = [row for row in rows if row not in self.positions and self.failures.get(row, [""])[0] != "unknown"]
         assert not extra, f"{where} has the rows {extra[:10]}, which were rejected or never sent"
-        assert len(rows) >= self.length[group], f"{where} has fewer rows than a query has counted"
+        assert len(rows) >= required, f"{where} has fewer rows than a query has counted"
 
 
 class Ledger(FaultyCluster):
-    """`arguments` are those of ledger.cpp. With `small_disks`, each member has a file system that can be filled."""
+    """`arguments` are those of ledger.cpp. With `small_disks`, each member has a file system that can be filled.
+
+    `tls` is a directory of certificates."""
 
     node_type = Member
 
-    def __init__(self, can_lose_power=False, small_disks=False, **arguments):
+    def __init__(self, can_lose_power=False, small_disks=False, tls=None, **arguments):
         self.seed = case_seed()
         super().__init__(3, (), None, self.seed)
+        self.tls = {"tls": tls} if tls else {}
         self.can_lose_power, self.arguments = can_lose_power, {"snapshot_entries": 50} | arguments
         self.groups = range(1, max(arguments["groups"], 1) + 1)
-        self.history, self.load, self.loads = History(Path(self.folder, "history")), None, 0
+        self.history, self.loads, self.loads_started = History(Path(self.folder, "history")), [], 0
         for member in self.nodes if small_disks else ():
             self.mount(member, megabytes=48)
 
@@ -158,11 +206,14 @@ class Ledger(FaultyCluster):
             assert member.start(), f"{member} did not start"
         self.wait_until_ready()
 
+    def write_last_status(self):
+        reports = [self.raftctl("--timeout", 2, "--group", group, command).stdout
+                   for group in self.groups for command in ("status", "members")]
+        Path(self.folder, "last.log").write_text("".join(reports) + f"pending calls: {self.history.pending}")
+
     def __exit__(self, kind, *rest):
-        if kind is not None:  # The runner prints this file with the members' logs.
-            reports = [self.raftctl("--timeout", 2, "--group", group, command).stdout
-                       for group in self.groups for command in ("status", "members")]
-            Path(self.folder, "last.log").write_text("".join(reports) + f"pending calls: {self.history.pending}")
+        if kind is not None:
+            self.write_last_status()  # The runner prints this file with the members' logs.
         super().__exit__(kind, *rest)
 
     def wait(self, condition, what):
@@ -170,7 +221,7 @@ class Ledger(FaultyCluster):
         def check():
             for member in self.nodes:
                 assert not member.has_crashed(), f"{member} has exited with {member.process.returncode}"
-            assert self.load is None or self.load.poll() is None, "the load has crashed"
+            assert all(load.poll() is None for load in self.loads), "a load has crashed"
             return condition()
         return wait_until(check, what)
 
@@ -200,18 +251,24 @@ class Ledger(FaultyCluster):
 
     # ---- the load ----
 
-    def start_load(self, padding=2000):
-        self.loads += 1
+    def start_load(self, padding=2000, interval_ms=40, lifetime_s=0):
+        """Starts one more client process."""
+        self.loads_started += 1
+        words = command_line(mode="load", servers=self.addresses(), groups=self.arguments["groups"], padding=padding,
+                             first=self.loads_started * 10**9, interval_ms=interval_ms, lifetime_s=lifetime_s,
+                             **self.tls)
         with open(self.history.path, "a") as history:
-            self.load = spawn(command_line(mode="load", servers=self.addresses(), groups=self.arguments["groups"],
-                                           first=self.loads * 10**9, padding=padding),
-                              stdin=subprocess.PIPE, stdout=history)
+            self.loads.append(spawn(words, stdin=subprocess.PIPE, stdout=history))
+
+    def stop_newest_load(self):
+        load = self.loads.pop()
+        load.stdin.close()
+        assert load.wait(DEADLINE) == 0
 
     def stop_load(self):
-        """Waits until every call has completed."""
-        self.load.stdin.close()
-        assert self.load.wait(DEADLINE) == 0
-        self.load = None
+        """Stops all clients, and waits until every call has completed."""
+        while self.loads:
+            self.stop_newest_load()
         assert not self.history.update().pending
 
     def wait_for_calls(self, kind, count):
@@ -228,21 +285,24 @@ class Ledger(FaultyCluster):
 
     def list_rows(self, group):
         """Returns the finished process of a client that has asked the group's leader for all rows."""
-        return subprocess.run(command_line(mode="list", servers=self.addresses(), group=group), text=True,
+        return subprocess.run(command_line(mode="list", servers=self.addresses(), group=group, **self.tls), text=True,
                               capture_output=True, timeout=4 * DEADLINE)
+
+    def check_listing(self, group, listing, source, length_before):
+        """Waits for the calls that the listing may include, and compares it with the history. Returns all rows."""
+        in_flight = set(self.history.update().pending)
+        self.wait(lambda: in_flight.isdisjoint(self.history.update().pending), "the calls in flight")
+        return self.history.check_listing(group, listing, source, length_before)
 
     def check_state_of(self, member, group):
         """Makes the member the leader, and compares its rows with the history."""
-        def pages_from_member():
+        def listing_from_member():
             self.operate("--group", group, "transfer", member.id)
-            listed = self.list_rows(group)
-            assert listed.returncode == 0, listed.stderr
-            pages = [[int(word) for word in line.split()] for line in listed.stdout.splitlines()]
-            return all(page[0] == member.id for page in pages) and pages
-        pages = self.wait(pages_from_member, f"{member} to answer as the leader of group {group}")
-        rows = [row for page in pages for row in page[1:]]
-        self.history.check_rows(group, rows, member)
-        return rows
+            listing = parse_listing(self.list_rows(group))
+            return listing.members == {member.id} and listing
+        length_before = self.history.update().length[group]
+        listing = self.wait(listing_from_member, f"{member} to answer as the leader of group {group}")
+        return self.check_listing(group, listing, member, length_before)
 
     def check_states(self):
         """Stops the load, and checks that every member has each acknowledged row exactly once."""

@@ -1,0 +1,64 @@
+"""Measures the resources of the soak test's processes, and checks that they level off.
+
+A sample is a dictionary with the time in `seconds`, the number of successful `calls` so far, and for each resource a
+dictionary of the amount that each process uses."""
+
+import contextlib
+import os
+import statistics
+from collections import namedtuple
+from pathlib import Path
+
+# `tolerance` is the growth between the last two thirds of a run that counts as noise.
+Resource = namedtuple("Resource", "title tolerance")
+RESOURCES = {"memory": Resource("Resident memory (MiB)", 2), "heap": Resource("Allocated heap (MiB)", 0.5),
+             "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 0),
+             "disk": Resource("Disk (MiB)", 0.5)}
+SAMPLES_MIN = 10  # In each third.
+
+
+def process_usage(pid):
+    """Returns nothing if the process has exited. Memory is the resident memory that no file backs."""
+    try:
+        descriptors = len(os.listdir(f"/proc/{pid}/fd"))
+        status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
+    except (FileNotFoundError, ProcessLookupError, PermissionError):  # Only root may list a zombie's descriptors.
+        return {}
+    if "RssAnon" not in status:
+        return {}
+    return {"memory": int(status["RssAnon"].split()[0]) / 1024, "descriptors": descriptors,
+            "threads": int(status["Threads"])}
+
+
+def disk_usage(top):
+    """Returns the allocated MiB below a directory. A file with several hard links counts once."""
+    blocks = {}
+    for directory, _, names in os.walk(top):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                status = os.stat(os.path.join(directory, name))
+                blocks[status.st_ino] = status.st_blocks
+    return sum(blocks.values()) / 2048
+
+
+def levels(samples, resource, process):
+    """Returns the medians of the middle third and of the last third of a run. The first third is the warm-up."""
+    third = samples[-1]["seconds"] / 3
+    parts = [[sample[resource][process] for sample in samples
+              if start < sample["seconds"] <= start + third and process in sample[resource]]
+             for start in (third, 2 * third)]
+    assert min(map(len, parts)) >= SAMPLES_MIN, f"the run has too few samples of the {resource} of {process}"
+    return [statistics.median_low(part) for part in parts]
+
+
+def compare_levels(samples, processes):
+    """Returns a line of text for each resource of the processes, and those of the lines that show growth."""
+    lines, growing = [], []
+    for process in processes:
+        for name, resource in RESOURCES.items():
+            if process != "client" or name not in ("heap", "disk"):
+                middle, last = levels(samples, name, process)
+                lines.append(f"{resource.title} of {process}: {middle:.4g} in the middle third, {last:.4g} in the last")
+                if last > middle + resource.tolerance:
+                    growing.append(lines[-1])
+    return lines, growing
