@@ -68,8 +68,7 @@ if(TARGET raftkit_rocksdb AND faults)
         "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
     set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60
         ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
-endif()
-if(TARGET raftkit_rocksdb AND faults AND OPENSSL_FOUND)
+
     # CI runs each case of the fault model in one configuration, and tests/run.sh --long runs all four.
     add_executable(ledger ledger.cpp)
     target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb examples_tls)
@@ -81,7 +80,8 @@ if(TARGET raftkit_rocksdb AND faults AND OPENSSL_FOUND)
         COST 100 ENVIRONMENT
         "LEDGER=$<TARGET_FILE:ledger>;RAFTCTL=$<TARGET_FILE:raftctl>;KVD_PROXY=$<TARGET_FILE:kvd_proxy>")
     set_property(TEST e2e/fault_model/all APPEND PROPERTY ENVIRONMENT FAULT_MODEL_CELLS=all)
-
+endif()
+if(TARGET ledger AND OPENSSL_FOUND)
     foreach(configuration IN ITEMS memory_node rocksdb_host)
         add_test(NAME e2e/soak/${configuration} CONFIGURATIONS Long
             COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/soak.sh" "${PROJECT_BINARY_DIR}" ${configuration} --minutes 15)

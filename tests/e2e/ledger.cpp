@@ -301,10 +301,13 @@ void run_node() {
     const auto open_node = [](auto chosen, service machine) {
         return raftkit::open<service>(std::move(chosen), std::move(machine));
     };
-    auto node =
-        or_exit(arguments.contains("tls")
-                    ? opener<Ledger>::open_replica(1, options, open_node, certificates().peers)
-                    : opener<Ledger>::open_replica(1, options, open_node));
+    auto node = or_exit([&] {
+#ifdef EXAMPLES_TLS
+        if (arguments.contains("tls"))
+            return opener<Ledger>::open_replica(1, options, open_node, certificates().peers);
+#endif
+        return opener<Ledger>::open_replica(1, options, open_node);
+    }());
     const auto commands = or_exit(remote::serve_commands<ledger_api>(node, command_port()));
     serve_operators(node);
 }
