@@ -44,7 +44,7 @@ def issue_certificates():
     return directory
 
 
-# ---- variants of the cases that kill every member, stop the load, or need a growing state or log ----
+# ---- variants of the cases that kill every member, or need a lighter load or a growing state or log ----
 
 def power_cut(soak):
     members = [soak.victim, soak.others[0]]
@@ -72,6 +72,18 @@ def all_disks_full(soak):
                   "the writes to stop, or to continue in reused space")
 
 
+def slow_inbound_links(soak):
+    """A host that leads several busy groups keeps serving, but need not notice the fault: see guarantees.md."""
+    if soak.is_host:
+        with faults.slow_inbound_links(soak.victim):
+            soak.wait_for_service()
+        soak.check_recovery()
+        soak.make_leader(soak.others[0])
+        soak.operate("--group", 1, "transfer", soak.victim.id)
+    with soak.surviving(faults.slow_inbound_links(soak.victim)):
+        soak.check_leader_is_replaced()
+
+
 def repaired_log(soak):
     """A snapshot may make the corrupt entry obsolete, so the member does not always have to notice it."""
     table.kill_and_corrupt_log(soak, soak.random.choice(faults.SECTOR_CONTENTS))
@@ -94,10 +106,10 @@ def repaired_state(soak):
         raise table.Disturbed(f"nothing has read {path.name}")
 
 
-CASES = [case for case in table.CASES if not case.options] + [
-    table.Case(row, scenario, None, {}) for row, scenario in
-    [(table.CRASH, power_cut), (table.FULL_DISK, full_leader), (table.FULL_DISK, all_disks_full),
-     (table.BAD_SECTOR, repaired_log), (table.BAD_SECTOR, repaired_state)]]
+VARIANTS = {scenario.__name__: table.Case(row, scenario, None, {}) for row, scenario in [
+    (table.CRASH, power_cut), (table.FULL_DISK, full_leader), (table.FULL_DISK, all_disks_full),
+    (table.SLOW_LINKS, slow_inbound_links), (table.BAD_SECTOR, repaired_log), (table.BAD_SECTOR, repaired_state)]}
+CASES = list(({case.scenario.__name__: case for case in table.CASES if not case.options} | VARIANTS).values())
 
 
 def shuffled_forever(items, generator):
@@ -263,7 +275,7 @@ class Soak(table.Cell):
                 sampler.result()
 
     def show_progress(self, title):
-        sample = self.samples[-1]
+        sample = self.samples[-1] | {"heap": self.heap}
         usage = "{:.1f} MiB, {:.1f} MiB heap, {} descriptors, {} threads, {:.1f} MiB on disk".format(
             *(sample[name][str(self.survivor)] for name in RESOURCES))
         print_line(f"{self.seconds() / 60:5.1f} of {self.options.minutes:g} min  {sample['calls']:7} calls  "
