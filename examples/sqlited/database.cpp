@@ -357,7 +357,7 @@ result<std::string> database::assemble(const upload& of, incoming_file& into) {
         const raftkit::byte_span bytes(
             from, static_cast<std::size_t>(sqlite3_column_bytes(pieces->get(), 2)));
         if (end == 0 && of.rules == sql_rules::of_0_3 && is_sql_dump(raftkit::as_text(bytes))) {
-            auto opened = dump_loader::open(into.path(), of.around);
+            auto opened = dump_loader::open(into.path(), of.around, of.ignores_checks);
             if (!opened) return opened.why();
             dump = std::move(*opened);
         }

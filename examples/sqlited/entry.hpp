@@ -71,7 +71,8 @@ std::string entry_of_request(const surroundings& around, std::string_view statem
 std::string entry_of_piece(u64 load, u64 offset, std::string_view bytes);
 /// Encodes a `load_end` entry. The file's constraints are checked at `unix_ms`, unless it is 0.
 std::string entry_of_end(u64 load, u64 bytes, raftkit::i64 unix_ms = 0);
-/// Encodes the end of an upload. `around` applies to a dump and to the file's constraints.
+/// Encodes the end of an upload, as a `load_commit` or a `load_ignoring_checks`. `around` supplies
+/// the time and the random seed for a dump and for the file's constraints.
 std::string entry_of_commit(const surroundings& around, u64 load, u64 bytes,
                             entry_kind kind = entry_kind::load_commit);
 

@@ -89,7 +89,8 @@ dump_loader::dump_loader(connection db, const surroundings& around)
     : db_(std::move(db)), scope_(db_, around, sql_rules::of_dump) {}
 
 result<std::unique_ptr<dump_loader>> dump_loader::open(const std::string& path,
-                                                       const surroundings& around) {
+                                                       const surroundings& around,
+                                                       bool ignores_checks) {
     auto db = connection::open(path, SQLITE_OPEN_READWRITE, writer_files());
     if (!db) return db.why();
     // The file is discarded after a crash, and synced by the caller otherwise.
@@ -100,6 +101,7 @@ result<std::unique_ptr<dump_loader>> dump_loader::open(const std::string& path,
                 std::to_string(std::min<u64>(around.steps_max / steps_per_page, 1u << 30)) +
                 ";PRAGMA user_version = 0");  // This writes the first page.
     if (done && around.rules_of_0_4) done = provide_unistr(*db);
+    if (done && ignores_checks) done = db->run("PRAGMA ignore_check_constraints = ON");
     if (done) done = limit_searches(*db);
     if (done) done = prepare_replay(*db);
     if (done) done = allow_extensions_in_schema(*db);

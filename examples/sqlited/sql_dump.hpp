@@ -22,7 +22,8 @@ class dump_loader {
 public:
     /// Opens the empty file at `path`. The step limit in `around` applies to the whole dump.
     static raftkit::result<std::unique_ptr<dump_loader>> open(const std::string& path,
-                                                              const surroundings& around);
+                                                              const surroundings& around,
+                                                              bool ignores_checks);
 
     /// Executes the statements that `chunk` completes. Does nothing once the dump has failed.
     raftkit::result<void> append(std::string_view chunk);

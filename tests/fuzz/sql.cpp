@@ -132,7 +132,7 @@ void check_rqlite_batch(sqlited::rqlite::batch request) {
 
 // Returns whether a dump that arrives in these two chunks is accepted.
 bool load_dump(std::string_view first, std::string_view second) {
-    const auto loader = sqlited::dump_loader::open(":memory:", {.steps_max = 20'000});
+    const auto loader = sqlited::dump_loader::open(":memory:", {.steps_max = 20'000}, false);
     FUZZ_PROPERTY(loader && (*loader)->append(first) && (*loader)->append(second));
     const auto objection = (*loader)->finish();
     FUZZ_PROPERTY(objection);

@@ -336,6 +336,10 @@ TEST_CASE("a backup loads after its rows have stopped passing a CHECK that reads
     CHECK(value_of(node, "SELECT count(*) FROM t") == 1);
     CHECK(mentions(node.request("INSERT INTO t VALUES('1999')"), "CHECK constraint failed"));
 
+    CHECK(load("BEGIN; CREATE TABLE t(a CHECK (a = CURRENT_DATE));"
+               "INSERT INTO t VALUES('2023-11-14'); COMMIT;") == "{}");
+    CHECK(mentions(node.request("INSERT INTO t VALUES('1999')"), "CHECK constraint failed"));
+
     backup.at(backup.rfind("2023-11-14")) = '3';  // The index now differs from the table.
     CHECK(mentions(load(backup), "corrupt"));
 
