@@ -85,6 +85,7 @@ struct disk {
 };
 
 struct notebook_places : disk {
+    static raftkit::u32 index_bits() { return 64; }
     using machine = typed::adapter<stored_notebook>;
 
     machine fresh() { return machine(open(std::to_string(++opened))); }

@@ -30,6 +30,7 @@ std::vector<std::byte> entry_of(std::vector<std::vector<std::string_view>> comma
 
 TEST_CASE("the keyspace is a state machine, as the kit's suite wants it") {
     struct places {
+        static raftkit::u32 index_bits() { return 64; }
         kvd::keyspace fresh() { return kvd::keyspace(7); }
         std::vector<std::byte> command(raftkit::u64 n) {
             const std::string key = "key" + std::to_string(n % 23), value = std::to_string(n);

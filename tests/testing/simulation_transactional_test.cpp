@@ -97,6 +97,7 @@ TEST_CASE("simulation() names the bug in a transactional state machine") {
 }
 
 struct lease_places {
+    static raftkit::u32 index_bits() { return 64; }
     using machine = typed::adapter<engine_leases>;
     storage_bug bug;
     member_bug in_member{};

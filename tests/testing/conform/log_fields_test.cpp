@@ -74,6 +74,7 @@ struct keeper_fixture {
     field_keeper fresh() const { return {defect, reads_meta}; }
     static conform::byte_string command(u64) { return {std::byte{1}}; }
     static void a_second_passes() {}
+    static raftkit::u32 index_bits() { return 64; }
 };
 
 }  // namespace
@@ -98,4 +99,20 @@ TEST_CASE("the suite notices each field of the log that a snapshot loses") {
 
 TEST_CASE("a state machine may restore the command version from the snapshot's configuration") {
     conform::check_state_machine(keeper_fixture{loss::commands, true}, conform_support::each_check);
+}
+
+TEST_CASE("the suite uses no larger indexes than the fixture allows") {
+    struct narrow_fixture : keeper_fixture {
+        static u32 index_bits() { return 32; }
+    };
+    conform::check_state_machine(narrow_fixture{{loss::high_index_bits}},
+                                 conform_support::each_check);
+
+    struct earlier_fixture : keeper_fixture {
+        static u32 index_bits() = delete;
+    };
+    conform_support::findings seen;
+    conform::check_state_machine(earlier_fixture{{loss::high_index_bits}}, seen);
+    CHECK(seen.broken.empty());
+    CHECK(seen.skipped.contains("not checked: large log indexes (no index_bits())"));
 }

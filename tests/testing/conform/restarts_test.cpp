@@ -65,6 +65,7 @@ struct ledger {
 struct plain_fixture {
     defect how{};
     ledger fresh() const { return {how}; }
+    static raftkit::u32 index_bits() { return 64; }
     static conform::byte_string command(u64 n) { return {static_cast<std::byte>(n)}; }
     static void a_second_passes() {}
 };

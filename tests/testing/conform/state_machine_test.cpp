@@ -30,6 +30,7 @@ byte_string bytes_of(const std::string& text) {
 }
 
 struct register_places {
+    static raftkit::u32 index_bits() { return 64; }
     testing::register_map fresh() { return testing::register_map(); }
     byte_string command(u64 n) {
         return testing::register_command(testing::register_op::add, static_cast<u32>(n % 17), n);

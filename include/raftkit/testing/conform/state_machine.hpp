@@ -13,6 +13,7 @@
 //                                                 // and opens them again, as a restart does
 //       void crash(machine&);                     // optional: the same after a power cut
 //       void fail_next_commit(machine&);          // optional: causes one shortage in commit_batch
+//       u32 index_bits();                         // optional: the width of the largest log index
 //   };
 //   places mine;
 //   conform::check_state_machine(mine, [](const char* name, bool ok, const char* why) {});
@@ -46,7 +47,11 @@ public:
         an_empty_state_is_a_state();
         a_restore_replaces_everything();
         a_restored_machine_goes_on();
-        check_large_indexes();
+        if constexpr (requires { places_.index_bits(); }) {
+            check_large_indexes();
+        } else {
+            RAFTKIT_NOT_CHECKED(report_, "large log indexes", "no index_bits()");
+        }
         if constexpr (incremental_machine<machine>) deltas_follow_their_image();
         if constexpr (!in_place_machine<machine>) a_restore_happens_in_commit_alone();
         an_image_may_be_read_in_another_thread();

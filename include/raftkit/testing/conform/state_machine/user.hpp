@@ -183,9 +183,10 @@ public:
         return {{index_offset_ + number}, place_of(number).term};
     }
     /// Restores `from` as the state after the suite's entry `number`, in a log whose indexes have
-    /// 60 random bits. Returns false if the restore fails.
+    /// the fixture's index_bits(). Returns false if the restore fails.
     bool restore_at_large_index(const detail::described_image& from, u64 number) {
-        index_offset_ = u64{1} << 60 | prng(60).next() >> 4;
+        const u32 bits = std::clamp<u32>(places_->index_bits(), 16, 61);
+        index_offset_ = u64{1} << (bits - 1) | prng(bits).next() >> (66 - bits);
         auto writer = restore(position_of(number));
         if (!writer || !fill_writer(*writer, from, 4096)) return false;
         writer->commit();

@@ -22,7 +22,7 @@ public:
             check_restarts();
             check_restart_after_restore();
             check_restart_during_restore();
-            check_restart_at_large_index();
+            if constexpr (requires { places_.index_bits(); }) check_restart_at_large_index();
         } else {
             RAFTKIT_NOT_CHECKED(report_, "restarts of a durable machine", "no reopen(machine&)");
         }
