@@ -73,7 +73,7 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
 };
 
 /// Writes the file LOG for a RocksDB before 8.2. Its own logger fails an assertion after a failed
-/// write, and Debian's build has assertions. A full file replaces LOG.old.
+/// write, and Debian's build has assertions. A full file is renamed to LOG.old.
 class rocksdb_log_file : public rocksdb::Logger {
 public:
     rocksdb_log_file(std::string path, const rocksdb::Options& options)

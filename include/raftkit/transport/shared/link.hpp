@@ -67,7 +67,7 @@ struct link_sink {
 /// The requirements on the link of a router. All calls come from the host's event loop.
 ///
 /// - `set_address(peer, address, pinned)` sets where the peer is dialled. An address that is not
-///   pinned never replaces a pinned one. An empty address stops the dialling.
+///   pinned never replaces a pinned one. An empty address that is not pinned stops the dialling.
 /// - `send(peer, route, frame)` returns false if it drops the frame. It may take `frame.copied`.
 /// - `unsent_bytes(peer)` returns the length of the control lane's queue. A link must wake the
 ///   event loop when that queue shrinks, or when it has anything to report in drain().

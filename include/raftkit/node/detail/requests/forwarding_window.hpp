@@ -40,7 +40,7 @@ public:
         return now + of.timeout + transfer_time(options) * of.back_off;
     }
     /// Adds a small first attempt that travels with the first attempt `head`, and has its timeout.
-    attempts add_beside(attempts head, u64 bytes) noexcept {
+    attempts add_to_range(attempts head, u64 bytes) noexcept {
         occupy(head, bytes);
         return head;
     }

@@ -132,7 +132,7 @@ public:
         // This result is from an earlier leader. The retry with the new leader is already
         // scheduled.
         if (from != leader_) return;
-        if (request.is_rejected_for_good(from == state_.self.self)) {
+        if (request.is_permanently_rejected(from == state_.self.self)) {
             fail(request, status);
             return pop_completed();
         }
@@ -182,7 +182,7 @@ private:
     // The limit for the large replies that wait until this node has applied their entries.
     static constexpr u64 large_reply_bytes_max = 64U << 20;
 
-    // Begins the requests at the head of `rest`, until one must begin alone. `send(submitted,
+    // Begins the requests at the head of `rest`, until one cannot join them. `send(submitted,
     // frame)` makes the first attempt and returns the result of add_request(), or returns null.
     void take_range(operation*& rest, auto send) {
         const instant expiry = machine_.latest_until();
@@ -234,7 +234,7 @@ private:
                 return nullptr;
             this->send(leader_, open_.end(), frame, command, submitted.deadline);
             open_request& request = add_request(submitted);
-            request.forwarded = window_.add_beside(head, bytes);
+            request.forwarded = window_.add_to_range(head, bytes);
             request.may_have_executed = true;
             request.retry_at = retry_at;
             return &request;

@@ -16,7 +16,7 @@ struct open_request {
 
     /// Returns true if another attempt cannot help after the leader's rejection in `status`.
     /// `is_local` means that this node is the leader.
-    bool is_rejected_for_good(bool is_local) const noexcept {
+    bool is_permanently_rejected(bool is_local) const noexcept {
         switch (status.code) {
             case errc::too_large:
             case errc::not_member:
