@@ -119,3 +119,22 @@ TEST_CASE("a retired segment takes the place of one that could not be filled") {
     CHECK(spares.failed_attempts() == 1);
     CHECK(spares.ready() == options.spare_segments);
 }
+
+TEST_CASE("a surplus spare is removed even if no descriptor is free") {
+    struct exhausted_files : sim_files {
+        static result<handle> open(const std::string& /*path*/, file_mode /*mode*/) noexcept {
+            return error{errc::io, EMFILE};
+        }
+    };
+    sim_disk disk(1);
+    const wal_options options = small_options();
+    segment_preparer<exhausted_files> spares({disk.files()}, options);
+    for (const u64 number : {1U, 2U}) {
+        disk.plant(spare_path(file_kind::spare, number),
+                   std::vector<std::byte>(options.segment_bytes));
+        spares.retire(number, file_kind::spare);
+    }
+    (void)spares.step(instant{1});
+    CHECK(disk.exists(spare_path(file_kind::spare, 1)));
+    CHECK_FALSE(disk.exists(spare_path(file_kind::spare, 2)));
+}

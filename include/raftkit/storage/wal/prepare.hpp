@@ -338,8 +338,8 @@ bool segment_preparer<Files>::give_up_fill(const error& why) noexcept {
     return true;
 }
 
-// Shrinks the oldest surplus file by one step; removes it when it is small. What fails is left for
-// the next open.
+// Shrinks the oldest surplus file by one step, and removes it once it is small or if it cannot be
+// opened, for example without a free descriptor. A failed removal is left for the next start.
 template <files Files>
 void segment_preparer<Files>::shrink() noexcept {
     doomed gone;
@@ -359,8 +359,8 @@ void segment_preparer<Files>::shrink() noexcept {
             const u64 left = (*size - 1) / shrink_step_bytes * shrink_step_bytes;
             if (files_.truncate(shrinking_file_, left)) return;
         }
-        maybe(bool(files_.remove(other_path_)));
     }
+    maybe(bool(files_.remove(other_path_)));
     shrinking_file_ = handle{};
     shrinking_ = 0;
     const std::lock_guard hold(guard_);
