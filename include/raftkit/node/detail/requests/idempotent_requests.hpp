@@ -376,7 +376,7 @@ private:
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
         const bool is_paced = request.has_own_id();
-        // After a rejection, the responses belong to retries, which say nothing about older attempts.
+        // After a rejection, responses belong to retries, and say nothing about older attempts.
         if (request.retry_at <= state_.now && !pacer_.is_limited())
             request.retry_at = window_.queued_until(number, request.forwarded, state_.options);
         due_ = earliest(due_, deadline);
