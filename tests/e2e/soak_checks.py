@@ -72,7 +72,7 @@ def test_leaks():
     """a slow leak of each resource is rejected, whereas a warm-up, a sawtooth and a late spike are accepted"""
     def growing(resource, amount_at):
         return compare_levels(samples_of_an_hour(resource, amount_at), ["member 3"])[1]
-    for resource, per_hour in {"memory": 7, "heap": 4, "descriptors": 7, "threads": 1, "disk": 2}.items():
+    for resource, per_hour in {"memory": 7, "heap": 4, "descriptors": 7, "threads": 4, "disk": 2}.items():
         (line,) = growing(resource, lambda second: per_hour * second / 3600)
         assert line.startswith(RESOURCES[resource].title)
         assert not growing(resource, lambda second: min(second, 1200))

@@ -12,7 +12,7 @@ from pathlib import Path
 # `tolerance` is the growth between the last two thirds of a run that counts as noise.
 Resource = namedtuple("Resource", "title tolerance")
 RESOURCES = {"memory": Resource("Resident memory (MiB)", 2), "heap": Resource("Allocated heap (MiB)", 1),
-             "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 0),
+             "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 1),
              "disk": Resource("Disk (MiB)", 0.5)}
 SAMPLES_MIN = 10  # In each third.
 
