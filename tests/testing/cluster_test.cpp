@@ -227,6 +227,10 @@ TEST_CASE("a leader with a full disk sends its log to the only voter that can su
     CHECK(run_or_tell(left_to_heal(76'002'557)).ok);
 }
 
+TEST_CASE("a leader admits no batch that would fill its followers' disks before it commits") {
+    CHECK(run_or_tell(draw_swarm(78'003'421)).ok);
+}
+
 TEST_CASE("writes continue while a minority stays impaired") {  // I-22
     using enum swarm::impairment;
     const u64 impaired = hits<marks::sim_leader_impaired>();

@@ -26,7 +26,7 @@ public:
     /// which may free some space.
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
-        if (storage_can_hold(batch_bytes_ + bytes)) return true;
+        if (storage_can_hold(space_for_batch(batch_bytes_) + bytes)) return true;
         if (!exceeds_capacity(bytes)) state_.space.on_append_rejected(bytes);
         return false;
     }
@@ -54,7 +54,7 @@ public:
     /// gain nothing from the extra call.
     void reserve_ahead(u64 bytes) noexcept {
         const u64 wanted = 8 * (batch_bytes_ + bytes);
-        if (batch_bytes_ != 0 && state_.leads() && storage_can_hold(wanted))
+        if (batch_bytes_ != 0 && state_.leads() && storage_can_hold(space_for_batch(wanted)))
             reserved_bytes_ = wanted;
     }
     void add_to_batch(u64 bytes) noexcept { batch_bytes_ += bytes; }
@@ -99,6 +99,12 @@ public:
     }
 
 private:
+    // A leader's batch counts twice, as its written but uncommitted entries do in snapshot_reserve.
+    // A follower may store them in many padded writes, and after an election it must store them all
+    // before it can commit and compact any. The shared log of a host has a budget instead.
+    u64 space_for_batch(u64 bytes) const noexcept {
+        return state_.leads() && !need::storage_ready_despite_budget<Storage> ? 2 * bytes : bytes;
+    }
     bool storage_is_ready_for([[maybe_unused]] u64 bytes) const noexcept {
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
         return true;
