@@ -103,7 +103,8 @@ private:
     // A follower may store them in many padded writes, and after an election it must store them all
     // before it can commit and compact any. The shared log of a host has a budget instead.
     u64 space_for_batch(u64 bytes) const noexcept {
-        return state_.leads() && !need::storage_ready_despite_budget<Storage> ? 2 * bytes : bytes;
+        const bool has_followers = state_.leads() && state_.core->members().members.size() > 1;
+        return has_followers && !need::storage_ready_despite_budget<Storage> ? 2 * bytes : bytes;
     }
     bool storage_is_ready_for([[maybe_unused]] u64 bytes) const noexcept {
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
