@@ -249,14 +249,11 @@ int main(int count, char** words) {
         // disk.
         const std::string plain = directory.path() + "/plain-" + std::to_string(round);
         written.push_back(bulk::write(plain, state.state()));
-        read.push_back(bulk::read(plain, place));
         {
-            // Each read directly follows its write, so the page cache reuses the same memory. In a
-            // virtual machine, the first use of other memory can take longer than the read.
-            blob_machine empty;
-            empty.reserve(bytes);
             shelf store(directory.path() + "/store-" + std::to_string(round));
             saved.push_back(store.save(state, bytes));
+            read.push_back(bulk::read(plain, place));
+            blob_machine empty;
             loaded.push_back(store.load(empty, bytes));
         }
         sent.push_back(bulk::ship(plain, copy));

@@ -61,11 +61,8 @@ public:
     }
     raftkit::result<image> capture() noexcept { return image{state_}; }
     raftkit::result<restore_writer> restore(const raftkit::snapshot_meta& of) noexcept {
-        if (reserved_ == nullptr || reserved_->size() != of.bytes) reserve(of.bytes);
-        return restore_writer{this, std::move(reserved_)};
+        return restore_writer{this, std::make_shared<blob>(of.bytes)};
     }
-    /// Allocates the memory for the next restore in advance.
-    void reserve(std::uint64_t bytes) { reserved_ = std::make_shared<blob>(bytes); }
 
 private:
     // Nothing that repeats within a chunk, and nothing that is zero.
@@ -79,7 +76,6 @@ private:
         return made;
     }
     std::shared_ptr<const blob> state_ = std::make_shared<blob>();
-    std::shared_ptr<blob> reserved_;
 };
 
 }  // namespace bench
