@@ -304,6 +304,25 @@ TEST_CASE("H3: a founder without entries follows an unknown leader only on a cof
     models::must_break(cofounder_model{flaw::never_trusts}, members_accepted);
 }
 
+TEST_CASE("H3: a founder recognizes exactly the ids that derive from directories that it knows") {
+    configuration voters;
+    for (u64 id = 1; id <= 5; ++id) voters.members.emplace_back().id = {id};
+    const auto directories = [](u64 subset, u64 first) {
+        return [=](node_id id) -> u64 {
+            return (subset >> (id.value - 1) & 1) != 0 ? (first + id.value) << 16 : 0;
+        };
+    };
+    for (u64 known = 1; known < 32; ++known) {
+        for (u64 met = 0; met < 32; ++met) {
+            const u64 own = detail::derive_history(1, voters, directories(met, 0));
+            const u64 unrelated = detail::derive_history(1, voters, directories(met, 100));
+            CHECK(detail::derives_from(own, 1, voters, directories(known, 0)) ==
+                  (met != 0 && (met & ~known) == 0));
+            CHECK(!detail::derives_from(unrelated, 1, voters, directories(known, 0)));
+        }
+    }
+}
+
 TEST_CASE("H4: one wrong address does not join two clusters that are founded at the same time") {
     models::must_hold(founding_model{}, 4000);
     models::must_break(founding_model{flaw::any_founder}, own_founders);

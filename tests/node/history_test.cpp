@@ -80,6 +80,30 @@ struct site : cluster {
         cut_off(absent);
         found(1);
     }
+    // Node 3 becomes a founder, but is cut off before the trusted founder 1 leads. Node 4 is added.
+    void grow_without_founder_3() {
+        at(1).options.first_start = start_rule::trusted;
+        at(2).options.priority = 0;
+        start_all();
+        REQUIRE(run_until([&] { return status(2).joined && status(3).joined; }));
+        cut_off(3);
+        REQUIRE(elect() == 1);
+        REQUIRE(status(3).history != status(1).history);
+        add_voter(4);
+        REQUIRE(!assign(3, member_role::none));
+    }
+    // The new history id depends on the directory of node 4, which node 3 has never met.
+    void downgrade_and_upgrade_voters() {
+        for (const u64 id : {1U, 2U, 4U}) discard_history(id);
+        for (const u64 id : {1U, 2U, 4U}) REQUIRE(start(id));
+    }
+    void make_leader(u64 id) {
+        if (elect() == id) return;
+        asked<leadership_transfer> transfer;
+        transfer.to = {id};
+        node(leader()).transfer(transfer);
+        REQUIRE(run_until([&] { return transfer.done() && leader() == id; }));
+    }
     void enable_healing() {
         for (u64 id = 1; id <= 4; ++id) {
             at(id).options.first_start = start_rule::returns;
@@ -243,41 +267,44 @@ TEST_CASE("a node that becomes a founder while it receives new voters keeps the 
     CHECK(one.status(3).history == one.status(1).history);
 }
 
-TEST_CASE("a founder that missed the first leader accepts a later one that its peers vouch for") {
+TEST_CASE("a founder that missed the first leader accepts a later one") {
     site one(100);
-    one.at(1).options.first_start = start_rule::trusted;
-    one.at(2).options.priority = 0;
-    one.start_all();
-    REQUIRE(one.run_until([&] { return one.status(2).joined && one.status(3).joined; }));
-    one.cut_off(3);
-    REQUIRE(one.elect() == 1);
-    REQUIRE(one.status(3).history != one.status(1).history);
-    one.add_voter(4);
-    REQUIRE(!one.assign(3, member_role::none));
-    asked<leadership_transfer> transfer;
-    transfer.to = {4};
-    one.node(1).transfer(transfer);
-    REQUIRE(one.run_until([&] { return transfer.done() && one.leader() == 4; }));
+    one.grow_without_founder_3();
+    SUBCASE("whose id the other founders report") {
+        one.downgrade_and_upgrade_voters();
+        one.make_leader(4);
+    }
+    SUBCASE("whose id derives from a founder that is gone") {
+        one.make_leader(4);
+        for (const u64 id : {1U, 2U}) {
+            REQUIRE(!one.assign(id, member_role::none));
+            one.crash(id);
+        }
+    }
     REQUIRE(!one.assign(3, member_role::learner));
     one.cut_off(3, false);
     CHECK(one.run_until([&] { return one.status(3).last == one.status(4).last; }));
     CHECK(one.status(3).history == one.status(4).history);
 }
 
+TEST_CASE("a founder that missed the first leader rejects a later leader of another cluster") {
+    site one(100), other(200);
+    one.grow_without_founder_3();
+    other.grow_without_founder_3();
+    one.make_leader(4);
+    one.take_disk(other, 3);
+    REQUIRE(!one.assign(3, member_role::learner));
+    one.cut_off(3, false);
+    one.run(seconds(30));
+    CHECK(one.has_reported(3, one.status(4).history));
+    CHECK(!one.status(3).last);
+}
+
 TEST_CASE("an announcement takes effect once its sender turns out not to be foreign") {
     site one(100);
-    one.at(1).options.first_start = start_rule::trusted;
-    one.at(2).options.priority = 0;
-    one.start_all();
-    REQUIRE(one.run_until([&] { return one.status(2).joined && one.status(3).joined; }));
-    one.cut_off(3);
-    REQUIRE(one.elect() == 1);
-    one.add_voter(4);
-    REQUIRE(!one.assign(3, member_role::none));
-    asked<leadership_transfer> transfer;
-    transfer.to = {4};
-    one.node(1).transfer(transfer);
-    REQUIRE(one.run_until([&] { return transfer.done() && one.leader() == 4; }));
+    one.grow_without_founder_3();
+    one.downgrade_and_upgrade_voters();
+    one.make_leader(4);
     REQUIRE(!one.assign(3, member_role::learner));
     // After a restart, node 3 takes the leader for foreign until it can ask the other founders.
     one.crash(3);

@@ -227,6 +227,10 @@ TEST_CASE("a leader with a full disk sends its log to the only voter that can su
     CHECK(run_or_tell(left_to_heal(76'002'557)).ok);
 }
 
+TEST_CASE("a founder without entries returns after its trusted cofounder has been replaced") {
+    CHECK(run_or_tell(left_to_heal(78'003'545)).ok);
+}
+
 TEST_CASE("a leader admits no batch that would fill its followers' disks before it commits") {
     CHECK(run_or_tell(draw_swarm(78'003'421)).ok);
 }

@@ -3,6 +3,7 @@
 // in node/README.md). A *history* is one cluster's sequence of log entries, from its founding on.
 // These functions are pure, and tests/models/history_test.cpp checks them exhaustively.
 
+#include <cstddef>
 #include <optional>
 
 #include <raftkit/base/prng.hpp>
@@ -38,6 +39,29 @@ u64 derive_history(u64 cluster, const configuration& members, const auto& direct
         if (members.votes(each.id)) hash = hash_with(hash, directory_of(each.id) >> 16);
     }
     return hash >> 18 | final_history_bit;
+}
+
+/// Returns whether `history` is the id of a founder that had met only some of the voters whose
+/// directories `directory_of` knows (rule H3). No unrelated cluster has those random values. With
+/// more than nine members, only a founder that had met no other voter is recognized.
+bool derives_from(u64 history, u64 cluster, const configuration& members,
+                  const auto& directory_of) noexcept {
+    const std::size_t count = members.members.size();
+    const auto matches = [&](const auto& had_met) {
+        return history == derive_history(cluster, members, [&](node_id id) -> u64 {
+                   const auto position = members.find(id) - members.members.data();
+                   return had_met(static_cast<std::size_t>(position)) ? directory_of(id) : 0;
+               });
+    };
+    if (matches([](std::size_t) { return false; })) return false;
+    for (std::size_t only = 0; only < count; ++only) {
+        if (matches([only](std::size_t position) { return position == only; })) return true;
+    }
+    for (u32 subset = 1; count <= 9 && subset >> count == 0; ++subset) {
+        if (matches([subset](std::size_t position) { return (subset >> position & 1) != 0; }))
+            return true;
+    }
+    return false;
 }
 
 /// Returns the incarnation that replaces `old` when its group is recovered or restored.

@@ -299,7 +299,8 @@ private:
             if (vouches_for(history, each.history, each.incarnation, own_.directory_of(each.peer)))
                 return true;
         }
-        return false;
+        return derives_from(history, state_.self.cluster, state_.core->members(),
+                            [this](node_id each) { return own_.directory_of(each); });
     }
 
     bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
