@@ -6,6 +6,7 @@
 //                   --systems probe,probe-direct,raftkit,cowsql,hashicorp --nodes 3 --payload 128
 //
 // --tls is short for --systems raftkit,tls, and adds these two to others that are named.
+// --warm-up SECONDS lets raftkit's log grow until it reuses its segments, before each measurement.
 
 #include "support/baseline_member.hpp"
 #include "support/cluster_report.hpp"
@@ -63,6 +64,7 @@ const std::array<system_kind, 12> known_systems{{
 struct settings {
     unsigned rounds = 0;
     double seconds = 0;
+    double log_warm_up = 0;  // The seconds that a log with spares gets to reach its steady size.
     double probe_p99_us_max = 0;  // above it the machine was busy with something else; 0: no limit
     std::uint64_t segment_bytes = 0;
     std::vector<unsigned> in_flight, payloads;
@@ -134,9 +136,10 @@ private:
         for (std::size_t k = 0; k < clusters_.size(); ++k) {
             const std::size_t next = (k + number) % clusters_.size();
             wait_until_quiet(logs_, 15);
-            results[next] =
-                clusters_[next]->run({which.in_flight, std::min(given_.seconds / 4, 2.0),
-                                      given_.seconds, which.payload_bytes});
+            double warm_up = std::min(given_.seconds / 4, 2.0);
+            if (given_.systems[next].spares != 0) warm_up = std::max(warm_up, given_.log_warm_up);
+            results[next] = clusters_[next]->run(
+                {which.in_flight, warm_up, given_.seconds, which.payload_bytes});
         }
         const bool good = std::ranges::all_of(results, &outcome::good);
         const bool counts = good && !disturbed(which, results);
@@ -223,6 +226,7 @@ int main(int count, char** words) {
     settings chosen;
     chosen.rounds = static_cast<unsigned>(given.number("--rounds", 8));
     chosen.seconds = given.number("--seconds", 2);
+    chosen.log_warm_up = given.number("--warm-up", 0);
     chosen.probe_p99_us_max = given.number("--probe-p99-max", 2000);
     chosen.in_flight = given.list("--in-flight", "1,64,1024");
     chosen.payloads = given.list("--payload", "128");

@@ -50,6 +50,18 @@ inline void forget_pages(int file) {
     demand(false, "memory keeps what was written");
 }
 
+// A hypervisor reclaims a guest's free memory, whose next use halves the speed of reading a file.
+// Reading and deleting a sparse file beside `path` frees `bytes` that the guest still has.
+inline void prepare_page_cache(const std::string& path, std::size_t bytes) {
+    const std::string sparse = path + ".sparse";
+    const int file = open(sparse.c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0600);
+    demand(file >= 0 && ftruncate(file, static_cast<off_t>(bytes)) == 0, sparse.c_str());
+    std::vector<std::byte> zeros(chunk_bytes);
+    while (::read(file, zeros.data(), zeros.size()) > 0) continue;
+    close(file);
+    unlink(sparse.c_str());
+}
+
 // So that the compiler can't leave the checksums out.
 inline volatile raftkit::u32 kept_sum = 0;
 
@@ -90,6 +102,7 @@ inline double read(const std::string& path, std::vector<std::byte>& into) {
     demand(file >= 0, path.c_str());
     std::uint64_t at = 0;
     raftkit::u32 sum = 0;
+    prepare_page_cache(path, into.size());
     const std::int64_t begun = now_ns();
     while (at < into.size()) {
         const ssize_t got = ::read(file, into.data() + at, std::min(chunk_bytes, into.size() - at));

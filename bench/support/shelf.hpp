@@ -43,6 +43,7 @@ public:
         demand(listed.why());
         const raftkit::snapshot_meta& newest = listed->front().meta;
         auto writer = into.restore(newest);  // memory for the state is the machine's affair
+        bulk::prepare_page_cache(path_, bytes);
         const std::int64_t begun = now_ns();
         raftkit::restore_job job(store_, newest.id, std::move(*writer), numbers_, {});
         while (!job.filled() && !job.done) job.step();
