@@ -235,6 +235,7 @@ TEST_CASE("a plaintext node and a TLS-only node do not connect, and the mismatch
         "an unidentified peer at 127.0.0.1 was rejected: it uses plain TCP, but mode::secure"));
     CHECK(net.reports(
         secured, "rejected this node: it closed the connection at the start of the TLS handshake"));
+    CHECK(net.reports(secured, "Check that it has TLS enabled and free file descriptors"));
     CHECK(secured.states + plain.states == "");
 }
 

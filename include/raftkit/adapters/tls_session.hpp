@@ -260,8 +260,8 @@ inline result<void> session::secure(const tcp_socket& over) noexcept {
     const result<void> sent = flush_output(over);  // sends the alert after a failure, too
     if (failed && dialled_ && handshake_bytes_ == 0 && !failure()) {
         fail({fault::plain,
-              "it closed the connection at the start of the TLS handshake, so it probably uses "
-              "plain TCP. Enable TLS on that node"});
+              "it closed the connection at the start of the TLS handshake. Check that it has TLS "
+              "enabled and free file descriptors"});
     }
     if (failed) return failed;
     if (!sent) return sent;
