@@ -294,13 +294,15 @@ private:
         }
     }
     bool is_history_of_cofounder(u64 history) noexcept {
+        const auto directory_of = [this](node_id each) { return own_.directory_of(each); };
+        if (derives_from(history, state_.self.cluster, state_.core->members(), directory_of))
+            return true;
         if (state_.core->has_entries()) return false;
         for (const contact& each : contacts_) {
             if (vouches_for(history, each.history, each.incarnation, own_.directory_of(each.peer)))
                 return true;
         }
-        return derives_from(history, state_.self.cluster, state_.core->members(),
-                            [this](node_id each) { return own_.directory_of(each); });
+        return false;
     }
 
     bool is_leader(const contact& sender) const noexcept { return sender.peer == state_.leader(); }
