@@ -27,8 +27,9 @@ public:
         log_.update(now.stable, now.last, step);
         apply_.update(now.applied, std::min(now.commit, now.stable), step);
         if (!state_.leads()) return;
+        const bool has_committed = now.commit != commit_.position;
         commit_.update(now.commit, now.last, step);
-        time_log_read(step);
+        time_log_read(has_committed, step);
         compare_log_with_followers(now, step);
         // The links are not to blame for the late replies of a peer that is capturing its state.
         if (state_.pauses().is_any_peer_paused(state_.now)) return;
@@ -125,6 +126,7 @@ private:
     struct timed_read {
         request_id id;
         duration waited;
+        duration earlier;  // The total of the consecutive slow reads before this one.
     };
     // One entry that the leader and its followers are writing.
     struct timed_write {
@@ -175,12 +177,20 @@ private:
     }
 
     // A read counts only while nothing is committed, because the quorum may not need that voter.
-    void time_log_read(duration step) noexcept {
-        const request_id oldest =
-            commit_.waited > duration{} ? state_.core->oldest_load_for_voter() : request_id{};
-        read_ = {oldest, oldest && oldest == read_.id ? read_.waited + step : duration{}};
+    void time_log_read(bool has_committed, duration step) noexcept {
+        if (!commit_.pending || has_committed) {
+            read_ = {};
+            return;
+        }
+        if (read_.id) read_.waited = read_.waited + step;
+        const request_id oldest = state_.core->oldest_load_for_voter();
+        if (oldest == read_.id) return;
+        const bool was_fast = read_.id && read_.waited < state_.slow_write_min();
+        read_ = {oldest, {}, was_fast ? duration{} : read_.earlier + read_.waited};
     }
-    bool read_hangs() const noexcept { return read_.waited >= stall_limit(); }
+    bool read_hangs() const noexcept {
+        return read_.id && read_.earlier + read_.waited >= stall_limit();
+    }
 
     // With equal disks, a write can take twice as long on the leader, if it has just missed a group
     // commit there. Only a lag beyond that counts. The limits in absolute time keep the scheduling
