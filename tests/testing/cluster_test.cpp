@@ -227,8 +227,19 @@ TEST_CASE("a leader with a full disk sends its log to the only voter that can su
     CHECK(run_or_tell(left_to_heal(76'002'557)).ok);
 }
 
-TEST_CASE("a founder without entries returns after its trusted cofounder has been replaced") {
+TEST_CASE("a founder without committed entries returns after its cofounders were replaced") {
     CHECK(run_or_tell(left_to_heal(78'003'545)).ok);
+    CHECK(run_or_tell(wiped_often(79'001'403)).ok);
+}
+
+TEST_CASE("a leader whose slow reads hold up a voter of the quorum gives up leadership") {
+    CHECK(run_or_tell(asked_again(79'003'616)).ok);
+}
+
+TEST_CASE("a node without state keeps space for the snapshot that it waits for") {
+    CHECK(run_or_tell(draw_swarm(79'004'647)).ok);
+    CHECK(run_or_tell(asked_again(79'004'647)).ok);
+    CHECK(run_or_tell(replaced_now_and_then(79'004'647)).ok);
 }
 
 TEST_CASE("a leader admits no batch that would fill its followers' disks before it commits") {

@@ -133,7 +133,10 @@ private:
             stalled_commit_ = request.commit;
             stalled_since_ = state_.now;
         }
-        if (!snapshots_->saves().lacks_space()) {
+        // The leader may need a commit before it can save a snapshot for a node without state.
+        const bool awaits_offer =
+            state_.phase == node_phase::needs_install && !snapshots_->installing();
+        if (!snapshots_->saves().lacks_space() && !awaits_offer) {
             needed_upto_ = {};
         } else if (state_.now >= stalled_since_ + state_.options.election_timeout_min &&
                    snapshots_->saves().phase() == save_phase::idle) {

@@ -23,18 +23,24 @@ public:
     /// Compares the free space with the reserve, if either may have changed. `applies` is false if
     /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
     bool update(bool applies) noexcept {
-        if (!is_supported || !applies || !store_capabilities_of(parts_.snapshots).measures_space) {
+        const u64 written = parts_.appended_bytes + parts_.appended_entries * padding_bytes_max;
+        const bool has_state = parts_.phase != node_phase::needs_install;
+        if (has_state) written_with_state_ = written;
+        if (!is_supported || (has_state && !applies) ||
+            !store_capabilities_of(parts_.snapshots).measures_space) {
             parts_.space.release_reserve();
             return false;
         }
-        const u64 written = parts_.appended_bytes + parts_.appended_entries * padding_bytes_max;
         const index_t newest = shared_.saves.newest();
         if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
-        compare();
+        parts_.space.compare_reserve(has_state ? forecast_save() : forecast_install(written),
+                                     shared_.fits());
+        if (parts_.space.is_low() && measurement_ == measurement::none)
+            measurement_ = measurement::wanted;
         newest_ = newest;
         check_at_ = parts_.now + parts_.options.heartbeat_interval;
         check_at_bytes_ = written + std::max<u64>(parts_.space.wanted_bytes() / 16, 16U << 10);
-        return parts_.space.reserve_needs_save();
+        return has_state && parts_.space.reserve_needs_save();
     }
     /// Returns true, once, if the caller must pass the store's free space to measured().
     bool take_measurement_request() noexcept {
@@ -60,7 +66,12 @@ private:
         !need::storage_ready_despite_budget<typename Parts::storage_type>;
     static constexpr u64 padding_bytes_max = 512;  // A commit is padded to a whole sector.
 
-    void compare() noexcept {
+    // A node without state cannot compact its log, and does not know the size of the snapshot that
+    // it will receive. Its new entries may therefore take only a ninth of the free space.
+    snapshot_forecast forecast_install(u64 written) const noexcept {
+        return {.growth = 8 * (written - written_with_state_), .may_shrink = true};
+    }
+    snapshot_forecast forecast_save() const noexcept {
         const core::status& log = parts_.core->status();
         const index_t covered = std::min(shared_.saves.newest(), log.commit);
         const u64 growth = shared_.cost.replay_bytes(covered) + unapplied_bytes(log);
@@ -78,9 +89,7 @@ private:
             saved -= std::min(saved, shared_.shared_bytes);
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
-        parts_.space.compare_reserve({stored, growth, padding, saved, may_shrink}, shared_.fits());
-        if (parts_.space.is_low() && measurement_ == measurement::none)
-            measurement_ = measurement::wanted;
+        return {stored, growth, padding, saved, may_shrink};
     }
 
     // A leader's uncommitted entries count twice. If a later leader overwrites them, the log needs
@@ -99,6 +108,7 @@ private:
     instant check_at_{};
     u64 check_at_bytes_ = 0;
     index_t newest_;
+    u64 written_with_state_ = 0;  // The log position at which the node last had a state.
 };
 
 }  // namespace detail
