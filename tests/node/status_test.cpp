@@ -21,6 +21,7 @@ TEST_CASE("a reader never sees half of a status") {
             const node_status now = shared->read();
             torn += now.commit.value != now.applied.value ||
                     now.commit.value != now.waits_for[31].value;
+            torn += now.peer_count != 0 && now.peers[peers_max - 1].match != now.commit;
             fell += now.commit.value < before;
             before = now.commit.value;
             ++seen;
@@ -31,6 +32,8 @@ TEST_CASE("a reader never sees half of a status") {
     while (last < 20'000 || seen < 100) {  // on a busy machine the reader's thread begins late
         now.commit = now.applied = {++last};
         now.waits_for[31] = {last};
+        now.peer_count = last < 10'000 ? 0 : peers_max;
+        now.peers[peers_max - 1].match = {last};
         shared->publish(now);
     }
     over = true;
@@ -42,7 +45,7 @@ TEST_CASE("a reader never sees half of a status") {
 
 TEST_CASE("a published status shows exactly the peers of its latest copy") {
     const auto shared = std::make_unique<published_status>();
-    for (const u32 count : {u32{2}, u32{peers_max}, u32{1}, u32{0}}) {
+    for (const u32 count : {u32{2}, u32{4}, u32{5}, u32{peers_max}, u32{1}, u32{0}}) {
         node_status status;
         status.peer_count = count;
         for (u32 at = 0; at < count; ++at) status.peers[at].id = {100 * count + at};

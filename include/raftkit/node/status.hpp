@@ -9,6 +9,7 @@
 #include <cstring>
 #include <type_traits>
 
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/core/status.hpp>
 #include <raftkit/node/health.hpp>
@@ -134,53 +135,62 @@ struct brief_status {
 class published_status {
 public:
     void publish(const node_status& now) noexcept {
+        if (now.peer_count > usual_peers && !more_peers_) {
+            more_peers_ = detail::make_owned<peer_words>();
+            has_more_peers_.store(true, std::memory_order_release);
+        }
         const u64 sequence = sequence_.load(std::memory_order_relaxed);
         sequence_.store(sequence + 1, std::memory_order_relaxed);
-        // The unused part of `peers` is about half of the status, and is not worth its cache
-        // misses.
-        const auto* const bytes = reinterpret_cast<const std::byte*>(&now);
-        const auto word_at = [&](std::size_t peer) {
-            const auto* const start = reinterpret_cast<const std::byte*>(now.peers + peer);
-            return static_cast<std::size_t>(start - bytes) / sizeof(u64);
-        };
-        const u32 used = std::max(peer_count_, now.peer_count);
-        peer_count_ = now.peer_count;
-        store(bytes, 0, word_at(std::min<std::size_t>(used, peers_max)));
-        store(bytes, word_at(peers_max), word_count);
+        for_each_word<const std::byte>(now, [](std::atomic<u64>& word, const std::byte* from) {
+            u64 value = 0;
+            std::memcpy(&value, from, sizeof value);
+            word.store(value, std::memory_order_release);
+        });
         sequence_.store(sequence + 2, std::memory_order_release);
     }
 
     node_status read() const noexcept {
-        u64 copy[word_count];
+        node_status made;
         for (;;) {
             const u64 before = sequence_.load(std::memory_order_acquire);
-            for (std::size_t i = 0; i < word_count; ++i)
-                copy[i] = words_[i].load(std::memory_order_acquire);
-            if (before == 0) return {};  // nothing was told yet
-            if (before % 2 == 0 && sequence_.load(std::memory_order_relaxed) == before) break;
+            if (before == 0) return made;  // Nothing has been published yet.
+            for_each_word<std::byte>(made, [](const std::atomic<u64>& word, std::byte* into) {
+                const u64 value = word.load(std::memory_order_acquire);
+                std::memcpy(into, &value, sizeof value);
+            });
+            if (before % 2 == 0 && sequence_.load(std::memory_order_relaxed) == before) return made;
         }
-        node_status made;
-        std::memcpy(static_cast<void*>(&made), copy, sizeof made);
-        return made;
     }
 
 private:
     static_assert(std::is_trivially_copyable_v<node_status>);
     static_assert(sizeof(node_status) % sizeof(u64) == 0);
-    static constexpr std::size_t word_count = sizeof(node_status) / sizeof(u64);
+    // The further peers would be half of the status, so their memory is allocated on demand.
+    static constexpr std::size_t usual_peers = 4;
+    static constexpr std::size_t more_words =
+        (peers_max - usual_peers) * sizeof(core::peer_status) / sizeof(u64);
+    using peer_words = std::array<std::atomic<u64>, more_words>;
 
-    void store(const std::byte* status, std::size_t begin, std::size_t end) noexcept {
+    // Calls `copy` with each stored word and the corresponding bytes of `status`.
+    template <class Byte>
+    void for_each_word(auto& status, auto copy) const noexcept {
+        Byte* const bytes = reinterpret_cast<Byte*>(&status);
+        const auto copy_range = [&](std::atomic<u64>* words, std::size_t begin, std::size_t end) {
 #pragma GCC unroll 8
-        for (std::size_t word = begin; word < end; ++word) {
-            u64 value = 0;
-            std::memcpy(&value, status + word * sizeof(u64), sizeof(u64));
-            words_[word].store(value, std::memory_order_release);
-        }
+            for (std::size_t at = begin; at < end; ++at) copy(*words++, bytes + at * sizeof(u64));
+        };
+        const auto offset = reinterpret_cast<Byte*>(status.peers + usual_peers) - bytes;
+        const std::size_t gap = static_cast<std::size_t>(offset) / sizeof(u64);
+        copy_range(words_, 0, gap);
+        copy_range(words_ + gap, gap + more_words, sizeof(node_status) / sizeof(u64));
+        if (has_more_peers_.load(std::memory_order_acquire))
+            copy_range(more_peers_->data(), gap, gap + more_words);
     }
 
     std::atomic<u64> sequence_{0};
-    std::atomic<u64> words_[word_count]{};
-    u32 peer_count_ = 0;  // Of the previous status. Only the writer uses it.
+    mutable std::atomic<u64> words_[sizeof(node_status) / sizeof(u64) - more_words]{};
+    std::atomic<bool> has_more_peers_{false};  // Readers use more_peers_ only once this is set.
+    detail::owned<peer_words> more_peers_;
 };
 
 RAFTKIT_NAMESPACE_END

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
 #include <raftkit/snapshot/jobs/restore_job.hpp>
 #include <raftkit/snapshot/receiver.hpp>
@@ -62,6 +62,7 @@ constexpr bool is_valid_transition(restore_phase next, restore_phase now) noexce
 template <class Parts>
 class snapshot_installer {
     using context = snapshot_context<Parts>;
+    using job_t = restore_job<typename context::writer, typename context::store>;
 
 public:
     snapshot_installer(Parts& parts, snapshot_context<Parts>& shared)
@@ -177,8 +178,9 @@ public:
         const bool wanted = phase_ == restore_phase::awaiting_writer;
         if (wanted && step_result.new_writer) {
             enter(restore_phase::writing);
-            job_.emplace(parts_.snapshots, restoring_.id, std::move(*step_result.new_writer),
-                         parts_.options.for_snapshots(), parts_.port());
+            job_ = make_owned<job_t>(parts_.snapshots, restoring_.id,
+                                     std::move(*step_result.new_writer),
+                                     parts_.options.for_snapshots(), parts_.port());
             if (!at_startup_ && receiver_.published() != nullptr) job_->trust_shared_files();
             return shared_.run_now(*job_);
         }
@@ -518,7 +520,7 @@ private:
     snapshot_meta restoring_;
     instant began_{};
     std::optional<accepted_install> accepted_;  // The core's permission to commit.
-    lean_optional<restore_job<typename context::writer, typename context::store>> job_;
+    owned<job_t> job_;
     error machine_lost_;
 
     // The restore at startup.

@@ -14,7 +14,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <raftkit/base/detail/lean_optional.hpp>
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/delta_states.hpp>
 #include <raftkit/node/detail/snapshots/capture_transfer.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
@@ -162,8 +162,8 @@ private:
         snapshot_options options = parts_.options.for_snapshots();
         options.snapshot_free_min = parts_.space.free_bytes_min(shared_.fits());
         parts_.space.set_saving(true);
-        job_.emplace(parts_.snapshots, std::move(*image_), std::move(manifest), options,
-                     parts_.port());
+        job_ = make_owned<job_t>(parts_.snapshots, std::move(*image_), std::move(manifest), options,
+                                 parts_.port());
         image_.reset();
         shared_.actions.add(order::run_job{&*job_});
     }
@@ -275,8 +275,9 @@ private:
             if (deltas_in(chain).deltas == 0 || can_extend_chain(chain)) return;
             if (const error why = detail::capabilities_of(parts_.machine).check_snapshot(chain))
                 return report_merge_failure(why);
-            merge_.emplace(parts_.snapshots, merged_image(chain.meta.id), in_place_of(chain),
-                           parts_.options.for_snapshots(), parts_.port());
+            merge_ = make_owned<merge_job>(parts_.snapshots, merged_image(chain.meta.id),
+                                           in_place_of(chain), parts_.options.for_snapshots(),
+                                           parts_.port());
             shared_.run_now(*merge_);
         }
     }
@@ -315,14 +316,14 @@ private:
     bool is_queued_ = false;
     duration last_capture_took_;
     std::optional<image> image_;  // The captured state, until it is passed to the job.
-    lean_optional<job_t> job_;
+    owned<job_t> job_;
     instant began_{};  // When the capture was queued.
     // The snapshot against which the current one is a delta, or 0 if the current one is a full
     // snapshot.
     snapshot_id delta_of_;
     bool has_merged_ = false;  // The newest snapshot is the result of a merge.
     [[no_unique_address]] std::conditional_t<incremental, delta_states<image>, unused> bases_;
-    lean_optional<std::conditional_t<may_merge, merge_job, unused>> merge_;
+    owned<std::conditional_t<may_merge, merge_job, unused>> merge_;
 };
 
 }  // namespace detail
