@@ -192,6 +192,26 @@ TEST_CASE("a leader without a pending write is replaced if both followers wait f
     CHECK(c.set(3, 3).code == errc::ok);
 }
 
+TEST_CASE("consecutive reads for a voter of the quorum count as a slow log only if each is slow") {
+    for (const duration read : {milliseconds(150), milliseconds(600)}) {
+        watched_cluster c([](node_options& each) {
+            each.tail_resident_bytes = block_bytes;
+            each.inflight_bytes_max = each.message_bytes_max = block_bytes;
+        });
+        c.crash(c.third);
+        for (u32 key = 0; key < 70; ++key) REQUIRE(c.set(key, 1, block_bytes).code == errc::ok);
+        c.at(c.first).disk.loads_hang = true;
+        REQUIRE(c.start(c.third));
+        c.crash(c.second);
+        c.write();
+        for (const instant end = c.now + seconds(4); c.now < end; c.run(read))
+            c.node(c.first).storage().release_loads();
+        CHECK(c.at(c.first).disk.loads > 4);
+        const bool is_slow = read >= milliseconds(200);
+        CHECK(c.status(c.first).health == (is_slow ? health::slow_log : health::no_quorum));
+    }
+}
+
 TEST_CASE("a leader whose syncs are much slower than its followers' syncs is replaced") {
     for (const duration sync : {milliseconds(300), milliseconds(800)}) {
         watched_cluster c;

@@ -32,7 +32,7 @@ struct plain_disk {
     duration sync_took;  // The time that flush() reports for a sync.
     error broken;
     error unreadable;         // If set, every load fails with this error.
-    bool loads_hang = false;  // If true, a load never completes.
+    bool loads_hang = false;  // If true, a load waits for release_loads().
     std::vector<ticket> waiting;
     u64 persists = 0, resets = 0, loads = 0, room_questions = 0;
     u32 batches_max = 0;    // as it was told
@@ -126,7 +126,13 @@ public:
     }
     void load(load_request asked) noexcept {
         ++disk_->loads;
-        if (disk_->loads_hang) return;
+        loads_.push_back(asked);
+        if (!disk_->loads_hang) release_loads();
+    }
+    void release_loads() noexcept {
+        for (const load_request& each : std::exchange(loads_, {})) complete_load(each);
+    }
+    void complete_load(load_request asked) noexcept {
         loaded answer;
         answer.id = asked.id;
         answer.status = disk_->unreadable;
@@ -154,6 +160,7 @@ public:
 
 private:
     plain_disk* disk_;
+    std::vector<load_request> loads_;
     ticket newest_, durable_;
     bool unsynced_ = false;
     completion_port port_;
