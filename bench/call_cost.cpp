@@ -81,7 +81,7 @@ void measure_forwarding(const std::string& parent, const workload& work) {
                              bench::better::higher,
                              {"follower", forwarded},
                              {"leader", direct},
-                             0.8});
+                             0.85});
 }
 
 // Returns the latencies of the calls that began in each round. The threads run for one more round
