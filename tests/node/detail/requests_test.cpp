@@ -71,6 +71,21 @@ TEST_CASE("a full follower removes the entries of an AppendEntries but keeps the
     CHECK(trimmed->term == request.term);
 }
 
+TEST_CASE("a follower without state uses its reserve if the leader neither commits nor offers") {
+    admission_fixture node;
+    block_pool pool;
+    const run entries = entries_of(pool, 1, 3, 1);
+    append_request request = append_of(1, {}, entries.view(), 0);
+    request.last = {3};
+    node.phase = node_phase::needs_install;
+    node.space.set_state_shortage(true);
+    node.now = node.now + node.options.election_timeout_min;
+    node.snapshots->busy = true;
+    CHECK(node.admission.trim_if_full(request));
+    node.snapshots->busy = false;
+    CHECK_FALSE(node.admission.trim_if_full(request));
+}
+
 TEST_CASE("a full follower does not trim corrupt entries, and the core rejects them") {
     admission_fixture node;
     block_pool pool;

@@ -98,6 +98,7 @@ struct fake_snapshots {
     static bool lacks_space() noexcept { return false; }
     const fake_snapshots& saves() const noexcept { return *this; }
     bool idle() const noexcept { return !busy; }
+    bool installing() const noexcept { return busy; }
     void cancel_all() noexcept { ++cancellations; }
 
     save_phase saving = save_phase::idle;
