@@ -300,6 +300,36 @@ TEST_CASE("a founder that missed the first leader rejects a later leader of anot
     CHECK(!one.status(3).last);
 }
 
+TEST_CASE("a founder with commands rejects a cluster that has reused a cofounder's directory") {
+    site one(100), other(200);
+    for (const u64 id : {1U, 2U})
+        one.at(id).options.first_start = other.at(id).options.first_start = start_rule::trusted;
+    one.at(3).options.priority = other.at(2).options.priority = 0;
+    for (const u64 id : {1U, 3U}) REQUIRE(one.start(id));
+    one.run(milliseconds(500));
+    REQUIRE(one.at(3).disk.peers.find({1}) != 0);
+    other.take_disk(one, 1);
+    REQUIRE(one.start(2));
+    REQUIRE(one.elect() == 2);
+    REQUIRE(!one.set(0, 1));
+    const u64 history = one.status(3).history;
+    one.crash(3);
+    one.at(3).disk.hard.commit_hint = {};
+
+    for (const u64 id : {2U, 4U}) REQUIRE(other.start(id));
+    REQUIRE(other.elect() == 1);
+    REQUIRE(!other.assign(3, member_role::none));
+    other.add_voter(4);
+    other.make_leader(4);
+    REQUIRE(!other.assign(1, member_role::none));
+    other.crash(1);
+    REQUIRE(!other.assign(3, member_role::learner));
+    other.take_disk(one, 3);
+    other.run(seconds(30));
+    CHECK(other.status(3).history == history);
+    CHECK(other.has_reported(3, other.status(4).history));
+}
+
 TEST_CASE("an announcement takes effect once its sender turns out not to be foreign") {
     site one(100);
     one.grow_without_founder_3();

@@ -227,7 +227,7 @@ TEST_CASE("a leader with a full disk sends its log to the only voter that can su
     CHECK(run_or_tell(left_to_heal(76'002'557)).ok);
 }
 
-TEST_CASE("a founder without committed entries returns after its cofounders were replaced") {
+TEST_CASE("a founder without commands returns after its cofounders were replaced") {
     CHECK(run_or_tell(left_to_heal(78'003'545)).ok);
     CHECK(run_or_tell(wiped_often(79'001'403)).ok);
 }

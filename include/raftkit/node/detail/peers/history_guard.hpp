@@ -294,6 +294,9 @@ private:
         }
     }
     bool is_history_of_cofounder(u64 history) noexcept {
+        // A cofounder's directory may have been reused for another cluster, and any entry may be
+        // committed. Only the first entry is safe to keep, because it is a no-op in every history.
+        if (state_.core->has_entries() && state_.core->status().last > index_t{1}) return false;
         const auto directory_of = [this](node_id each) { return own_.directory_of(each); };
         if (derives_from(history, state_.self.cluster, state_.core->members(), directory_of))
             return true;
