@@ -280,6 +280,8 @@ TEST_CASE("a founder that missed the first leader accepts a later one") {
             REQUIRE(!one.assign(id, member_role::none));
             one.crash(id);
         }
+        one.crash(3);  // It forgets the id that node 1 reported during the founding.
+        REQUIRE(one.start(3));
     }
     REQUIRE(!one.assign(3, member_role::learner));
     one.cut_off(3, false);

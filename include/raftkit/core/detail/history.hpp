@@ -42,7 +42,7 @@ u64 derive_history(u64 cluster, const configuration& members, const auto& direct
 }
 
 /// Returns whether `history` is the id of a founder that had met only some of the voters whose
-/// directories `directory_of` knows (rule H3). No unrelated cluster has those random values. With
+/// directories `directory_of` knows (rule H3). A cluster that has reused one also matches. With
 /// more than nine members, only a founder that had met no other voter is recognized.
 bool derives_from(u64 history, u64 cluster, const configuration& members,
                   const auto& directory_of) noexcept {
