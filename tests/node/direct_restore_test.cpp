@@ -6,6 +6,7 @@
 #include <raftkit/snapshot/jobs/restore_job.hpp>
 #include <raftkit/snapshot/store/chained.hpp>
 #include <raftkit/snapshot/store/decorator.hpp>
+#include <raftkit/snapshot/store/retrying.hpp>
 #include <raftkit/snapshot/store/tiered.hpp>
 #include <raftkit/testing/sim/disk.hpp>
 #include <raftkit/timers.hpp>
@@ -118,18 +119,19 @@ struct list_machine {
     texts state;
 };
 
-// A store that opens its snapshots with a `Reader`, which derives from the file store's.
-template <class Reader>
+// A store that opens its snapshots with a `Reader`, which derives from that of `Inner`.
+template <class Reader, class Inner = sim_store>
 struct store_with {
     using reader = Reader;
     result<Reader> open(snapshot_id id) { return Reader{std::move(*inner->open(id))}; }
 
-    sim_store* inner;
+    Inner* inner;
 };
 
-struct inverting_reader : sim_store::reader {
+template <class Base>
+struct inverting_reader : Base {
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
-        result<chunk> part = sim_store::reader::read(section, offset, bytes_max);
+        result<chunk> part = Base::read(section, offset, bytes_max);
         for (std::byte& each : std::span(part->bytes.data(), part->bytes.size())) each = ~each;
         return part;
     }
@@ -231,8 +233,13 @@ TEST_CASE("a destination bypasses no decorator and no derived class") {
     const snapshot_meta& meta = snapshot.meta;
     counting_machine machine;
 
-    store_with<inverting_reader> inverting{&snapshot.store};
+    store_with<inverting_reader<sim_store::reader>> inverting{&snapshot.store};
     REQUIRE_FALSE(run_restore(inverting, meta.id, *machine.restore(meta)));
+    CHECK(machine.state == texts{std::string(200, ~'a')});
+
+    store_decorator<sim_store> plain(snapshot.store);
+    store_with<inverting_reader<reader_decorator<sim_store>>, decltype(plain)> derived{&plain};
+    REQUIRE_FALSE(run_restore(derived, meta.id, *machine.restore(meta)));
     CHECK(machine.state == texts{std::string(200, ~'a')});
 
     u64 counted = 0;
@@ -254,7 +261,10 @@ TEST_CASE("the proxies of precompiled mode pass destinations on") {
         return machine.copied;
     };
     CHECK(copied_from(snapshot.store) == 0);
-    CHECK(copied_from(store_decorator<sim_store>(snapshot.store)) == 200);
+    CHECK(copied_from(store_decorator<sim_store>(snapshot.store)) == 0);
+    CHECK(copied_from(retrying<sim_store>(snapshot.store)) == 0);
+    u64 counted = 0;
+    CHECK(copied_from(store_decorator<sim_store, counting_reads>(snapshot.store, &counted)) == 200);
 }
 
 TEST_CASE("exactly_once and timers pass destinations on after their own sections") {
@@ -280,7 +290,8 @@ TEST_CASE("a simple state machine restores all sections, with or without destina
         REQUIRE_FALSE(snapshot.restore(direct));
         CHECK(direct.machine().state == joined);
 
-        store_decorator<sim_store> decorated(snapshot.store);
+        u64 counted = 0;
+        store_decorator<sim_store, counting_reads> decorated(snapshot.store, &counted);
         REQUIRE_FALSE(run_restore(decorated, snapshot.meta.id, *copying.restore(snapshot.meta)));
         CHECK(copying.machine().state == joined);
 

@@ -86,6 +86,11 @@ auto call_through(const Home& home, store_call what, u64 bytes, Call&& call) {
     return home == nullptr ? call() : home->how(what, bytes, call);
 }
 
+/// True if `How` never looks at the chunk that a read returns, so that a restore may read directly
+/// into the state machine's memory. A custom `How` receives every chunk.
+template <class How>
+inline constexpr bool ignores_chunks = std::is_same_v<How, as_it_is>;
+
 }  // namespace detail
 
 template <class Store, class How = as_it_is>
@@ -167,6 +172,16 @@ public:
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
         return through(store_call::read, bytes_at(section, offset, bytes_max),
                        [&] { return inner_.read(section, offset, bytes_max); });
+    }
+    /// Fills `into` with verified bytes. If the result is false, the caller must use read().
+    result<bool> read_into([[maybe_unused]] u32 section, [[maybe_unused]] u64 offset,
+                           [[maybe_unused]] mutable_byte_span into) {
+        if constexpr (detail::ignores_chunks<How> && detail::has_read_into<inner_reader>) {
+            return through(store_call::read, into.size(), [&]() -> result<bool> {
+                return inner_.read_into(section, offset, into);
+            });
+        }
+        return false;
     }
     result<void> read_from_disk() noexcept
         requires doubting_reader<inner_reader>

@@ -65,6 +65,9 @@ private:
     store_clock clock_;
 };
 
+template <>
+inline constexpr bool detail::ignores_chunks<retried_calls> = true;
+
 template <class Store>
 class retrying : public store_decorator<Store, retried_calls> {
 public:
