@@ -76,7 +76,8 @@ public:
         const bool lags = state_.core->leaders_commit() > state_.core->applied();
         if (head.local_attempts != 0) {
             if (!lags && !id_of(head).settles) append_range(rest);
-        } else if (head.forwarded.is_unanswered() && state_.knows_leader()) {
+        } else if (head.forwarded.is_unanswered() && state_.knows_leader() &&
+                   peers_.can_send_ranges(leader_)) {
             if (!lags || state_.now < is_current_until_)
                 forward_range(rest, head.forwarded, head.retry_at);
         }
@@ -87,43 +88,36 @@ public:
         this->flush();
     }
 
-    /// Handles the session table's decision about an attempt of this leader, while the event loop
-    /// applies the attempt's entry. Runs the request's callback at once and returns true, unless
-    /// the request is already decided.
-    bool complete_local(u64 number, error status, byte_span reply) {
-        if (!open_.contains(number)) return false;
+    /// Handles the session table's decision, which the entry `at` has caused. `is_applying` means
+    /// that the event loop is applying that entry now, so the request's callback can run at once.
+    void on_decided(node_id from, u64 number, error status, index_t at, bytes_view reply,
+                    bool is_applying) {
+        if (!record_response(from, number)) return;
         open_request& request = open_[number];
-        if (request.submitted == nullptr || request.decided_at) return false;
-        // Usually the request has never been forwarded, and no attempt has been rejected.
-        if (status || request.forwarded.any() || pacer_.is_limited()) {
-            on_response(request);
-            status = on_decision(state_.self.self, number, request, status);
+        if (pacer_.is_limited() && request.has_own_id()) pacer_.on_decided();
+        if (request.forwarded.any() && from == leader_)
+            window_.on_decided(number, request.forwarded, state_.now, state_.options);
+        if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
+        if (is_applying) {
+            proposal& submitted = *std::exchange(request.submitted, nullptr);
+            pop_completed();
+            --state_.operations;
+            return submitted.finish(submitted, status, reply.bytes());
         }
-        proposal& submitted = *std::exchange(request.submitted, nullptr);
+        request.status = status;
+        request.reply = keep_reply(from, reply);
+        if (request.reply.size() != reply.size)
+            request.status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
+        request.decided_at = at;
+        if (at > state_.core->applied()) return void(decided_.push_back(number));
+        complete_decided(request);
         pop_completed();
-        --state_.operations;
-        submitted.finish(submitted, status, reply);
-        return true;
     }
 
-    /// Handles any other result of an attempt.
-    [[gnu::noinline]] void on_attempt_result(node_id from, u64 number, error status, index_t at,
-                                             bytes_view reply) {
-        if (!open_.contains(number) || open_[number].submitted == nullptr) return;
+    /// Handles an attempt that was rejected, or whose outcome is unknown.
+    [[gnu::noinline]] void on_attempt_failed(node_id from, u64 number, error status) {
+        if (!record_response(from, number)) return;
         open_request& request = open_[number];
-        request.local_attempts -= from == state_.self.self;
-        if (request.decided_at) return;
-        on_response(request);
-        if (at && is_table_decision(status)) {
-            request.status = on_decision(from, number, request, status);
-            request.reply = keep_reply(from, reply);
-            if (request.reply.size() != reply.size)
-                request.status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
-            request.decided_at = at;
-            advance_request(number, request);
-            if (request.submitted != nullptr) decided_.push_back(number);
-            return pop_completed();
-        }
         // If a snapshot or a leader change has hidden the outcome of the attempt, a retry learns
         // the outcome from the session table.
         const bool rejected = outcome_of(status.code) == outcome::not_done;
@@ -157,7 +151,7 @@ public:
     void on_disconnected(node_id peer) noexcept {
         if (peer == leader_ && window_.has_large_attempt()) forget_attempts();
     }
-    void on_applied() {
+    [[gnu::flatten]] void on_applied() {
         for (; !decided_.empty(); decided_.pop_front()) {
             if (!open_.contains(decided_.front())) continue;
             open_request& request = open_[decided_.front()];
@@ -222,7 +216,8 @@ private:
             });
         });
     }
-    void forward_range(operation*& rest, forwarding_window::attempts head, instant retry_at) {
+    [[gnu::flatten]] void forward_range(operation*& rest, forwarding_window::attempts head,
+                                        instant retry_at) {
         const u32 agreed = state_.core->members().commands;
         take_range(rest, [&](proposal& submitted, byte_span frame) -> open_request* {
             const byte_span command = submitted.command;
@@ -232,7 +227,7 @@ private:
                 is_large_payload(bytes) || !window_.has_space(bytes) ||
                 proposer_.check_command(command, agreed))
                 return nullptr;
-            this->send(leader_, open_.end(), frame, command, submitted.deadline);
+            this->gather(leader_, open_.end(), frame, command, submitted.deadline);
             open_request& request = add_request(submitted);
             request.forwarded = window_.add_to_range(head, bytes);
             request.may_have_executed = true;
@@ -279,18 +274,18 @@ private:
         }
         if (new_leader || state_.now >= due_) advance_all();
     }
-    void on_response(open_request& request) noexcept {
-        if (blocked_ && request.forwarded.is_unanswered()) due_ = earliest(due_, state_.now);
-        window_.remove(request.forwarded);
+    // Ends an attempt. Returns false if its request has already been decided or has completed.
+    bool record_response(node_id from, u64 number) noexcept {
+        if (!open_.contains(number)) return false;
+        open_request& request = open_[number];
+        if (request.submitted == nullptr || request.decided_at) return false;
+        request.local_attempts -= from == state_.self.self;
+        if (request.forwarded.is_unanswered()) {
+            if (blocked_) due_ = earliest(due_, state_.now);
+            window_.remove(request.forwarded);
+        }
         if (pacer_.is_limited()) schedule_scan();
-    }
-    // Returns the status with which the request completes.
-    [[gnu::noinline]] error on_decision(node_id from, u64 number, const open_request& request,
-                                        error status) {
-        if (request.has_own_id()) pacer_.on_decided();
-        if (from == leader_ && request.forwarded.any())
-            window_.on_decided(number, request.forwarded, state_.now, state_.options);
-        return status.code == errc::reply_lost ? explain_lost_reply(from, status) : status;
+        return true;
     }
 
     static bool is_idempotent(const operation& request) noexcept {
@@ -344,7 +339,7 @@ private:
     // The scan waits for the next event-loop iteration, so that it serves a whole batch of results.
     void schedule_scan() noexcept { due_ = earliest(due_, state_.now + nanoseconds(1)); }
 
-    void advance_all() {
+    [[gnu::noinline]] void advance_all() {
         due_ = never;
         awaited_index_ = index_max;
         blocked_ = false;
@@ -459,7 +454,7 @@ private:
     // Returns `reply_has_pointer` instead of `status` if the reply type may contain pointers.
     // Neither the session table nor the leader's answer records why a reply was lost, so the cause
     // is inferred from the type. It is a mistake in the application, so it is logged once.
-    [[gnu::cold]] error explain_lost_reply(node_id from, error status) {
+    [[gnu::cold, gnu::noinline]] error explain_lost_reply(node_id from, error status) {
         const reply_codec* codec = state_.reply_converter;
         if (codec == nullptr || !codec->drops_replies) return status;
         if (!std::exchange(reported_pointer_reply_, true))

@@ -3,7 +3,7 @@
 // leader, an attempt becomes an ordinary proposal.
 //
 //   send() ─▶ (pass_ask) ─▶ propose_attempt ─▶ the session table executes or deduplicates it
-//   Listener::on_attempt_result ◀─ (pass_tell) ◀─ report_result ◀────────────┘
+//   Listener ◀─ deliver ◀─ (pass_tell) ◀─ report_result ◀───────────────────┘
 //
 // Invariants: an attempt travels at most one hop, because a follower never forwards it again. A
 // result carries a log index only if it is the session table's decision. Event loop only.
@@ -53,24 +53,15 @@ public:
               instant deadline) noexcept {
         if (leader == state_.self.self)
             return void(propose({leader, number}, frame, command, deadline));
-        const i64 left_ms = deadline == never ? 0 : (deadline - state_.now).ns / 1'000'000 + 1;
-        const auto timeout_ms = static_cast<u32>(std::min<i64>(left_ms, ~u32{0}));
         const auto size = static_cast<u32>(frame.size() + command.size());
-        if (!is_large_payload(size)) {
-            const bool begins_part = number % requests_per_flush == 0;
-            if (begins_part || !requests_.accepts(leader, number, size) ||
-                !peers_.can_send_ranges(leader))
-                send_requests();
-            if (begins_part) peers_.flush();
-            return requests_.add(leader, number, timeout_ms, frame, command);
-        }
-        send_requests();
+        if (is_large_payload(size) || !peers_.can_send_ranges(leader)) send_requests();
+        if (!is_large_payload(size)) return gather(leader, number, frame, command, deadline);
         // The transport shares this buffer instead of copying it, and frees it once it is sent.
         buffer entry = buffer::allocate(size);
         if (!entry.valid()) return;  // The attempt is retried like a lost message.
         std::copy(command.begin(), command.end(),
                   std::copy(frame.begin(), frame.end(), entry.data()));
-        peers_.send(leader, core::pass_ask{number, timeout_ms, {bytes_view::of(entry)}});
+        peers_.send(leader, core::pass_ask{number, timeout_of(deadline), {bytes_view::of(entry)}});
     }
 
     /// Sends the gathered requests and replies. The replies must not wait while the leader blocks
@@ -97,18 +88,22 @@ public:
         }
     }
 
-    void on_forwarded_reply(node_id from, const core::pass_tell& message) noexcept {
+    [[gnu::flatten]] void on_forwarded_reply(node_id from,
+                                             const core::pass_tell& message) noexcept {
         if ((message.number & range_bit) == 0) {
             error status{message.status, 0, request_errors.propose};
             if (status.code == errc::not_leader) status.detail = message.leader.value;
             if (status.code == errc::outcome_unknown && message.index)
                 status = unknown_outcome(errc::stale_session, request_errors.forgotten);
             if (status.code == errc::stale_session) status.where = request_errors.never_executed;
+            if (!message.index || !is_table_decision(status))
+                return listener_.on_attempt_failed(from, message.number, status);
             return deliver(from, message.number, status, message.index,
                            bytes_view::of(message.reply.bytes()));
         }
         // A leader that has just restarted with an older version rejects a range, and sends no
-        // items. Its requests are retried after their timeout, as they are if this copy fails.
+        // index. Its requests are retried after their timeout, as they are if the copy fails.
+        if (!message.index) return;
         const buffer all = buffer::copy_of(message.reply.bytes());
         for (range_reader rest(message.number, all.bytes()); rest.has_item(); rest.next()) {
             const byte_span reply = rest.bytes();
@@ -132,6 +127,15 @@ protected:
         next.at = add(next, frame, command);
         if (!next.at) next.next = std::exchange(free_, &next);
         return next.at;
+    }
+
+    /// Adds a small attempt to the range that flush() will send.
+    void gather(node_id leader, u64 number, byte_span frame, byte_span command,
+                instant deadline) noexcept {
+        const bool begins_part = number % requests_per_flush == 0;
+        if (begins_part || !requests_.accepts(leader, number, frame.size() + command.size()))
+            send_requests(begins_part);
+        requests_.add(leader, number, timeout_of(deadline), frame, command);
     }
 
     bool applies_inline_ = true;  // Entries are applied on the event loop.
@@ -173,6 +177,10 @@ private:
         return bool(next.at);
     }
 
+    u32 timeout_of(instant deadline) const noexcept {
+        const i64 left_ms = deadline == never ? 0 : (deadline - state_.now).ns / 1'000'000 + 1;
+        return static_cast<u32>(std::min<i64>(left_ms, ~u32{0}));
+    }
     instant deadline_after(u32 timeout_ms) const noexcept {
         return timeout_ms == 0 ? never : state_.now + milliseconds(timeout_ms);
     }
@@ -221,13 +229,14 @@ private:
                 status = reply_has_pointer;
             reply = bytes_view::of(status ? byte_span() : as_bytes(converted));
         }
-        listener_.on_attempt_result(from, number, status, at, reply);
+        listener_.on_decided(from, number, status, at, reply, false);
     }
 
-    void send_requests() noexcept {
+    [[gnu::noinline]] void send_requests(bool flushes_transport = false) noexcept {
         requests_.flush([this](node_id to, u64 number, u32 timeout_ms, core::passed_bytes payload) {
             if (state_.transport_open) peers_.send(to, core::pass_ask{number, timeout_ms, payload});
         });
+        if (flushes_transport) peers_.flush();
     }
     void send_replies() noexcept {
         replies_.flush([this](node_id to, u64 number, u32, core::passed_bytes payload) {
@@ -272,8 +281,8 @@ private:
         const index_t at = is_table_decision(status) ? done.at : index_t{};
         done.next = std::exchange(free_, &done);
         if (from != state_.self.self) return send_result(done.of, status, at, reply);
-        if (inside_apply && at && listener_.complete_local(number, status, reply)) return;
-        listener_.on_attempt_result(from, number, status, at, bytes_view::of(reply));
+        if (!at) return listener_.on_attempt_failed(from, number, status);
+        listener_.on_decided(from, number, status, at, bytes_view::of(reply), inside_apply);
     }
 
     [[gnu::noinline]] void send_result(origin of, error status, index_t at,
