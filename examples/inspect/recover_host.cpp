@@ -75,7 +75,9 @@ result<std::vector<recovered_group>> plan_groups(const std::vector<survivor>& su
     for (const hosting::stored_group& stored : survivors[0].log->groups()) {
         result<group_data> data = choose_data(survivors, stored.self, req);
         if (!data) return data.why();
-        auto next = recovery::make_plan(std::move(data->state), {stored.self, random});
+        const u64 incarnation = recovery::recovered_incarnation(stored.self.incarnation);
+        auto next =
+            recovery::make_plan(std::move(data->state), {stored.self, random, {}, incarnation});
         if (!next) return next.why();
         if (const error why = add_learners(next->members, req)) return why;
         groups.push_back({data->source, std::move(data->log), std::move(*next)});
@@ -100,7 +102,8 @@ void print_plan(const std::vector<recovered_group>& groups) {
     std::printf(
         "Recovery commits each group's entries up to the last one, even unacknowledged ones.\n"
         "Entries that only other hosts stored are lost. If other hosts have survived, name each\n"
-        "with --survivor DIR, and every group gets the newest log that any of them has.\n");
+        "with --survivor DIR, and every group gets the newest log that any of them has.\n"
+        "Other replicas stop when they meet this host, even if their group still has a quorum.\n");
 }
 
 error create_host(survivor& old, const std::vector<recovered_group>& groups,

@@ -26,6 +26,12 @@ std::optional<group_data> examine_group(const survivor& host, u64 group, const r
     std::optional<recovered_log> log = host.usable_log_of(group);
     if (!log) return std::nullopt;
     warn_if_diverged("group " + std::to_string(group) + " in " + host.directory, log->peers);
+    if (log->peers.find(log->self.self) != 0) {
+        std::printf(
+            "  group %llu: the replica in %s is outdated. Whatever its term, it lacks all writes "
+            "since the group's last recovery or restore. Prefer another host\n",
+            n(group), host.directory.c_str());
+    }
     const auto listing = host.store_of(log->self).read_all(decompress_manifest);
     for (const auto& [path, why] : listing.corrupt) complain(path, why);
     recovery::surviving_state state = recovery::choose_state(*log, listing, req.durable_machine);

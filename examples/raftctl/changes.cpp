@@ -113,6 +113,12 @@ exit_status run_set_address(const arguments& args) {
     const std::string node = "node " + std::to_string(id);
     if (groups == 0)
         throw failure{exit_status::failed, node + " is a member of no group. See raftctl members"};
+    for (const node_view& each : selected.nodes) {
+        if (selected.covers_hosts && each.unreachable)
+            warn(each.unreachable->text +
+                 ". A group that only unavailable hosts store keeps the "
+                 "old address, so repeat this command when they run");
+    }
     report(args,
            node + " has the address " + address +
                ". A node whose options list another address for it keeps dialling that one",

@@ -98,6 +98,24 @@ bool may_succeed_later(const failure& why) {
            why.code == errc::change_in_progress;
 }
 
+std::string describe_mix(const node_view& one, const node_view& other, u64 group) {
+    return one.endpoint + " and " + other.endpoint + " belong to different clusters" +
+           (other.is_host ? " in group " + std::to_string(group) : "") + ", with the histories " +
+           identity_text(one.groups.at(group).history) + " and " +
+           identity_text(other.groups.at(group).history) +
+           ". If they should be one cluster, keep clients away, keep all data, and check for a "
+           "replaced volume or a recovery. Otherwise name the endpoints of only one cluster";
+}
+
+// Returns true if `leader` may have started over on an empty volume, while `replica` on `node`
+// belongs to the original cluster and waits for a quorum. A member that `leader` lists does not
+// count, because it must remain removable.
+bool may_have_displaced(const group_view& leader, u64 node, const group_view& replica) {
+    return leader.leads && leader.find(node) == nullptr && leader.cluster == replica.cluster &&
+           replica.last != 0 && replica.rival == 0 && replica.history != 0 &&
+           replica.history != leader.history;
+}
+
 }  // namespace
 
 std::map<u64, group_view> best_views(const std::vector<node_view>& nodes) {
@@ -124,11 +142,16 @@ std::string find_mixed_clusters(const std::vector<node_view>& nodes, bool servin
             const bool may_differ = serving_only && (!known.ready || !view.ready);
             if (known.cluster == view.cluster && (known.history == view.history || may_differ))
                 continue;
-            return other.endpoint + " and " + node.endpoint + " belong to different clusters" +
-                   (node.is_host ? " in group " + std::to_string(id) : "") +
-                   ", with the histories " + identity_text(known.history) + " and " +
-                   identity_text(view.history) +
-                   ". Name the endpoints of only one cluster, and check their volumes";
+            return describe_mix(other, node, id);
+        }
+    }
+    for (const node_view& node : nodes) {
+        for (const auto& [id, view] : node.groups) {
+            for (const node_view& other : nodes) {
+                if (other.groups.contains(id) &&
+                    may_have_displaced(view, other.id, other.groups.at(id)))
+                    return describe_mix(node, other, id);
+            }
         }
     }
     return {};

@@ -62,7 +62,8 @@ struct node_view {
 /// Returns the leader's view of each group, or else the view with the newest term and commit index.
 std::map<u64, group_view> best_views(const std::vector<node_view>& nodes);
 /// Describes two endpoints whose replicas of a group have different histories, or returns "". With
-/// `serving_only`, it compares only replicas that are ready or lead.
+/// `serving_only`, a replica that neither is ready nor leads counts only if a leader with its
+/// cluster id does not list it.
 std::string find_mixed_clusters(const std::vector<node_view>& nodes, bool serving_only);
 /// Throws if the ready replicas of a group belong to different clusters.
 void require_one_cluster(const std::vector<node_view>& nodes);

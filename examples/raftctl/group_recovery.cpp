@@ -168,7 +168,7 @@ void stopped_replica::require_lost_quorum(const configuration& last_known) const
     }
     const std::set<u64> running = probe_other_hosts(known);
     answering.insert(running.begin(), running.end());
-    if (data && !data->log.fence && !is_quorum(last_known, {self.value}))
+    if (data && !data->log.fence && !is_outdated() && !is_quorum(last_known, {self.value}))
         answering.insert(self.value);
     for (const configuration& members : known) {
         if (is_quorum(members, answering))
@@ -224,6 +224,10 @@ exit_status run_recover_group(const arguments& args) {
                        ". Recover it on another host, or use restore-group");
     const inspect::group_data& data = *replica.data;
     replica.require_lost_quorum(data.state.members);
+    if (replica.is_outdated() && !args.unchecked)
+        replica.refuse("has an outdated replica in " + args.words[0] +
+                       ". Recover the group on a host with a current replica. If all of those are "
+                       "lost, add --unchecked");
     if (is_quorum(data.state.members, {replica.self.value}) && !data.log.fence &&
         !replica.is_outdated())
         return replica.finish(data.log.self.cluster, "That host is already its only voter");
@@ -236,7 +240,8 @@ exit_status run_recover_group(const arguments& args) {
                            ". Stop that host too, and compare the plans that recover-group prints "
                            "without --yes");
     }
-    const std::string plan = "the recovered group keeps this log, which ends at " +
+    const std::string plan = "the recovered group keeps this log of the cluster " +
+                             hexadecimal(data.log.self.cluster) + ", which ends at " +
                              position_of(data.state.last) +
                              ". Entries that only other hosts stored are lost";
     return replica.replace(plan, rejoin_advice, [&](group_writer& writer) {
@@ -263,6 +268,10 @@ exit_status run_restore_group(const arguments& args) {
     const std::string plan = "the group returns to the backup of " +
                              inspect::time_of(backup.created_at_unix_ms) + ", at " +
                              position_of(backup.meta.id.at) + ". Later writes are lost";
+    if (replica.host.log->groups().empty())
+        warn(
+            "this host stores no group, so old replicas may not notice the restore. Keep their "
+            "hosts stopped until rejoin-group, and give this host its address with set-address");
     return replica.replace(plan, move_files_advice + rejoin_advice, [&](group_writer& writer) {
         return writer.restore(reader, inspect::progress("copying"));
     });

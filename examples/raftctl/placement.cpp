@@ -36,7 +36,12 @@ struct planner {
             for (const member_view& each : group.members) {
                 if (is_plain_learner(group, each.id)) continue;
                 ++replicas[each.id];
-                if (group.leads || !addresses.contains(each.id)) addresses[each.id] = each.address;
+                // A group that was restored on an empty host lists that host without an address.
+                std::string& address = addresses[each.id];
+                if (address.empty() || (group.leads && !each.address.empty()))
+                    address = each.address;
+                if (address.empty() && now.own_addresses.contains(each.id))
+                    address = now.own_addresses.at(each.id);
             }
         }
     }

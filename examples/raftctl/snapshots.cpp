@@ -92,18 +92,27 @@ raftkit::snapshot_meta download(const arguments& args, connection& server, u64 g
 // Tries the replicas of `group` in turn, starting with the most advanced one.
 raftkit::snapshot_meta back_up_group(const arguments& args, selection& selected, u64 group,
                                      const fs::path& target) {
-    std::multimap<std::tuple<bool, bool, u64>, std::string, std::greater<>> sources;
+    std::multimap<std::tuple<bool, bool, bool, u64>, const node_view*, std::greater<>> sources;
     for (const node_view& node : selected.nodes) {
         if (!node.groups.contains(group)) continue;
         const group_view& view = node.groups.at(group);
-        sources.emplace(std::tuple(view.ready, view.leads, view.applied), node.endpoint);
+        sources.emplace(std::tuple(view.ready, view.leads, view.rival == 0, view.applied), &node);
     }
     std::string errors;
-    for (const auto& [rank, endpoint] : sources) {
+    for (const auto& [rank, node] : sources) {
+        const group_view& view = node->groups.at(group);
+        const u64 history = sources.begin()->second->groups.at(group).history;
+        if (history != 0 && view.history != history) continue;
         try {
             raftkit::snapshot_meta saved =
-                download(args, selected.servers.at(endpoint), group, target);
+                download(args, selected.servers.at(node->endpoint), group, target);
             fs::remove_all(target.string() + ".store");
+            if (args.stale && view.leader == 0 && view.last > saved.id.at.index.value)
+                warn("the backup of group " + std::to_string(group) + " lacks the last " +
+                     std::to_string(view.last - saved.id.at.index.value) + " entries of " +
+                     node->endpoint +
+                     ", which may be acknowledged writes. Keep its data "
+                     "directory: raftctl inspect recover can use them");
             return saved;
         } catch (const failure& why) {
             errors.append("\n  ").append(why.text);

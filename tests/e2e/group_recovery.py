@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from sharding import KEY, Sharded, groups_of
-from support import DEADLINE, FAULTS, NotRun, run, tests_of, wait_until
+from support import DEADLINE, FAULTS, NotRun, free_port, run, tests_of, wait_until
 
 LOST = 2  # The group that is recovered.
 
@@ -186,7 +186,58 @@ def test_restored_on_every_host():
         hosts.put(KEY[1], "latest")
         for node in one, three:
             node.stop()
+        two.stop()
+        check_refused("has an outdated replica", "recover-group", one, "--yes")
+        check_refused("Whatever its term", "recover-group", one, "--unchecked")
+        two.start()
+        wait_for_value(two, b"saved")
         hosts.grow(last, b"saved")
+
+
+def test_restored_twice():
+    """the original replicas refuse to serve after a wiped host has restored the group twice"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        hosts.kill()
+        shutil.rmtree(one.data)
+        one.start()
+        for _ in range(2):
+            one.stop()
+            last = change("restore-group", one.data, hosts.backup, "--yes")["cluster"]
+            one.start()
+            wait_for_value(one, b"saved")
+            change("add", 4, "127.0.0.1:%d" % free_port(), at=[one])  # A learner makes it store its history id.
+        two.start()
+        three.start()
+        wait_until(lambda: raftctl("status", at=hosts.nodes).stdout.count("rejoin-group DIR " + last) == 2)
+
+
+def recover_host(node):
+    assert raftctl("inspect", "recover", node.data, node.data + ".new", "--yes").returncode == 0
+    shutil.rmtree(node.data)
+    os.rename(node.data + ".new", node.data)
+    return stored_groups(node)[1][0]
+
+
+def test_recovered_host():
+    """a recovered host stops a returning quorum, and a new node joins a group that was once recovered alone"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        hosts.kill()
+        recover_host(one)
+        for node in two, three, one:
+            node.start()
+        for node in two, three:
+            assert node.process.wait(DEADLINE) == 3 and "outdated" in node.log_text()
+
+        one.stop()
+        change("restore-group", one.data, hosts.backup, "--yes")
+        cluster_id = recover_host(one)
+        one.start()
+        shutil.rmtree(two.data)
+        two.start("--join", cluster_id)
+        change("add", 2, "127.0.0.1:%d" % two.peer, "--voter", at=[one, two])
+        wait_for_value(two, b"saved")
 
 
 def test_interrupted():

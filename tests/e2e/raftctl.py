@@ -115,6 +115,29 @@ def test_interrupted_backup():
         assert "is a URL" in execute("-e", "https://127.0.0.1:1", "status").stderr
 
 
+def test_wiped_founder():
+    """a wiped founder is not mistaken for its leaderless cluster, and a stale backup says what it lacks"""
+    with Cluster(1) as cluster:
+        founder, backup = cluster.leader(), cluster.folder + "/backup"
+        words = founder.words()
+        survivor = join_node(cluster)
+        raftctl(cluster.nodes, "add", survivor.id, address(survivor), "--voter")
+        raftctl(cluster.nodes, "snapshot")
+        cluster.write(20)
+        for node in cluster.nodes:
+            node.kill()
+        shutil.rmtree(founder.data)
+        founder.words = lambda *_: words
+        for node in cluster.nodes:
+            node.start()
+        wait_until(lambda: attempt([founder], "status")[0] == 0, "a second cluster")
+        wait_until(lambda: int(survivor.raft()["term"]), "the survivor to open its log")
+        for command in ["backup", backup], ["remove", survivor.id]:
+            assert "different clusters" in raftctl(cluster.nodes, *command, status=FAILED)["error"]
+        done = execute("-e", survivor.data, "backup", backup, "--stale")
+        assert done.returncode == 0 and "may be acknowledged writes" in done.stderr, done
+
+
 def test_membership():
     """changes reach the leader or name it, can be repeated, and never cost the quorum"""
     with Cluster(3) as cluster, Cluster(1) as other:

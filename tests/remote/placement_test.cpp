@@ -175,6 +175,18 @@ TEST_CASE("a drain skips an empty host if add-host could fill it, or if the grou
     }
 }
 
+TEST_CASE("a drain uses the own address of a host that a restored group lists without one") {
+    model hosts(3, 2);
+    hosts.reached.insert(4);
+    hosts.own_addresses[4] = address_of(4);
+    group_view& restored = hosts.groups.at(2);
+    restored.members = {member_on(4, true)};
+    restored.members.front().address.clear();
+    const placement_plan plan = plan_drain(hosts, 1, false);
+    REQUIRE(plan.moves.size() == 1);
+    CHECK(plan.moves.front().address == address_of(4));
+}
+
 TEST_CASE("a drain does not guess which of two empty hosts is the new one") {
     model hosts(3, 1);
     hosts.add(4);

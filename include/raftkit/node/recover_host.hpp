@@ -28,6 +28,9 @@ using detail::recovery::is_better;
 /// `make_plan(state, {survivor, random})` returns the identity, configuration and term of the new
 /// replica. Fails if the new configuration is invalid.
 using detail::recovery::make_plan;
+/// `recovered_incarnation(old)` returns the `new_incarnation` for make_plan() by which returning
+/// replicas recognize that they are outdated.
+using detail::recovered_incarnation;
 
 /// The plan of one group, and the survivor that provides its data.
 using detail::recovery::planned_group;

@@ -108,8 +108,11 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_failed& now) noexcept {
                       log_text::n(now.bytes_total));
     }
     log_line(cancelled ? level::all : level::problems, log_text::key_of('s', 0, now.why.where),
-             "snapshot failed index=%llu%s why=%s: %s", log_text::n(now.at.index.value), with,
-             name_of(now.why.code), to_string(now.why).c_str());
+             "snapshot failed index=%llu%s why=%s: %s%s", log_text::n(now.at.index.value), with,
+             name_of(now.why.code), to_string(now.why).c_str(),
+             now.why.code == errc::no_space && now.peer
+                 ? ". If the state is in memory, any *.corrupt snapshots can move to another disk"
+                 : "");
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_shipped& now) noexcept {
     const unsigned long long index = log_text::n(now.id.at.index.value);

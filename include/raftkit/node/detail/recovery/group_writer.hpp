@@ -137,13 +137,9 @@ private:
     // The old replica may be the only one that stores the host's deployment id.
     peer_book new_annotations(bool starts_lineage) const {
         const peer_book old = old_ ? old_->peers : peer_book{};
-        const u64 rank = std::max(static_cast<u64>(std::max<i64>(unix_ns, 0) / milliseconds(1).ns),
-                                  annotation_in(old, lineage_key) + 1);
-        u64 origin = annotation_in(old, origin_key);
-        if (origin == 0) origin = history_in(old.find(history_key));
-        peer_book made;  // Sorted by key.
-        if (starts_lineage) made.incarnations.emplace_back(origin_key, to_annotation(origin));
-        made.incarnations.emplace_back(lineage_key, to_annotation(starts_lineage ? rank : 0));
+        const auto now_ms = static_cast<u64>(std::max<i64>(unix_ns, 0) / milliseconds(1).ns);
+        peer_book made = starts_lineage ? next_lineage(old, now_ms) : peer_book{};
+        if (!starts_lineage) made.incarnations.emplace_back(lineage_key, to_annotation(0));
         if (const u64 stored = old.find(deployment_key))
             made.incarnations.emplace_back(deployment_key, stored);
         return made;

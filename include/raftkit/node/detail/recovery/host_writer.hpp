@@ -3,9 +3,11 @@
 //
 // Invariant: the survivors' directories never change, and the new one is complete or absent.
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include <raftkit/core/detail/history.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/detail/recovery/stopped_host.hpp>
 #include <raftkit/node/detail/recovery/write_steps.hpp>
@@ -71,6 +73,18 @@ private:
     hosting::shared_log log_;
 };
 
+/// Returns the peer book of a replica that starts a lineage (rule H5 in node/README.md) in place of
+/// a replica with the book `old`. An unknown origin stays unknown.
+inline peer_book next_lineage(const peer_book& old, u64 rank_min) {
+    const u64 rank = annotation_in(old, lineage_key);
+    const u64 origin =
+        rank != 0 ? annotation_in(old, origin_key) : history_in(old.find(history_key));
+    peer_book made;  // Sorted by key.
+    made.incarnations.emplace_back(origin_key, to_annotation(origin));
+    made.incarnations.emplace_back(lineage_key, to_annotation(std::max(rank + 1, rank_min)));
+    return made;
+}
+
 template <class Files>
 error copy_group_log(const planned_group<Files>& group, host_log_writer& log) {
     const plan& next = group.next;
@@ -78,10 +92,15 @@ error copy_group_log(const planned_group<Files>& group, host_log_writer& log) {
     if (next.state.last.index > next.state.base.at.index)
         entries = group.source->log->entries_of(group.log);
     if (!entries) return entries.why();
+    // A group that was once recovered alone has its own cluster id, which empty replicas learn only
+    // together with a rank.
+    const peer_book lineage = next_lineage(group.log.peers, 0);
+    const peer_book* const peers =
+        annotation_in(group.log.peers, lineage_key) != 0 ? &lineage : nullptr;
     return write_membership_entry(next, [&](const run_view& entry) {
         std::vector<run_view> views = views_of(*entries);
         views.push_back(entry);
-        return log.create(next.self, {{1}, &next.hard, nullptr, nullptr, &next.state.base, views});
+        return log.create(next.self, {{1}, &next.hard, nullptr, peers, &next.state.base, views});
     });
 }
 

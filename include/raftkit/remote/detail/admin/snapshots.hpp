@@ -20,7 +20,9 @@ inline std::string snapshot_failure_text(const error& why) {
         case errc::stopped: return "the node is stopping: try again when it has exited";
         case errc::no_space:
             return "there is no space for a snapshot: free some space on the node's disk";
-        case errc::no_snapshot: return "the node has no data yet: nothing was ever written to it";
+        case errc::no_snapshot:
+            return "the node has applied no data yet. Its log may still hold acknowledged writes: "
+                   "start a quorum, or see raftctl inspect recover";
         default: return "the snapshot failed: " + text_of_error(why) + " (see the server's log)";
     }
 }
