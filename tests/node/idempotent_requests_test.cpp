@@ -2,7 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <deque>
+#include <vector>
 
 #include <raftkit/base/error_text.hpp>
 
@@ -365,4 +367,68 @@ TEST_CASE("a follower learns that its request is committed before the leader app
     CHECK(c.execute_once(c.other, request).code == errc::ok);
     c.at(c.lead).heard.carry_message = nullptr;
     CHECK(counts == std::vector<u64>{1});
+}
+
+namespace {
+
+// Submits 1,000 requests per second to one member. A commit takes several ticks of 4 ms.
+struct steady_load {
+    explicit steady_load(std::vector<i64> cycle_ms) : timeouts_ms(std::move(cycle_ms)) {
+        c.enable_idempotent_requests();
+        c.tick_length = milliseconds(4);
+    }
+    // Returns the percentage of this period's requests that have succeeded by its end.
+    i64 run(u64 member, duration length) {
+        const auto first = std::ssize(requests);
+        for (const instant end = c.now + length; c.now < end; c.run(c.tick_length)) {
+            for (int count = 0; count < 4; ++count) {
+                const i64 timeout_ms = timeouts_ms[requests.size() % timeouts_ms.size()];
+                requests.emplace_back().deadline = c.now + milliseconds(timeout_ms);
+                c.node(member).propose_once(requests.back());
+            }
+        }
+        const auto succeeded = std::count_if(requests.begin() + first, requests.end(),
+                                             [](const auto& each) { return each.ok(); });
+        return 100 * succeeded / (std::ssize(requests) - first);
+    }
+    void check_order() const {
+        u64 before = 0, reordered = 0;
+        for (const node_keyed_increment& each : requests) {
+            if (!each.ok()) continue;
+            const u64 executed_at = load_le<u64>(as_bytes(each.reply).data());
+            reordered += std::exchange(before, executed_at) >= executed_at ? 1U : 0U;
+        }
+        CHECK(reordered == 0);
+    }
+
+    std::vector<i64> timeouts_ms;
+    std::deque<node_keyed_increment> requests;
+    keyed_cluster c;  // It is destroyed before the requests that it holds.
+};
+
+}  // namespace
+
+TEST_CASE("a member with mixed timeouts recovers from a failover in which some requests expire") {
+    steady_load load({5000, 5000, 5000, 5000, 5000, 5000, 5000, 500});
+    load.c.cut_off(load.c.lead);
+    load.run(load.c.other, seconds(5));
+    CHECK(load.run(load.c.other, seconds(1)) >= 95);
+    load.check_order();
+}
+
+TEST_CASE("a member recovers from rejections that have outlasted the timeout of its requests") {
+    for (const bool at_leader : {false, true}) {
+        CAPTURE(at_leader);
+        asked<leadership_transfer> transfer;
+        steady_load load({500});
+        keyed_cluster& c = load.c;
+        const u64 member = at_leader ? c.lead : c.other;
+        transfer.to = {6 - c.lead - c.other};
+        c.cut_off(transfer.to.value);
+        c.node(c.lead).transfer(transfer);
+        CHECK(load.run(member, milliseconds(800)) == 0);
+        load.run(member, seconds(2));
+        CHECK(load.run(member, seconds(1)) >= 95);
+        load.check_order();
+    }
 }

@@ -94,7 +94,7 @@ public:
                     bool is_applying) {
         if (!record_response(from, number)) return;
         open_request& request = open_[number];
-        if (pacer_.is_limited() && request.has_own_id()) pacer_.on_decided();
+        if (pacer_.is_limited() && request.has_own_id()) pacer_.on_finished();
         if (request.forwarded.any() && from == leader_)
             window_.on_decided(number, request.forwarded, state_.now, state_.options);
         if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
@@ -158,6 +158,7 @@ public:
             if (request.submitted == nullptr) continue;
             if (request.decided_at > state_.core->applied()) break;
             complete_decided(request);
+            if (pacer_.is_limited()) schedule_scan();
         }
         pop_completed();
         if (awaited_index_ != index_max && awaited_index_ <= state_.core->applied()) advance_all();
@@ -198,7 +199,7 @@ private:
                 send(submitted, (own_id ? own_frame : *client_frame).bytes());
             if (request == nullptr) return;
             ++state_.operations;
-            if (own_id) request->expiry = expiry;
+            if (own_id) assign_id(*request, expiry);
             due_ = earliest(due_, submitted.deadline);
             rest = std::exchange(submitted.next, nullptr);
         }
@@ -259,8 +260,13 @@ private:
     open_request& add_request(proposal& submitted) {
         open_request& request = open_.emplace_back();
         request.submitted = &submitted;
-        request.sequence = request.has_own_id() ? next_sequence_++ : next_sequence_;
+        request.sequence = next_sequence_;
         return request;
+    }
+    // A request gets its id with its first attempt, so that one that expires unsent leaves no gap.
+    void assign_id(open_request& request, instant expiry) noexcept {
+        request.sequence = next_sequence_++;
+        request.expiry = expiry;
     }
     void advance_if_due() {
         const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
@@ -292,10 +298,10 @@ private:
         return request.what == operation::kind::propose_once ||
                request.what == operation::kind::propose_keyed;
     }
-    any_member::request_key id_of(open_request& request) noexcept {
+    any_member::request_key id_of(const open_request& request) noexcept {
         if (!request.has_own_id()) return static_cast<any_member::write*>(request.submitted)->key;
-        if (request.expiry == never) request.expiry = machine_.latest_until();
-        return own_id_of(request.sequence, request.expiry);
+        return own_id_of(request.sequence,
+                         request.needs_id() ? machine_.latest_until() : request.expiry);
     }
     any_member::request_key own_id_of(u64 sequence, instant expiry) const noexcept {
         const u64 oldest_open = open_.front().sequence;
@@ -360,6 +366,7 @@ private:
         if (request.submitted->cancel_asked.load(std::memory_order_relaxed))
             return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
         if (deadline <= state_.now) {
+            pacer_.on_finished();
             if (request.status && !request.may_have_executed && request.local_attempts == 0)
                 return fail(request, request.status);
             if (!leader_) return fail(request, {errc::not_leader, 0, request_errors.request});
@@ -371,6 +378,8 @@ private:
             return fail(request, {errc::not_member, 0, node_errors.removed});
         const bool enabled = (members.traits & core::trait_keyed) != 0;
         const bool is_paced = request.has_own_id();
+        if (request.needs_id()) request.sequence = next_sequence_;
+        if (is_paced) pacer_.visit(request.sequence);
         // After a rejection, responses belong to retries, and say nothing about older attempts.
         if (request.retry_at <= state_.now && !pacer_.is_limited())
             request.retry_at = window_.queued_until(number, request.forwarded, state_.options);
@@ -407,11 +416,10 @@ private:
         const bool in_time =
             !leader_ || state_.now - disabled_since_ < state_.options.election_timeout_max;
         if (levels_.request_traits() && in_time) return;
-        // The fallback is unsafe once an attempt has been made (`expiry` is set). That attempt used
+        // The fallback is unsafe once an attempt has been made. That attempt used
         // a configuration with request ids, which is overwritten on this node but may survive on
         // others.
-        if (!request.has_own_id() || request.expiry != never)
-            return fail(request, {errc::busy, 0, request_errors.not_enabled});
+        if (!request.needs_id()) return fail(request, {errc::busy, 0, request_errors.not_enabled});
         proposal& plain = release(request);
         plain.what = operation::kind::propose;
         proposer_.submit(plain);
@@ -448,6 +456,7 @@ private:
             request.may_have_executed = true;
             request.retry_at = window_.add(request.forwarded, bytes, state_.now, state_.options);
         }
+        if (request.needs_id()) assign_id(request, id.until);
         this->send(leader_, number, frame.bytes(), command, submitted.deadline);
     }
 

@@ -13,6 +13,8 @@ namespace detail {
 struct open_request {
     /// Returns true if the request id is in this node's session, because the client supplied none.
     bool has_own_id() const noexcept { return submitted->what == operation::kind::propose_once; }
+    /// Returns true if the request will get an id in this node's session with its first attempt.
+    bool needs_id() const noexcept { return expiry == never && has_own_id(); }
 
     /// Returns true if another attempt cannot help after the leader's rejection in `status`.
     /// `is_local` means that this node is the leader.
@@ -41,8 +43,8 @@ struct open_request {
     }
 
     proposal* submitted = nullptr;  // Null once the request has completed.
-    // The request's sequence number in this node's session. If the client supplied the request id,
-    // this is the number that the session will use next.
+    // The request's sequence number in this node's session. If it has none, this is a lower bound
+    // for the numbers of later requests.
     u64 sequence = 0;
     // The log time at which the request id expires. It is set at the first attempt, and only for a
     // request in this node's session.

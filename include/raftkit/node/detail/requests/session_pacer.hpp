@@ -16,12 +16,21 @@ public:
         limit_ = 1;
         remaining_ = 0;
     }
-    /// Raises the limit by one request, which doubles it in each round trip.
-    void on_decided() noexcept { limit_ += is_limited(); }
+    /// Raises the limit for a request that was decided or has expired, which doubles it in each
+    /// round trip. Expiries count, because the oldest requests may have too little time to commit.
+    void on_finished() noexcept { limit_ += is_limited(); }
 
-    /// A scan visits the session's undecided requests from the oldest to the newest. It asks
-    /// has_room() for each one, and then calls count() unless the request has completed.
-    void begin_scan() noexcept { remaining_ = limit_; }
+    /// A scan calls visit() for the session's open requests from the oldest to the newest. It asks
+    /// has_room() for each undecided one, and then calls count() unless the request has completed.
+    void begin_scan() noexcept {
+        remaining_ = limit_;
+        visited_ = 0;
+    }
+    /// The table may reject the request after a gap in the numbers until it is the oldest one.
+    void visit(u64 sequence) noexcept {
+        if (is_limited() && visited_ != 0 && sequence > visited_ + 1) remaining_ = 0;
+        visited_ = sequence;
+    }
     bool has_room() const noexcept { return remaining_ != 0; }
     void count() noexcept { remaining_ -= has_room(); }
     /// Removes the limit if it has delayed no request.
@@ -32,7 +41,7 @@ public:
 private:
     static constexpr u64 unlimited = ~u64{0};
 
-    u64 limit_ = unlimited, remaining_ = unlimited;
+    u64 limit_ = unlimited, remaining_ = unlimited, visited_ = 0;
 };
 
 }  // namespace detail
