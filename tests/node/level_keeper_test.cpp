@@ -142,6 +142,20 @@ TEST_CASE(
     CHECK(c.commands_after(seconds(5)) == 0);
 }
 
+TEST_CASE("a member below the agreed command version does not disable the commands that it lacks") {
+    leader_of_three c(1);
+    c.own.command_bits = 0b110;
+    for (const u64 peer : {2U, 3U}) c.announce(peer, c.own);
+    REQUIRE(c.commands_after(seconds(11)) == 1);
+    for (const u32 version : {1U, 0U}) {
+        core::about older = capabilities_with(version, 2 + version);
+        older.command_bits = 0b010;
+        c.announce(3, older);
+        c.keeper.on_announcement({3}, older);
+        CHECK(c.unknown_command_bits == (version == 1 ? 0b100 : 0));
+    }
+}
+
 TEST_CASE("a witness that leads raises the command version to the one that the others support") {
     leader_of_three c(~u32{0});
     for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(0));

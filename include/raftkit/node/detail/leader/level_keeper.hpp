@@ -147,12 +147,14 @@ private:
     }
 
     // A new command that lacks its version would otherwise stop every member that does not know it.
+    // A member below the agreed command version cannot follow the log anyway.
     void find_unknown_commands() noexcept {
         state_.unknown_command_bits = 0;
         if (!state_.core || own_.command_bits == 0) return;
         for (const member& each : state_.core->members().members) {
             const core::peer_programs::entry* const known = peers_.find(each.id);
-            if (known != nullptr && known->program.command_bits != 0)
+            if (known != nullptr && known->program.command_bits != 0 &&
+                known->program.commands_max >= state_.core->members().commands)
                 state_.unknown_command_bits |= own_.command_bits & ~known->program.command_bits;
         }
     }
