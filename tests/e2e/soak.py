@@ -72,18 +72,6 @@ def all_disks_full(soak):
                   "the writes to stop, or to continue in reused space")
 
 
-def slow_inbound_links(soak):
-    """A host that leads several busy groups keeps serving, but need not notice the fault: see guarantees.md."""
-    if soak.is_host:
-        with faults.slow_inbound_links(soak.victim):
-            soak.wait_for_service()
-        soak.check_recovery()
-        soak.make_leader(soak.others[0])
-        soak.operate("--group", 1, "transfer", soak.victim.id)
-    with soak.surviving(faults.slow_inbound_links(soak.victim)):
-        soak.check_leader_is_replaced()
-
-
 def repaired_log(soak):
     """A snapshot may make the corrupt entry obsolete, so the member does not always have to notice it."""
     table.kill_and_corrupt_log(soak, soak.random.choice(faults.SECTOR_CONTENTS))
@@ -108,7 +96,7 @@ def repaired_state(soak):
 
 VARIANTS = {scenario.__name__: table.Case(row, scenario, None, {}) for row, scenario in [
     (table.CRASH, power_cut), (table.FULL_DISK, full_leader), (table.FULL_DISK, all_disks_full),
-    (table.SLOW_LINKS, slow_inbound_links), (table.BAD_SECTOR, repaired_log), (table.BAD_SECTOR, repaired_state)]}
+    (table.BAD_SECTOR, repaired_log), (table.BAD_SECTOR, repaired_state)]}
 CASES = list(({case.scenario.__name__: case for case in table.CASES if not case.options} | VARIANTS).values())
 
 

@@ -57,24 +57,26 @@ struct busy_link {
         return count;
     }
 
-    // Makes each leader on host 1 write 1,000 bytes every 25 ms.
-    void load_host_1(duration length) {
-        for (duration passed; passed < length; passed = passed + milliseconds(25)) {
+    // Makes each leader on host 1 write `bytes` in every `interval`.
+    void load_host_1(duration length, duration interval = milliseconds(25), u32 bytes = 1000) {
+        for (duration passed; passed < length; passed = passed + interval) {
             for (const auto& group : hosts.groups()) {
                 sim_replica& replica = group->seat({1});
                 if (!replica.leads()) continue;
                 request& write = requests.emplace_back(replica);
                 write.bytes =
-                    register_command(register_op::set, 1, 1'000'000 + requests.size(), 1000);
+                    register_command(register_op::set, 1, 1'000'000 + requests.size(), bytes);
                 write.command = byte_span(write.bytes);
+                write.deadline = replica.clock() + timeout;
                 replica.node().propose(write);
                 replica.nudge();
             }
-            hosts.run_for(milliseconds(25));
+            hosts.run_for(interval);
         }
     }
 
     std::vector<std::byte> command = register_command(register_op::set, 1, 1, 4'000'000);
+    duration timeout = seconds(30);
     std::deque<request> requests;
     host_cluster hosts;  // It is destroyed before the requests that it holds.
     sim_replica* writer = nullptr;
@@ -134,6 +136,35 @@ TEST_CASE("other groups' small writes explain late replies only while they are b
     link.load_host_1(seconds(5));
     for (const auto& group : link.hosts.groups()) CHECK_FALSE(group->seat({1}).leads());
     CHECK(link.hosts.failure() == "");
+}
+
+TEST_CASE(
+    "several busy groups leave a host whose replies are delayed, but not one with thin links") {
+    for (const i64 pause_ms : {7, 30, 130}) {
+        CAPTURE(pause_ms);
+        busy_link link(false);
+        link.hosts.run_for(seconds(8));
+        const auto load = [&](duration length) {
+            link.load_host_1(length, milliseconds(pause_ms), static_cast<u32>(30 * pause_ms));
+        };
+        const u64 campaigns = link.campaigns();
+        for (const u64 to : {2U, 3U}) link.hosts.net().limit({1}, {to}, {45'000});
+        load(seconds(20));
+        CHECK(link.campaigns() == campaigns);
+
+        link.hosts.net().limit({{1}, {2}, {3}}, {1'250'000, milliseconds(10)});
+        link.hosts.run_for(seconds(15));
+        // At this rate, the delay looks like a thin link for as long as the writes succeed.
+        if (pause_ms == 30) link.timeout = seconds(2);
+        for (i64 delay_ms = 300; delay_ms <= 2400; delay_ms += 300) {
+            for (const u64 from : {2U, 3U})
+                link.hosts.net().limit({from}, {1}, {1'250'000, milliseconds(delay_ms)});
+            load(milliseconds(400));
+        }
+        load(seconds(15));
+        for (const auto& group : link.hosts.groups()) CHECK_FALSE(group->seat({1}).leads());
+        CHECK(link.hosts.failure() == "");
+    }
 }
 
 TEST_CASE("the bytes of another group's large write do not extend a lease") {

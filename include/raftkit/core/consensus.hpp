@@ -451,7 +451,7 @@ private:
     void send_idle_heartbeats(leader_state& office) noexcept;
     void uncount_in_host() noexcept {
         const shared_blocks::traffic none{.committed = counted_in_host_.committed};
-        if (counted_in_host_.uncommitted != 0)
+        if (counted_in_host_.uncommitted != 0 || counted_in_host_.overdue_since != never)
             shared_->recount(std::exchange(counted_in_host_, none), none);
     }
     bool host_memory_is_full() const noexcept { return shared_ != nullptr && shared_->is_full(); }

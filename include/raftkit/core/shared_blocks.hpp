@@ -7,6 +7,7 @@
 
 #include <raftkit/base/block_pool.hpp>
 #include <raftkit/base/flat_map.hpp>
+#include <raftkit/base/instant.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -35,6 +36,8 @@ public:
         u64 uncommitted = 0;
         u64 large = 0;      ///< The part of `uncommitted` that is in one large message per group.
         u64 committed = 0;  ///< A running total.
+        /// When the oldest unacknowledged entry was sent, if that is a heartbeat interval ago.
+        instant overdue_since = never;
     };
 
     explicit shared_blocks(shared_block_limits limits = {}) noexcept : limits_(limits) {}
@@ -96,6 +99,14 @@ public:
         const traffic others = traffic_without(before);
         total_ = {others.uncommitted + now.uncommitted, others.large + now.large,
                   others.committed + now.committed};
+        if (before.overdue_since == now.overdue_since) return;
+        if (before.overdue_since != never && --overdue_.at(before.overdue_since) == 0)
+            overdue_.erase(before.overdue_since);
+        if (now.overdue_since != never) ++overdue_[now.overdue_since];
+    }
+    /// Returns the earliest `overdue_since` of all groups.
+    instant overdue_since() const noexcept {
+        return overdue_.empty() ? never : overdue_.begin()->first;
     }
 
 private:
@@ -111,6 +122,7 @@ private:
         holders_;  // Never iterated, because its order depends on addresses.
     u64 bytes_ = 0;
     traffic total_;
+    flat_map<instant, u32> overdue_;  // The number of groups with each `overdue_since`.
 };
 
 }  // namespace core

@@ -34,6 +34,11 @@ template <class Unused>
             const u64 bytes = std::min(each.window().oldest_bytes(), uncommitted_bytes_);
             if (bytes >= detail::link_activity::bytes_per_sign)
                 own.large = std::max(own.large, bytes);
+            // A probe is not in the window, so it may have been sent at any time.
+            const bool has_probe = each.is_probing() && each.reachable;
+            const instant sent_at = has_probe ? long_ago : each.window().oldest_sent_at();
+            if (sent_at <= now_ - options_.heartbeat_interval)
+                own.overdue_since = earliest(own.overdue_since, sent_at);
         }
     }
     shared_->recount(std::exchange(counted_in_host_, own), own);
@@ -77,7 +82,6 @@ template <class Unused>
 inline bool basic_consensus<Unused>::entries_precede_oldest_round() const noexcept {
     const leader_state* office = leading();
     RAFTKIT_ASSERT(office != nullptr);
-    if (office->other_groups.uncommitted >= detail::link_activity::bytes_per_sign) return true;
     const progress* best = nullptr;
     for (const progress& each : office->peers) {
         const bool is_late = each.read_round <= office->reads.confirmed() &&
@@ -85,8 +89,11 @@ inline bool basic_consensus<Unused>::entries_precede_oldest_round() const noexce
         if (!is_late || !each.is_replicating() || !members().votes(each.id)) continue;
         if (best == nullptr || each.match() > best->match()) best = &each;
     }
-    return best == nullptr ||
-           best->window().oldest_sent_at() <= office->reads.unanswered_since(best->read_round);
+    if (best == nullptr) return true;
+    instant oldest = best->window().oldest_sent_at();
+    if (office->other_groups.uncommitted >= detail::link_activity::bytes_per_sign)
+        oldest = earliest(oldest, shared_->overdue_since());
+    return oldest <= office->reads.unanswered_since(best->read_round);
 }
 
 template <class Unused>
