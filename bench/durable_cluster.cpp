@@ -10,6 +10,7 @@
 
 #include "support/baseline_member.hpp"
 #include "support/cluster_report.hpp"
+#include "support/forwarding_probe.hpp"
 #include "support/hashicorp_member.hpp"
 #include "support/quiet.hpp"
 #include "support/quorum_probe.hpp"
@@ -44,10 +45,11 @@ constexpr cluster::body baseline_member = baseline::member;
 constexpr cluster::body baseline_member = nullptr;
 #endif
 const unsigned default_spares = raftkit::wal_options().spare_segments;
-const std::array<system_kind, 12> known_systems{{
+const std::array<system_kind, 13> known_systems{{
     {"probe", probe::member<probe::no_duties>, write_mode::buffered, 0},
     {"probe-direct", probe::member<probe::no_duties>, write_mode::direct, 0},
     {"minimal-node", probe::member<probe::node_duties>, write_mode::direct, 0},
+    {"forwarding-probe", probe::forwarding_member, write_mode::direct, 0},
     {"raftkit", kit::member<kit::counter>, write_mode::automatic, default_spares},
     {"raftkit-thread", kit::member<kit::counter, kit::thread_client>, write_mode::automatic,
      default_spares},

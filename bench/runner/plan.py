@@ -37,9 +37,10 @@ BENCHES = (
            "--seconds 3 --in-flight 64 --payload 1024,8192" + EACH,
            "--seconds 3 --in-flight 1024 --nodes 1,5" + EACH,
            "--seconds 10 --in-flight 1024 --systems raftkit,raftkit-thread,keyed,tls" + EACH,
+           "--seconds 1 --in-flight 1,1024 --systems probe-direct,forwarding-probe" + EACH,
            "--seconds 10 --in-flight 1024 --payload 4096 --systems raftkit" + EACH,
            "--seconds 10 --in-flight 64 --payload 262144 --systems raftkit" + EACH),
-          (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,raftkit,raftkit-thread,raftkit-direct,raftkit-buffered,keyed,cowsql,hashicorp" + ONCE,
+          (TINY_CLUSTER + " --payload 128,1024 --systems probe,probe-direct,forwarding-probe,raftkit,raftkit-thread,raftkit-direct,raftkit-buffered,keyed,cowsql,hashicorp" + ONCE,
            TINY_CLUSTER + " --nodes 1,5 --systems probe,raftkit" + ONCE)),
     # Rounds that a neighbour on the core disturbs don't count, so these two get three times as many.
     Bench("core_bench", "Consensus of three nodes on one thread, beside only its copies and checksums.",

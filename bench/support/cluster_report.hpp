@@ -46,6 +46,8 @@ public:
         for (const system_rounds& each : systems_) {
             const bool is_reference = each.system == "baseline" || each.system == "minimal-node";
             if (is_reference && probe != nullptr) compare_with_probe(each, *probe);
+            if (each.system == "forwarding-probe" && probe != nullptr)
+                compare_rates(each, *probe, std::nullopt);
             if (!each.system.starts_with("raftkit")) continue;
             if (probe != nullptr) compare_with_probe(each, *probe);
             if (each.system == "raftkit-thread") continue;  // The other systems submit on the loop.

@@ -4,6 +4,7 @@
 // between raftkit and the probe remains if Raft's rules and raftkit's interfaces cost nothing.
 
 #include <deque>
+#include <utility>
 
 #include <raftkit/core/record.hpp>
 

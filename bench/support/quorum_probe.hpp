@@ -52,14 +52,23 @@ inline void send_all(int to, const std::byte* at, std::size_t left) {
     }
 }
 
+inline int accept_leader(const seat& self) {
+    const int from = accept(listen_on(self.ports[self.id - 1]), nullptr, nullptr);
+    const int on = 1;
+    setsockopt(from, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    return from;
+}
+inline void check_records(const std::byte* record, std::uint32_t count, std::uint32_t bytes_each) {
+    for (std::uint32_t k = 0; k < count; ++k, record += bytes_each) {
+        if (raftkit::check_record({record, bytes_each}) != raftkit::record_check::good) _exit(1);
+    }
+}
+
 template <class Duties>
 void follow(seat& mine) {
     log_files log(mine);
     Duties duties;
-    const int here = listen_on(mine.ports[mine.id - 1]);
-    const int from = accept(here, nullptr, nullptr);
-    const int on = 1;
-    setsockopt(from, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    const int from = accept_leader(mine);
     page_buffer bytes;
     bytes.grow_to(4u << 20);
     std::size_t filled = 0;
@@ -75,12 +84,7 @@ void follow(seat& mine) {
             frame_header head;
             std::memcpy(&head, bytes.data() + done, sizeof head);
             if (filled - done < sizeof head + head.bytes) break;
-            const std::uint32_t entry_bytes = head.bytes / head.count;
-            const std::byte* record = bytes.data() + done + sizeof head;
-            for (std::uint32_t k = 0; k < head.count; ++k, record += entry_bytes) {
-                if (raftkit::check_record({record, entry_bytes}) != raftkit::record_check::good)
-                    _exit(1);
-            }
+            check_records(bytes.data() + done + sizeof head, head.count, head.bytes / head.count);
             done += sizeof head + head.bytes;
             last = head.last;
             committed = head.committed;
