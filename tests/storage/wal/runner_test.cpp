@@ -176,6 +176,34 @@ TEST_CASE(
     runner.stop();
 }
 
+TEST_CASE("adaptive: the caller does not wait behind a commit that is running on the thread") {
+    struct held_engine : fake_engine {
+        persisted commit_group() noexcept {
+            const persisted done = fake_engine::commit_group();
+            is_held.wait(true);
+            return done;
+        }
+        std::atomic<bool> is_held{true};
+    } engine;
+    mailbox box;
+    adaptive_runner runner;
+    REQUIRE(runner.start(wal_work::of(engine, {&box}, minutes(1))));
+    engine.pending = true;
+    runner.flush_on_thread();
+    wait_until_committed(engine);
+    engine.pending = true;
+    const bool waits = runner.flush_waits();
+    CHECK_FALSE(waits);
+    if (!waits) runner.flush();
+    engine.is_held = false;
+    engine.is_held.notify_all();
+    wait_until_committed(engine);
+    CHECK(engine.committed_by != std::this_thread::get_id());
+    engine.pending = true;
+    CHECK(eventually([&] { return runner.flush_waits(); }));
+    runner.stop();
+}
+
 TEST_CASE("adaptive: only a large batch is committed on the thread while syncs are fast") {
     sim_disk disk(1);
     mailbox box;

@@ -149,6 +149,11 @@ public:
     void commits_here(bool here) noexcept { commits_.store(here, std::memory_order_release); }
     bool commits_here() const noexcept { return commits_.load(std::memory_order_acquire); }
     bool is_preparing() const noexcept { return is_preparing_.load(std::memory_order_relaxed); }
+    /// Returns true if the thread is committing, or has been asked to.
+    bool has_commit() const noexcept {
+        return asked_.load(std::memory_order_relaxed) ||
+               is_committing_.load(std::memory_order_relaxed);
+    }
     std::mutex& engine() noexcept { return engine_; }
 
     // The moving average of a sync, over about eight of them. Under engine().
@@ -183,9 +188,11 @@ private:
     }
     instant work() noexcept {
         if (asked_.exchange(false, std::memory_order_acquire) && work_.waiting()) {
+            is_committing_.store(true, std::memory_order_relaxed);
             const std::lock_guard mine(engine_);
             const persisted done = work_.commit();
             measure(done.sync);
+            is_committing_.store(false, std::memory_order_relaxed);
             work_.port.post(done);
         }
         const instant now = monotonic_now();
@@ -210,7 +217,8 @@ private:
     }
 
     wal_work work_;
-    std::atomic<bool> commits_, asked_{false}, prepared_{false}, is_preparing_{false};
+    std::atomic<bool> commits_, asked_{false}, prepared_{false};
+    std::atomic<bool> is_preparing_{false}, is_committing_{false};
     bool adapts_ = false;
     duration average_;
     std::mutex guard_, engine_;
@@ -274,7 +282,12 @@ public:
         if (work_.waiting()) thread_->ask();
         return work_.watermark();
     }
-    bool flush_waits() const noexcept { return work_.waiting() && !thread_->commits_here(); }
+    /// Returns true if flush() would commit on the caller's thread. A batch follows an unfinished one
+    /// on the runner's thread instead, because the caller would have to wait for both.
+    bool flush_waits() const noexcept {
+        return work_.waiting() && !thread_->commits_here() &&
+               !(thread_->has_commit() && thread_is_free());
+    }
     instant tick(instant now) noexcept {
         if (!thread_) return never;
         instant idle = never;

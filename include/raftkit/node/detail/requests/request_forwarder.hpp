@@ -67,8 +67,8 @@ public:
     /// Sends the gathered requests and replies. The replies must not wait while the leader blocks
     /// on its next log write.
     void flush() noexcept {
+        if (std::exchange(unflushed_, 0) == 0) return;
         send_requests();
-        if (!std::exchange(has_queued_replies_, false)) return;
         send_replies();
         peers_.flush();
     }
@@ -132,10 +132,9 @@ protected:
     /// Adds a small attempt to the range that flush() will send.
     void gather(node_id leader, u64 number, byte_span frame, byte_span command,
                 instant deadline) noexcept {
-        const bool begins_part = number % requests_per_flush == 0;
-        if (begins_part || !requests_.accepts(leader, number, frame.size() + command.size()))
-            send_requests(begins_part);
+        if (!requests_.accepts(leader, number, frame.size() + command.size())) send_requests();
         requests_.add(leader, number, timeout_of(deadline), frame, command);
+        if (++unflushed_ >= items_per_flush) flush();
     }
 
     bool applies_inline_ = true;  // Entries are applied on the event loop.
@@ -143,8 +142,8 @@ protected:
 private:
     static constexpr reply_codec expected_codec = static_reply_codec<Machine>;
     // A burst is sent in parts, so that the peer works on one part while this node prepares the
-    // next. The parts of requests are larger, because each may cost the leader a log write.
-    static constexpr u64 requests_per_flush = 256, replies_per_flush = 128;
+    // next. Smaller parts would cost every member more log writes.
+    static constexpr u32 items_per_flush = 512;
 
     struct attempt : operation {
         request_forwarder* owner = nullptr;
@@ -232,13 +231,12 @@ private:
         listener_.on_decided(from, number, status, at, reply, false);
     }
 
-    [[gnu::noinline]] void send_requests(bool flushes_transport = false) noexcept {
+    [[gnu::noinline]] void send_requests() noexcept {
         requests_.flush([this](node_id to, u64 number, u32 timeout_ms, core::passed_bytes payload) {
             if (state_.transport_open) peers_.send(to, core::pass_ask{number, timeout_ms, payload});
         });
-        if (flushes_transport) peers_.flush();
     }
-    void send_replies() noexcept {
+    [[gnu::noinline]] void send_replies() noexcept {
         replies_.flush([this](node_id to, u64 number, u32, core::passed_bytes payload) {
             if (!state_.transport_open) return;
             peers_.send(to,
@@ -311,8 +309,7 @@ private:
             const bytes_view sent = bytes_view::of(fits ? reply : byte_span());
             peers_.send(of.from, core::pass_tell{of.number, at, state_.leader(), code, {sent}});
         }
-        has_queued_replies_ = true;
-        if (of.number % replies_per_flush == 0) flush();
+        if (++unflushed_ >= items_per_flush) flush();
     }
 
     node_state& state_;
@@ -323,7 +320,7 @@ private:
     attempt* free_ = nullptr;  // The list of attempts that are not in flight.
     range_writer requests_, replies_;
     index_t replies_at_;  // The log index of the first reply in `replies_`.
-    bool has_queued_replies_ = false;
+    u32 unflushed_ = 0;   // The number of requests and replies since the last flush().
 };
 
 }  // namespace detail
