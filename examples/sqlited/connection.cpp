@@ -20,6 +20,7 @@ error error_of(int why, int os) noexcept {
         case SQLITE_PROTOCOL: code = errc::io; break;
         default: break;
     }
+    if (why == SQLITE_IOERR_SHMSIZE) code = errc::no_space;  // The WAL's index could not grow.
     return {code, os, sqlite3_errstr(why)};
 }
 

@@ -1,9 +1,13 @@
 #include "database.hpp"
 
+#include <filesystem>
+#include <thread>
+
 #include "request_runner.hpp"
 #include "schema_rules.hpp"
 #include "sql_dump.hpp"
 #include "statements.hpp"
+#include "structure_check.hpp"
 #include "writer_files.hpp"
 
 namespace sqlited {
@@ -53,9 +57,24 @@ result<void> reload_schema(state_file& file) {
     return file.has_settings() ? file.reconnect() : result<void>();
 }
 
+// Returns the largest value if the file system does not report its free space.
+u64 free_bytes_in(const std::string& directory) {
+    std::error_code why;
+    const std::filesystem::space_info space = std::filesystem::space(directory, why);
+    return why || space.capacity == 0 ? ~u64{0} : space.available;
+}
+
+// Pauses between two attempts of an entry. Returns false if the node is shutting down.
+bool pause_for_space(int attempt, const std::atomic<raftkit::instant>& until) {
+    const int ticks = 1 << std::min(attempt, 7);
+    for (int tick = 0; tick < ticks && until.load() == raftkit::never; ++tick)
+        std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    return until.load() == raftkit::never;
+}
+
 }  // namespace
 
-result<database> database::open(const std::string& directory) {
+result<database> database::open(const std::string& directory, u64 free_bytes_min) {
     raftkit::posix_files files;
     if (auto done = files.make_directory(directory); !done) return done.why();
     auto lock = files.lock(directory + "/state.lock");
@@ -66,9 +85,11 @@ result<database> database::open(const std::string& directory) {
     if (!at) return at.why();
 
     database made;
+    made.free_bytes_min_ = free_bytes_min;
     made.opened_at_ = *at;
     made.shared_ = std::make_unique<shared>();
     made.shared_->directory = directory;
+    made.shared_->link = directory + "/state.sqlite";
     made.shared_->lock = std::move(*lock);
     made.shared_->next_number = (*file)->number() + 1;
     made.shared_->live = std::move(*file);
@@ -85,6 +106,32 @@ std::shared_ptr<const state_file> database::now() const {
     return shared_->live;
 }
 
+// ---- storage faults ----
+
+result<void> database::check_storage() {
+    if (*now()->corrupt_flag()) return error{errc::corrupt, 0, shared_->link.c_str()};
+    has_space_ = has_space_ || free_bytes_in(shared_->directory) >= free_bytes_min_;
+    if (!has_space_) return error_of(SQLITE_FULL);
+    return {};
+}
+
+page_image::source_check database::check_of(const state_file& file) const {
+    return [scans = shared_->scans, corrupt = file.corrupt_flag()](const connection& reader) {
+        const result<void> intact = check_structure(reader, scans->until);
+        if (is_malformed(intact.why())) *corrupt = true;
+        return intact;
+    };
+}
+
+void database::verify() const {
+    const auto file = now();
+    if (*file->corrupt_flag() || shared_->scans->is_verifying.exchange(true)) return;
+    const result<pinned_state> state = file->pin();
+    if (state) (void)check_of (*file)(state->reader);
+    if (is_malformed(state.why())) *file->corrupt_flag() = true;
+    shared_->scans->is_verifying = false;
+}
+
 // ---- entries ----
 
 result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& out) {
@@ -97,21 +144,10 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
                      next.at.index.value};
     }
     const auto& [kind, step, flags, around, body] = *decoded;
-    reply made = std::string();
-    raftkit::byte_reader in(body);
-    switch (kind) {
-        case entry_kind::statements: made = execute(next.at, around, raftkit::as_text(body)); break;
-        case entry_kind::request: made = execute_request(next.at, *decoded); break;
-        case entry_kind::load_piece: made = take_piece(next.at, around.seed, body); break;
-        case entry_kind::load_end:
-            made = end_load(next.at, {around.seed, in.take_u64(), sql_rules::of_0_2, around});
-            break;
-        case entry_kind::load_commit:
-        case entry_kind::load_ignoring_checks:
-            made = end_load(next.at, {in.take_u64(), in.take_u64(), sql_rules::of_0_3, around,
-                                      kind == entry_kind::load_ignoring_checks});
-            break;
-    }
+    has_space_ = false;
+    reply made = execute_entry(next.at, *decoded);
+    if (made.why().code == errc::no_space) made = retry_with_space(next.at, *decoded);
+    if (is_malformed(made.why())) return error{errc::corrupt, 0, shared_->link.c_str()};
     if (!made) return made.why();
     if (comparer_ != nullptr && step == comparison_step::mark)
         comparer_->apply_mark(next.at.index, raftkit::as_text(body), shared_->live->pin());
@@ -119,6 +155,49 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
         comparer_->apply_claim(raftkit::as_text(body));
     out.reply(next.at.index, raftkit::as_bytes(*made));
     return {};
+}
+
+database::reply database::execute_entry(log_id at, const entry& next) {
+    const auto& [kind, step, flags, around, body] = next;
+    reply made = std::string();
+    raftkit::byte_reader in(body);
+    switch (kind) {
+        case entry_kind::statements: made = execute(at, around, raftkit::as_text(body)); break;
+        case entry_kind::request: made = execute_request(at, next); break;
+        case entry_kind::load_piece: made = take_piece(at, around.seed, body); break;
+        case entry_kind::load_end:
+            made = end_load(at, {around.seed, in.take_u64(), sql_rules::of_0_2, around});
+            break;
+        case entry_kind::load_commit:
+        case entry_kind::load_ignoring_checks:
+            made = end_load(at, {in.take_u64(), in.take_u64(), sql_rules::of_0_3, around,
+                                 kind == entry_kind::load_ignoring_checks});
+            break;
+    }
+    return made;
+}
+
+// The entry is committed, so it cannot be rejected. Each attempt starts as it would after a restart: on a new connection, and only if the file does not contain the entry yet.
+database::reply database::retry_with_space(log_id at, const entry& next) {
+    reply made = error_of(SQLITE_FULL);
+    for (int attempt = 0; made.why().code == errc::no_space; ++attempt) {
+        state_file& file = *shared_->live;
+        if (sqlite3_get_autocommit(file.writer().get()) == 0) {
+            if (auto undone = file.writer().run("ROLLBACK"); !undone) return undone.why();
+        }
+        const result<log_id> stored = file.position();
+        if (!stored || stored->index >= at.index) break;
+        // The failed transaction still occupies space in SQLite's WAL, which the Raft log may need.
+        (void)file.writer().run("PRAGMA wal_checkpoint(TRUNCATE)");
+        if (warn_ && attempt % 16 == 0) {
+            warn_("the disk has no space to apply log entry " + std::to_string(at.index.value) +
+                  " to " + file.path() + ". Free some space, and the node resumes by itself");
+        }
+        if (!pause_for_space(attempt, shared_->scans->until)) return node_stops;
+        const result<void> connected = file.reconnect();
+        made = connected ? execute_entry(at, next) : reply(connected.why());
+    }
+    return made;
 }
 
 // All of it or nothing, and the entry's position with it.
@@ -133,7 +212,7 @@ database::reply database::execute(log_id at, const surroundings& around,
     std::string refusal;
     bool changed_schema = false, broken_off = false;
     {
-        const breakable until_stop(shared_->until);
+        const breakable until_stop(shared_->scans->until);
         const replay here(on, around);
         made = run_statements(on, statements, reply_bytes_max);
         refusal = replay::refusal();
@@ -174,7 +253,7 @@ database::reply database::execute(log_id at, const surroundings& around,
 }
 
 database::reply database::execute_request(log_id at, const entry& request) {
-    const breakable until_stop(shared_->until);
+    const breakable until_stop(shared_->scans->until);
     reply made = is_vacuum(raftkit::as_text(request.body))
                      ? vacuum(at)
                      : run_request(*shared_->live, at, request);
@@ -268,7 +347,7 @@ result<void> database::adopt_settings(state_file& file) const {
 
 // Goes through all of the file, which may take long, and changes nothing.
 result<database::loaded> database::check_load(log_id at, const upload& of) {
-    const breakable until_stop(shared_->until);
+    const breakable until_stop(shared_->scans->until);
     result<loaded> made = assemble_and_check(at, of);
     if (breakable::broken_off()) return node_stops;
     return made;
@@ -375,9 +454,13 @@ result<std::string> database::assemble(const upload& of, incoming_file& into) {
 
 // O(1): a connection that from now on sees this moment.
 result<page_image> database::capture() {
-    result<pinned_state> state = shared_->live->pin();
+    const state_file& file = *shared_->live;
+    if (*file.corrupt_flag()) return error_of(SQLITE_CORRUPT);
+    result<pinned_state> state = file.pin();
+    if (is_malformed(state.why())) *file.corrupt_flag() = true;
     if (!state) return state.why();
-    return page_image::of(std::move(state->reader), std::move(state->log), state->at);
+    return page_image::of(std::move(state->reader), std::move(state->log), state->at,
+                          check_of(file));
 }
 
 result<database::restore_writer> database::restore(const raftkit::snapshot_meta& of) {
@@ -395,6 +478,10 @@ result<void> database::restore_writer::write(const raftkit::chunk& piece) {
     if (!piece.end) return {};
     auto filled = file_.finish(at_);
     if (!filled) return filled.why();
+    // Earlier releases published snapshots without checking them.
+    const result<pinned_state> state = (*filled)->pin();
+    if (!state) return state.why();
+    if (auto intact = check_structure(state->reader, into_->scans->until); !intact) return intact;
     filled_ = std::move(*filled);
     return {};
 }

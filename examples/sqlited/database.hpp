@@ -17,12 +17,18 @@
 namespace sqlited {
 
 class database {
+    // Images share this state, because they may outlive the database.
+    struct scan_state {
+        std::atomic<raftkit::instant> until{raftkit::never};  // what takes longer is broken off
+        std::atomic<bool> is_verifying{false};
+    };
     struct shared {
         std::string directory;
         raftkit::posix_file lock;
         u64 next_number = 0;    // of a file
         raftkit::error failed;  // an install could not be finished: the node must not go on
-        std::atomic<raftkit::instant> until{raftkit::never};  // what takes longer is broken off
+        std::shared_ptr<scan_state> scans = std::make_shared<scan_state>();
+        std::string link;          // The path that an error about corruption points to.
         mutable std::mutex guard;  // of the pointer: queries take it from other threads
         std::shared_ptr<state_file> live;
 
@@ -58,31 +64,43 @@ public:
         return raftkit::error{raftkit::errc::incompatible, 0, "the feature level is too low"};
     };
 
-    // `busy` if another process has it.
-    static raftkit::result<database> open(const std::string& directory);
+    /// Fails with `busy` if another process has the directory. The node rejects writes while less
+    /// than `free_bytes_min` is free, which leaves space for the entries that it has accepted.
+    static raftkit::result<database> open(const std::string& directory,
+                                          u64 free_bytes_min = 16u << 20);
     /// Passes the marks and claims that are applied from now on to `observer`, which must outlive
     /// the last call of `apply`.
     void compare_with(comparer& observer) noexcept { comparer_ = &observer; }
+    /// Sets a function that `apply` calls with a warning while it waits for disk space.
+    void warn_with(std::function<void(const std::string&)> warn) { warn_ = std::move(warn); }
 
     // StateMachine. An error of apply() is this node's trouble (its disk, its memory) and stops it;
-    // what is wrong with a statement is a reply, the same on every node.
+    // what is wrong with a statement is a reply, the same on every node. On a full disk, apply() waits for space.
     raftkit::result<void> apply(const raftkit::command& next, raftkit::reply_sink& out);
     raftkit::result<page_image> capture();
     raftkit::result<restore_writer> restore(const raftkit::snapshot_meta& of);
     raftkit::log_id durable_index() const noexcept { return opened_at_; }
+    /// Fails with `corrupt` if a check has found the current file corrupt, or with `no_space`.
+    raftkit::result<void> check_storage();
+
+    /// Checks the whole file after a query has reported corruption, which SQL can also provoke in an intact file. Thread-safe. Returns at once if another thread is already checking.
+    void verify() const;
 
     // Any thread. The file lives as long as somebody has it.
     std::shared_ptr<const state_file> now() const;
     // Any thread, and signal handlers: what is applied then is broken off, as by a crash.
     void break_off_at(raftkit::instant when) const noexcept {
         static_assert(std::atomic<raftkit::instant>::is_always_lock_free);
-        shared_->until = when;
+        shared_->scans->until = when;
     }
-    raftkit::instant broken_off_at() const noexcept { return shared_->until; }
+    raftkit::instant broken_off_at() const noexcept { return shared_->scans->until; }
 
 private:
     database() = default;
     using reply = raftkit::result<std::string>;
+    reply execute_entry(raftkit::log_id at, const entry& next);
+    reply retry_with_space(raftkit::log_id at, const entry& next);
+    page_image::source_check check_of(const state_file& file) const;
     reply execute(raftkit::log_id at, const surroundings& around, std::string_view statements);
     reply take_piece(raftkit::log_id at, u64 load, raftkit::byte_span body);
     reply execute_request(raftkit::log_id at, const entry& request);
@@ -108,6 +126,9 @@ private:
     std::unique_ptr<shared> shared_;
     raftkit::log_id opened_at_;
     comparer* comparer_ = nullptr;
+    std::function<void(const std::string&)> warn_;
+    u64 free_bytes_min_ = 0;
+    bool has_space_ = false;  // Enough space was free, and no entry has been applied since.
 };
 
 }  // namespace sqlited

@@ -110,7 +110,8 @@ bool register_sink() {
 
 }  // namespace
 
-result<page_image> page_image::of(connection from, held_log log, raftkit::log_id at) {
+result<page_image> page_image::of(connection from, held_log log, raftkit::log_id at,
+                                  source_check check) {
     static const bool registered = register_sink();
     if (!registered) return error_of(SQLITE_ERROR);
     auto into = connection::open("pages", SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, sink_name);
@@ -121,6 +122,7 @@ result<page_image> page_image::of(connection from, held_log log, raftkit::log_id
     if (!ready) return ready.why();
     page_image made;
     made.at_ = at;
+    made.check_ = std::move(check);
     made.log_ = std::move(log);
     made.from_ = std::move(from);
     made.into_ = std::move(*into);
@@ -132,11 +134,12 @@ result<page_image> page_image::of(connection from, held_log log, raftkit::log_id
     return made;
 }
 
-// At most `pages_a_step` pages are read, and not many more written.
+// At most `pages_a_step` pages are read, and not many more written. The last step also checks the whole source.
 result<void> page_image::copy_more() {
     const int step = sqlite3_backup_step(copy_.get(), pages_a_step);
     if (step == SQLITE_OK) return {};
     if (step != SQLITE_DONE) return error_of(step);
+    if (auto intact = check_(from_); !intact) return intact;
     copied_ = true;
     copy_.reset();
     from_.close();

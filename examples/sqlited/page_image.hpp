@@ -8,6 +8,8 @@
 // Section "pages" is the file without its first page; section "first" is that page, which SQLite
 // writes when it has seen all others.
 
+#include <functional>
+
 #include <raftkit/concepts/state_machine.hpp>
 
 #include "held_log.hpp"
@@ -18,8 +20,12 @@ struct arrived_pages;
 
 class page_image {
 public:
+    /// Runs on the source after its last page has been copied. An error fails the image.
+    using source_check = std::function<raftkit::result<void>(const connection&)>;
+
     // Requires: `from` is in a read transaction; its state is that of `at`.
-    static raftkit::result<page_image> of(connection from, held_log log, raftkit::log_id at);
+    static raftkit::result<page_image> of(connection from, held_log log, raftkit::log_id at,
+                                          source_check check);
 
     // SnapshotImage
     raftkit::result<raftkit::image_step> next(std::span<std::byte> chunk);
@@ -35,6 +41,7 @@ private:
     raftkit::result<void> copy_more();
 
     raftkit::log_id at_;
+    source_check check_;
     held_log log_;  // ends after from_
     connection from_, into_;
     std::unique_ptr<sqlite3_backup, finish> copy_;  // ends before its two connections

@@ -137,6 +137,10 @@ http_reply look_up(const database& in, const statement_call& call, raftkit::inst
             ? run_independent_queries(*on, call.statements, result_bytes_max)
             : run_statements(*on, call.statements, result_bytes_max, value_format::typed);
     if (memory.was_exceeded()) return call.format(error_json(memory_refusal));
+    if (made.failed == SQLITE_CORRUPT) {
+        const memory_budget unlimited({});
+        in.verify();
+    }
     if (made.failed != SQLITE_INTERRUPT) return call.format(made.json);
     if (raftkit::monotonic_now() > deadline) return late_query();
     return node_stops_reply();

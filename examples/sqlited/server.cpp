@@ -75,6 +75,7 @@ int server::open() {
     auto data = database::open(options_.data + "/sqlite");
     if (!data) return serving::say_not_opened("sqlited", options_, data.why());
     data->compare_with(comparer_);
+    data->warn_with([this](const std::string& text) { on_loop([this, text] { warn(text); }); });
     // Where no name server answers this takes long, and nobody waits for it.
     std::packaged_task<std::string()> look_up(full_name_of_this_machine);
     own_name_ = look_up.get_future();
@@ -102,6 +103,10 @@ void server::ask_to_stop() noexcept {
 }
 
 void server::after_iteration(const raftkit::node_status& now) {
+    // The node calls check_storage() only after a request, so an idle node needs one.
+    const bool is_corrupt = *data().now()->corrupt_flag();
+    if (!std::exchange(was_corrupt_, is_corrupt) && is_corrupt && !stopping())
+        confirm_leader([](error, const std::string&) {});
     if (!leading() || !host_->serving || cleaned_term_ == now.term.value || stopping()) return;
     if (raftkit::monotonic_now() < retry_cleanup_at_) return;
     cleaned_term_ = now.term.value;

@@ -142,6 +142,7 @@ private:
     raftkit::u64 next_reader_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
     bool alarm_set_ = false;
+    bool was_corrupt_ = false;
     u32 agreed_commands_ = 0;
     raftkit::u64 cleaned_term_ = 0;  // The last term in which abandoned uploads were looked for.
     raftkit::instant retry_cleanup_at_{};

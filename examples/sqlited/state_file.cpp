@@ -191,8 +191,8 @@ state_file::~state_file() {
     if (raftkit::posix_files().sync_directory(directory_)) remove_with_logs(path_);
 }
 
-result<connection> state_file::reader() const {
-    auto made = connection::open(path_, SQLITE_OPEN_READONLY);
+result<connection> state_file::reader(const char* vfs) const {
+    auto made = connection::open(path_, SQLITE_OPEN_READONLY, vfs);
     if (!made) return made;
     if (auto done = limit_searches(*made); !done) return done.why();
     sqlite3_busy_timeout(made->get(), 5000);
@@ -201,7 +201,7 @@ result<connection> state_file::reader() const {
 
 result<pinned_state> state_file::pin() const {
     held_log log = hold_log();
-    auto opened = reader();
+    auto opened = reader(writer_files());  // This VFS lets `breakable` interrupt a long scan.
     if (!opened) return opened.why();
     if (auto begun = opened->run("BEGIN"); !begun) return begun.why();
     const result<log_id> at = read_position(*opened);  // The first read starts the transaction.

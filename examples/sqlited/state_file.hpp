@@ -39,7 +39,7 @@ public:
     const connection& writer() const noexcept { return writer_; }
     const std::string& path() const noexcept { return path_; }
     // A connection that only reads; it sees one moment while it is in a transaction. Any thread.
-    raftkit::result<connection> reader() const;
+    raftkit::result<connection> reader(const char* vfs = nullptr) const;
     // For a transaction that lasts: ends after it.
     held_log hold_log() const { return {path_, long_readers_}; }
     /// Pins the current state, in constant time. Fails if no connection can be opened.
@@ -69,6 +69,8 @@ public:
     // From now on this file is the state: O(1). The old one removes itself when it is destroyed.
     raftkit::result<void> take_over(state_file& old) noexcept;
     u64 number() const noexcept { return number_; }
+    /// Returns the flag that is set once a check has found this file corrupt. Thread-safe.
+    const std::shared_ptr<std::atomic<bool>>& corrupt_flag() const noexcept { return corrupt_; }
 
 private:
     friend class incoming_file;
@@ -78,6 +80,7 @@ private:
     std::string directory_, path_;
     u64 number_, cached_bytes_ = 0;
     std::shared_ptr<long_readers> long_readers_ = std::make_shared<long_readers>();
+    std::shared_ptr<std::atomic<bool>> corrupt_ = std::make_shared<std::atomic<bool>>(false);
     connection writer_;
     statement set_position_;
     std::optional<replicated_settings> settings_;

@@ -130,6 +130,7 @@ answer run_statement(const connection& on, const json& item, std::size_t bytes_m
 
 answer run_independent_queries(const connection& on, std::string_view text, std::size_t bytes_max) {
     std::string results;
+    int failed = SQLITE_OK;
     for (const json& each : json::parse(text, nullptr, false)) {
         if (results.size() > bytes_max) {
             const std::string why = words_for(on.get(), SQLITE_TOOBIG, value_format::typed);
@@ -137,9 +138,10 @@ answer run_independent_queries(const connection& on, std::string_view text, std:
         }
         answer made = run_statement(on, each, bytes_max - results.size(), value_format::typed);
         if (made.failed == SQLITE_INTERRUPT) return made;
+        if (made.failed == SQLITE_CORRUPT) failed = made.failed;  // The caller checks the file.
         results.append(results.empty() ? "" : ",").append(made.json);
     }
-    return {R"({"results":[)" + results + "]}", SQLITE_OK, {}};
+    return {R"({"results":[)" + results + "]}", failed, {}};
 }
 
 answer run_statements(const connection& on, std::string_view text, std::size_t bytes_max,

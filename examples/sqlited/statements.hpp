@@ -35,7 +35,8 @@ answer run_statements(const connection& on, std::string_view json, std::size_t b
 answer run_statement(const connection& on, const nlohmann::json& item, std::size_t bytes_max,
                      value_format format);
 /// Runs every query in `json`, and lists an error in place of the result of each one that fails.
-/// Only an interruption or an answer above `bytes_max` fails the whole list.
+/// Only an interruption or an answer above `bytes_max` fails the whole list. `failed` is also set
+/// if a query has reported corruption.
 answer run_independent_queries(const connection& on, std::string_view json, std::size_t bytes_max);
 std::string error_json(std::string_view why, int number = -1);
 

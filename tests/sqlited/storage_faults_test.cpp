@@ -1,0 +1,119 @@
+// A corrupt database file, and a full disk.
+
+#include <cerrno>
+#include <fstream>
+
+#include "member.hpp"
+
+using namespace sqlited;
+using namespace sqlited::testing;
+using raftkit::errc;
+
+namespace {
+
+constexpr std::size_t leaf_offset = std::size_t{20} * page_bytes;
+
+void fill_table(member& node) {
+    node.request("CREATE TABLE t(a)",
+                 "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 500) "
+                 "INSERT INTO t SELECT randomblob(400) FROM n");
+}
+
+// While it lives, every write of SQLite fails with ENOSPC.
+struct full_disk {
+    full_disk() { replace_writes(reinterpret_cast<sqlite3_syscall_ptr>(&fail)); }
+    ~full_disk() { replace_writes(nullptr); }
+
+    static ssize_t fail(int, const void*, std::size_t, off_t) {
+        errno = ENOSPC;
+        return -1;
+    }
+    static void replace_writes(sqlite3_syscall_ptr with) {
+        sqlite3_vfs* vfs = sqlite3_vfs_find("unix");
+        for (const char* name : {"pwrite", "pwrite64"}) vfs->xSetSystemCall(vfs, name, with);
+    }
+};
+
+}  // namespace
+
+TEST_CASE("a corrupt database yields no snapshot, and is reported with its path") {
+    folder place("corrupt");
+    member node(place.path);
+    fill_table(node);
+    node.machine.reset();
+    const std::string path = place.path + "/state.sqlite";
+    std::fstream(path).seekp(leaf_offset) << std::string(512, '\0');
+    node.start();
+    SUBCASE("found by a snapshot") {
+        auto image = node.machine->capture();
+        REQUIRE(image);
+        CHECK(!raftkit::conform::read_image(*image, 1000));
+    }
+    SUBCASE("found after a query") { node.machine->verify(); }
+    const raftkit::error why = node.machine->check_storage().why();
+    REQUIRE(why.code == errc::corrupt);
+    CHECK(path == why.where);
+    CHECK(!node.machine->capture());
+}
+
+TEST_CASE("a snapshot of a corrupt database is not restored") {
+    folder place("corrupt-snapshot");
+    member node(place.path);
+    fill_table(node);
+    auto image = node.machine->capture();
+    REQUIRE(image);
+    auto sections = raftkit::conform::read_image(*image, 1000);
+    REQUIRE(sections);
+    std::fill_n(&sections->at(0).at(leaf_offset), 512, std::byte{0});
+    auto writer = node.machine->restore({});
+    REQUIRE(writer);
+    CHECK(!raftkit::conform::fill_writer(*writer, *sections, 700));
+    CHECK(node.machine->check_storage());
+}
+
+TEST_CASE("inconsistencies that SQL can cause do not count as corruption") {
+    for (const std::string& sql : {
+             list_of("CREATE TABLE t(a CHECK (a OR last_insert_rowid()))",
+                     "INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(0)"),
+             list_of("CREATE TABLE t(a)", "INSERT INTO t VALUES('{')",
+                     "ALTER TABLE t ADD b TEXT AS (json(a))"),
+             list_of("CREATE TABLE t(a, b AS (hex(zeroblob(a))) NOT NULL)",
+                     "INSERT INTO t VALUES(100000)"),
+             list_of("CREATE VIRTUAL TABLE t USING fts5(a, content='')",
+                     "INSERT INTO t VALUES('x y')",
+                     "INSERT INTO t(t, rowid, a) VALUES('delete', 1, 'z')"),
+         }) {
+        folder place("inconsistent");
+        member node(place.path);
+        const std::string reply = node.entry(entry_of_request(then, sql));
+        CHECK_MESSAGE(reply.starts_with(R"({"results")"), reply);
+        auto image = node.machine->capture();
+        REQUIRE(image);
+        CHECK(raftkit::conform::read_image(*image, 1000));
+        CHECK(node.machine->check_storage());
+    }
+}
+
+TEST_CASE("a database reports a shortage before its disk is full") {
+    folder place("shortage");
+    auto opened = database::open(place.path, u64{1} << 62);
+    REQUIRE(opened);
+    CHECK(opened->check_storage().why().code == errc::no_space);
+}
+
+TEST_CASE("an entry that finds the disk full waits, and takes effect once") {
+    folder place("full");
+    member node(place.path);
+    fill_table(node);
+    std::optional<full_disk> full(std::in_place);
+    node.machine->warn_with([&](const std::string&) { full.reset(); });
+    const char* const insert = "INSERT INTO t VALUES(1)";
+    SUBCASE("entry of 0.2") { node.execute(insert); }
+    SUBCASE("entry of 0.3") { node.request(insert); }
+    SUBCASE("VACUUM") {
+        node.request("VACUUM");
+        node.request(insert);
+    }
+    CHECK(!full);
+    CHECK(*node.machine->now()->writer().number("SELECT count(*) FROM t") == 501);
+}
