@@ -202,9 +202,10 @@ int host<Node, Server, Session>::run() {
         const raftkit::damage* found = node.found();
         if (found != nullptr && !found->file.empty())
             return say_damaged(program_, found->file, found->offset, found->where);
-        if (!last.newest_snapshot.at.index)
-            return say_damaged(program_, options_->data, last.stop_cause.detail,
-                               last.stop_cause.where);
+        // An error of `apply` has a subject instead of an offset, and does not concern a snapshot.
+        const raftkit::u64 offset = raftkit::server_tools::number_in(last.stop_cause);
+        if (!last.newest_snapshot.at.index || offset != last.stop_cause.detail)
+            return say_damaged(program_, options_->data, offset, last.stop_cause.where);
         const auto snapshot = raftkit::snapshot_disk::name_of(last.newest_snapshot);
         return say_damaged(program_, options_->data + "/snap/snap-" + snapshot,
                            last.stop_cause.detail, last.stop_cause.where);
