@@ -132,8 +132,19 @@ struct failing_tables : rocksdb::FileSystemWrapper {
                                           rocksdb::IODebugContext* context) override {
         if (path.ends_with(".blob") && failing_blob_reads-- > 0)
             return rocksdb::IOStatus::IOError(path, std::strerror(EMFILE));
-        return target()->NewRandomAccessFile(path, options, file, context);
+        auto status = target()->NewRandomAccessFile(path, options, file, context);
+        if (status.ok() && has_bad_sectors) *file = std::make_unique<bad_sector>(std::move(*file));
+        return status;
     }
+    struct bad_sector : rocksdb::FSRandomAccessFileOwnerWrapper {
+        using FSRandomAccessFileOwnerWrapper::FSRandomAccessFileOwnerWrapper;
+        rocksdb::IOStatus Read(u64 offset, std::size_t size, const rocksdb::IOOptions& options,
+                               rocksdb::Slice* bytes, char* scratch,
+                               rocksdb::IODebugContext* context) const override {
+            if (offset != 0) return target()->Read(offset, size, options, bytes, scratch, context);
+            return rocksdb::IOStatus::IOError("While pread offset 0", std::strerror(EIO));
+        }
+    };
     rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, u64* bytes,
                                    rocksdb::IODebugContext*) override {
         *bytes = free_bytes;
@@ -141,7 +152,7 @@ struct failing_tables : rocksdb::FileSystemWrapper {
     }
     std::atomic<int> failure{0}, spared{0}, failing_blob_reads{0}, failing_creations{0};
     std::atomic<const char*> full_directory{""};  // Where `failing_creations` applies.
-    std::atomic<bool> fails_all_files{false};
+    std::atomic<bool> fails_all_files{false}, has_bad_sectors{false};
     std::atomic<u64> free_bytes{u64{1} << 40};
 };
 struct failing_disk : disk {
@@ -554,6 +565,19 @@ TEST_CASE_FIXTURE(failing_disk,
     CHECK(write(state, 3, {"b", "x"}));  // A stopped database could lose a scheduled flush.
     files->failure = 0;
     CHECK(testing_support::eventually([&] { return bool(state.check_storage()); }));
+}
+
+TEST_CASE_FIXTURE(failing_disk, "a compaction that cannot read a table reports corruption") {
+    options.level0_file_num_compaction_trigger = 2;
+    files->has_bad_sectors = true;
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", std::string(1'000'000, 'x')}));
+    REQUIRE(state.flush());
+    files->has_bad_sectors = false;
+    REQUIRE(state.commit_batch(transactional::batch(position(2))));
+    state.request_flush();
+    REQUIRE(testing_support::eventually([&] { return !state.check_storage(); }));
+    CHECK(state.check_storage().why().code == errc::corrupt);
 }
 
 TEST_CASE_FIXTURE(disk, "a failed write to RocksDB's own log does not abort the process") {

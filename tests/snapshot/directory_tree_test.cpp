@@ -290,6 +290,17 @@ TEST_CASE("a file that changes its size while it is read fails the save") {
     }
 }
 
+TEST_CASE_FIXTURE(small_trees, "an unreadable immutable file is corrupt if others are readable") {
+    leader.disk.fail_by_chance(disk_call::read, 1'000'000, EIO, ".sst");
+    CHECK(leader.save().why().code == errc::io);
+    leader.disk.clear_faults();
+    sim_files files = leader.disk.files();
+    auto file = files.open("tree/a/2.sst", {.write = true}).value();
+    REQUIRE(files.sync_data(file));
+    REQUIRE(leader.disk.break_sector("tree/a/2.sst", 0));
+    CHECK(detail::is_corrupt_state_file(leader.save().why()));
+}
+
 TEST_CASE_FIXTURE(small_trees, "an immutable file that has shrunk is corrupt") {
     sim_files files = leader.disk.files();
     auto file = files.open("tree/a/1.sst", {.write = true}).value();

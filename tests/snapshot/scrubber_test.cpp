@@ -92,7 +92,7 @@ TEST_CASE("what is gone, and what the disk does not give, does not end the sched
     save_two(disk);
     shelf one(disk);
     REQUIRE(one.from.remove(id_at(9)));
-    REQUIRE(disk.break_sector(directory_of(5) + "/section-000.snap", 0));
+    disk.fail_by_chance(testing::disk_call::read, 1'000'000, EIO);
     one.cycle();
     CHECK(one.troubles == std::vector{errc::not_found, errc::io});
     CHECK(one.found.empty());
@@ -100,6 +100,32 @@ TEST_CASE("what is gone, and what the disk does not give, does not end the sched
     CHECK(next == one.now + seconds(100));
     one.cycle();
     CHECK(one.troubles.size() == 4);
+}
+
+TEST_CASE("an unreadable sector is corruption") {
+    for (const char* name : {"/section-000.snap", "/manifest.snap"}) {
+        testing::sim_disk disk(1);
+        save_two(disk);
+        shelf one(disk);
+        REQUIRE(disk.break_sector(directory_of(5) + name, 0));
+        one.cycle();
+        REQUIRE(one.found.size() == 1);
+        CHECK(one.found[0].file.starts_with(directory_of(5)));
+    }
+}
+
+TEST_CASE("a failure of the whole disk is not corruption, whenever it begins and ends") {
+    testing::sim_disk disk(1);
+    save_two(disk);
+    shelf one(disk);
+    for (u64 first = 1; first <= 5; ++first) {
+        for (u64 reads = 1; reads <= 10; ++reads) {
+            disk.fail(testing::disk_call::read, first, EIO, reads);
+            one.cycle();
+            CHECK(one.found.empty());
+            disk.clear_faults();
+        }
+    }
 }
 
 TEST_CASE("a scrubber that is stopped lets go of its snapshot and begins no other") {

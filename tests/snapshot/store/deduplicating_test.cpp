@@ -271,3 +271,23 @@ TEST_CASE("chunks whose way to the disk failed are in no snapshot, whoever heard
     CHECK((sixth && *sixth == other));
     CHECK((ninth && *ninth == state));
 }
+
+TEST_CASE("an unreadable sector in a pack is corruption, but a failure of the whole disk is not") {
+    sim_disk disk(1);
+    std::string pack;
+    {
+        pooled made = opened(disk);
+        REQUIRE(conform::save(made, at(5), noise(5000, 1), 1000));
+        disk.fail_by_chance(testing::disk_call::read, 1'000'000, EIO, "pool/");
+        CHECK(conform::read_snapshot(made, id_at(5), 64).why().code == errc::io);
+        disk.clear_faults();
+        for (const std::string& each : disk.paths()) {
+            if (each.starts_with("snap/pool/pack")) pack = each;
+        }
+        REQUIRE(disk.break_sector(pack, 0));
+        CHECK(conform::read_snapshot(made, id_at(5), 64).why().code == errc::corrupt);
+    }
+    disk.process_crash();
+    REQUIRE(disk.break_sector(pack, disk.content(pack).size() - 1));
+    CHECK(opened(disk).list().value().empty());
+}

@@ -56,6 +56,14 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
                            ? rocksdb_status()
                            : rocksdb_status(*failure, rocksdb_status::Severity::kHardError);
         }
+        // An unreadable input would fail the compaction again after every restart, so it counts as
+        // corruption. Only the text distinguishes a failed read from a failed write.
+        if (task == rocksdb::BackgroundErrorReason::kCompaction &&
+            errno_of_rocksdb(*failure) == EIO &&
+            failure->ToString().find("While pread") != std::string::npos) {
+            *failure = rocksdb_status(rocksdb_status::Corruption(failure->ToString()),
+                                      rocksdb_status::Severity::kUnrecoverableError);
+        }
         if (!failure->ok()) is_stopped = true;
     }
     void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb_status failure,

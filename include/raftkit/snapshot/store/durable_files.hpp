@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/io/files.hpp>
 
@@ -34,6 +35,26 @@ result<void> write_file(Files& files, const std::string& path, byte_span bytes,
     const result<void> written = files.write_at(*file, 0, pieces);
     if (!written) return written;
     return files.sync_data(*file);
+}
+
+// Returns `corrupt` if the read at `offset` has failed with `why` because of an unreadable sector,
+// and otherwise `why`. A failure of the whole disk may pass, so it must not count as corruption.
+// `reread` must therefore keep failing while the disk delivers the first byte of `other_file`.
+template <class Files>
+error classify_read_error(Files& files, error why, u64 offset, const std::string& other_file,
+                          const auto& reread) noexcept {
+    if (why.os != EIO) return why;
+    auto other = files.open(other_file, {});
+    const auto is_disk_readable = [&] {
+        if constexpr (requires { files.forget_cached(*other); }) files.forget_cached(*other);
+        std::array<std::byte, 1> first;
+        return files.read_at(*other, 0, first).value_or(0U) == first.size();
+    };
+    if (!other || !is_disk_readable()) return why;
+    for (int retries = 0; retries < 3; ++retries) {
+        if (reread().why().os != EIO || !is_disk_readable()) return why;
+    }
+    return {errc::corrupt, 0, detail::store_errors.sector_unreadable, offset};
 }
 
 // Renames a directory. A rename that reports an error but took effect is treated as a success.

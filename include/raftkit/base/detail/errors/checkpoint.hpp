@@ -18,7 +18,7 @@ inline constexpr struct checkpoint_error_group : error_group {
         "[the file @|a file] of a checkpoint changed during or after a snapshot",
         "Copy such files into the checkpoint instead of linking them"};
     message file_corrupt{"checkpoint: an immutable file is corrupt",
-        "the state machine's immutable file[ @] no longer matches its checksum",
+        "the state machine's immutable file[ @] is unreadable or no longer matches its checksum",
         "Check the disk, and that is_immutable() accepts only files that never change. The node "
         "fetches the state from another voter, or needs a backup if there is none"};
     message index_corrupt{"checkpoint: an invalid list of files",

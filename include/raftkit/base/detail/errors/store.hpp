@@ -151,6 +151,8 @@ inline constexpr struct store_error_group : error_group {
     cause dedup_writer_ended{"snapshot/store/deduplicating: the writer ended",
         retrying_writer_ended.text};
     cause file_chunk_corrupt{"snapshot/store/file: a damaged chunk", "a snapshot chunk is corrupt"};
+    cause sector_unreadable{"snapshot/store/file: an unreadable sector",
+        "a snapshot file has an unreadable sector"};
     cause file_manifest_corrupt{"snapshot/store/file: a damaged manifest",
         "a snapshot manifest is corrupt"};
     cause file_reference_missing{"snapshot/store/file: a referenced file is missing",

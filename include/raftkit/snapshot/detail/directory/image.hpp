@@ -21,6 +21,7 @@
 #include <raftkit/concepts/state_machine.hpp>
 #include <raftkit/snapshot/detail/directory/index.hpp>
 #include <raftkit/snapshot/detail/directory/work_directory.hpp>
+#include <raftkit/snapshot/store/durable_files.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -135,10 +136,23 @@ private:
     // the two checks. A skipped file keeps the checksums of an earlier snapshot.
     error verify_file() {
         if (std::exchange(is_skipped_, false) || section_ == 0 || !verify_) return {};
-        const error why = verify_(file_path()).why();
+        return attribute_to_state(verify_(file_path()).why());
+    }
+    // The live state shares an immutable file with the checkpoint, and so shares its corruption.
+    error attribute_to_state(error why) const {
         if (why.code != errc::corrupt || !file().is_immutable) return why;
         return about({errc::corrupt, 0, checkpoint_errors.file_corrupt},
                      work_->state_path() + "/" + file().path);
+    }
+    // Prefers an immutable file, because a newly written one may still be only in the page cache.
+    std::string other_file_path() const {
+        std::string path;
+        for (const directory_index::file& each : index_.files) {
+            if (&each == &file() || each.bytes == 0) continue;
+            path = work_->path() + "/" + each.path;
+            if (each.is_immutable) break;
+        }
+        return path;
     }
     error read_file(std::span<std::byte> into) {
         if (!handle_) {
@@ -146,7 +160,12 @@ private:
             if (!opened) return opened.why();
             handle_.emplace(std::move(*opened));
         }
-        const result<u64> read = work_->files().read_at(*handle_, offset_, into);
+        const auto load = [&] { return work_->files().read_at(*handle_, offset_, into); };
+        const result<u64> read = load();
+        if (!read && file().is_immutable) {
+            return attribute_to_state(snapshot_disk::classify_read_error(
+                work_->files(), read.why(), offset_, other_file_path(), load));
+        }
         if (!read) return read.why();
         const bool is_last = offset_ + into.size() == file().bytes;
         const result<u64> size = is_last ? work_->files().size(*handle_) : file().bytes;

@@ -80,6 +80,7 @@ private:
     std::string path_of(std::string_view prefix, u64 serial) const {
         return chunk_pack::path_of(directory_, prefix, serial);
     }
+    std::string key_path() const { return directory_ + "/pool.key"; }
     result<void> load_key() noexcept;
     result<void> load_pack(u64 serial) noexcept;
     // Those with the lock held.

@@ -86,8 +86,10 @@ result<void> chunk_pool<Files>::fetch(const place& of, mutable_byte_span into,
         }
         file = &*reading_.file;
     }
-    const result<u64> got = files_.read_at(*file, of.offset, into);
-    if (!got) return got.why();
+    const auto load = [&] { return files_.read_at(*file, of.offset, into); };
+    const result<u64> got = load();
+    if (!got)
+        return snapshot_disk::classify_read_error(files_, got.why(), of.offset, key_path(), load);
     if (*got != into.size() || chunk_pack::crc_of(into) != of.crc)
         return error{errc::corrupt, 0, detail::store_errors.chunk_corrupt, of.offset};
     return {};

@@ -55,7 +55,7 @@ result<void> chunk_pool<Files>::open_read_only() noexcept {
 // space: stored chunks keep their ids, but new chunks are no longer deduplicated against them.
 template <class Files>
 result<void> chunk_pool<Files>::load_key() noexcept {
-    const std::string path = directory_ + "/pool.key", fresh = path + ".new";
+    const std::string path = key_path(), fresh = path + ".new";
     std::array<std::byte, 20> bytes{};
     if (auto file = files_.open(path, {})) {
         const result<u64> got = files_.read_at(*file, 0, bytes);
@@ -82,8 +82,9 @@ template <class Files>
 result<void> chunk_pool<Files>::load_pack(u64 serial) noexcept {
     auto file = files_.open(path_of(chunk_pack::pack_prefix, serial), {});
     if (!file) return file.why();
-    const result<std::vector<chunk_pack::entry>> table = chunk_pack::load_table(files_, *file);
-    if (!table) return table.why();
+    const auto load = [&] { return chunk_pack::load_table(files_, *file); };
+    const result<std::vector<chunk_pack::entry>> table = load();
+    if (!table) return snapshot_disk::classify_read_error(files_, table.why(), 0, key_path(), load);
     u64 offset = 0;
     for (const chunk_pack::entry& each : *table) {
         places_.insert_or_assign(each.id, place{serial, offset, each.bytes, each.crc});

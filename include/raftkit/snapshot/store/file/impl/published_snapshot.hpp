@@ -33,8 +33,11 @@ result<std::vector<std::byte>> load_manifest_bytes(Files& files, const std::stri
     if (*size > manifest_bytes_max)
         return error{errc::corrupt, 0, detail::store_errors.manifest_too_large, *size};
     std::vector<std::byte> bytes(static_cast<std::size_t>(*size));
-    const result<u64> got = files.read_at(*file, 0, bytes);
-    if (!got) return got.why();
+    const auto load = [&] { return files.read_at(*file, 0, bytes); };
+    const result<u64> got = load();
+    if (!got)
+        return classify_read_error(files, got.why(), 0, directory + "/" + section_file_name(0),
+                                   load);
     if (*got != *size)
         return error{errc::corrupt, 0, detail::store_errors.manifest_truncated, *got};
     return bytes;
@@ -73,6 +76,11 @@ private:
     result<void> use(u32 section) noexcept;
     result<void> fill(u32 section, u64 offset, mutable_byte_span into, u32 size) noexcept;
     result<byte_span> cached(u32 section, u64 frame, u32 size) noexcept;
+    error classify(error why, u64 offset, const auto& reread) noexcept {
+        const std::string other_file = place_->stays_for(
+            [](const std::string& directory) { return directory + "/" + manifest_name; });
+        return classify_read_error(files_, why, offset, other_file, reread);
+    }
 
     Files files_;
     std::shared_ptr<stored_place> place_;
@@ -107,7 +115,11 @@ result<void> published_snapshot<Files>::read_into(u32 section, u64 offset, mutab
                                                   u32 size) noexcept {
     if (size == 0) return {};
     result<void> filled = use(section);
-    if (filled) filled = fill(section, offset, into, size);
+    if (filled) {
+        const auto load = [&] { return fill(section, offset, into, size); };
+        filled = load();
+        if (!filled) filled = classify(filled.why(), offset, load);
+    }
     if (filled.why().code == errc::corrupt && detail::is_shared_file(manifest_.sections[section]))
         place_->corrupt_section.store(section, std::memory_order_relaxed);
     return filled;
@@ -129,8 +141,9 @@ result<void> published_snapshot<Files>::digests(u32 section, u64 first,
         std::array<std::byte, frame_digest_bytes> bytes;
         const u64 at =
             file_->place_of_tail(first, frame_bytes, std::min<u64>(frame_bytes, end - offset));
-        const result<u64> got = files_.read_at(file_->own, at, bytes);
-        if (!got) return got.why();
+        const auto load = [&] { return files_.read_at(file_->own, at, bytes); };
+        const result<u64> got = load();
+        if (!got) return classify(got.why(), at, load);
         if (*got != bytes.size())
             return error{errc::corrupt, 0, detail::store_errors.file_section_truncated, offset};
         each = load_digest(bytes.data());
