@@ -104,6 +104,7 @@ struct engine_host : plain_log_host<> {
     engine_policies make_policies() {
         engine_policies rules;
         rules.corruption.on = repairs;
+        rules.retention.count = retained;
         rules.trigger = {&is_due, &snapshot_bytes};
         return rules;
     }
@@ -112,6 +113,7 @@ struct engine_host : plain_log_host<> {
     engine_switches switches;
     bool repairs = false, is_due = false;
     u64 snapshot_bytes = 0;
+    u32 retained = 2;
 };
 
 struct text_command : asked<proposal> {
@@ -249,6 +251,35 @@ TEST_CASE("commits that are postponed at random lose and repeat nothing, also fo
     CHECK(three.run_until([&] { return single.text.ends_with(expected); }));
     CHECK(three.run_until([&] { return batched.text.ends_with(expected); }));
     CHECK(postponed > 10);
+}
+
+TEST_CASE("a lasting lack of space removes the older snapshots that link the state's files") {
+    engines one(1);
+    error shortage = disk_full;
+    int remaining = 2;
+    SUBCASE("space") { remaining = 1; }
+    SUBCASE("descriptors") { shortage = no_descriptor; }
+    SUBCASE("unlimited retention") {
+        one.at(1).retained = ~u32{0};
+        one.crash(1);
+        one.start_all();
+        one.elect();
+    }
+    const auto snapshots = [&] {
+        return std::ranges::count_if(one.at(1).files.paths(), [](const std::string& path) {
+            return path.starts_with("snap/snap-") && path.ends_with("manifest.snap");
+        });
+    };
+    REQUIRE_FALSE(one.write("a"));
+    one.at(1).is_due = true;
+    REQUIRE_FALSE(one.write("b"));
+    REQUIRE(one.run_until([&] { return snapshots() == 1; }));
+    one.switches(1).storage = shortage;
+    one.propose("c");
+    one.run(seconds(4));
+    CHECK(snapshots() == 2);
+    one.run(seconds(12));
+    CHECK(snapshots() == remaining);
 }
 
 TEST_CASE("a watch that is added during a postponed commit begins after that batch") {

@@ -78,7 +78,7 @@ TEST_CASE("a follower without state uses its reserve if the leader neither commi
     append_request request = append_of(1, {}, entries.view(), 0);
     request.last = {3};
     node.phase = node_phase::needs_install;
-    node.space.set_state_shortage(true);
+    node.space.set_state_shortage({errc::no_space});
     node.now = node.now + node.options.election_timeout_min;
     node.snapshots->busy = true;
     CHECK(node.admission.trim_if_full(request));

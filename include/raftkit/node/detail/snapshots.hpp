@@ -323,6 +323,7 @@ private:
     // the log. In a host, the shared log decides which groups shrink.
     void report_failed_install(const order::report_accept_failed& failure) {
         installer.answer_offer(failure);
+        if (failure.why.code == errc::no_space) scheduler.install_lacks_space();
         if (failure.why.code == errc::no_space && parts_.options.resources == nullptr)
             scheduler.log_over_budget();
     }

@@ -24,7 +24,7 @@ public:
 
     /// Takes the results of a step of the applier.
     void on_step(const auto& corruption_policy) {
-        parts_.space.set_state_shortage(bool(keeper_.shortage));
+        parts_.space.set_state_shortage(keeper_.shortage);
         if (keeper_.corruption && !corruption_) report(keeper_.corruption, corruption_policy);
         if (!keeper_.corruption) corruption_.reset();
         parts_.troubles.has_corrupt_storage = bool(corruption_);

@@ -75,6 +75,8 @@ public:
         const bool is_repeated = parts_.space.is_shrinking(extent());
         if (parts_.space.request_shrink(extent(), shared_.fits())) request_urgent_save(is_repeated);
     }
+    /// Removes the older snapshots that may keep the leader's snapshot from fitting.
+    void install_lacks_space() { release_state_files(); }
     /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
     /// entry, after saving a snapshot if none covers it.
     void log_corrupt_upto(index_t last) noexcept {
@@ -91,6 +93,7 @@ public:
         if (reserve_.update(save_can_shrink_log()))
             request_urgent_save(parts_.space.is_save_urgent());
         if (parts_.space.take_new_rejection()) reconsider_log();
+        if (parts_.space.take_snapshot_removal()) release_state_files();
         pending_.begin_round();
         make_pending_decisions();
     }
@@ -332,6 +335,28 @@ private:
             parts_.phase == node_phase::restoring || parts_.phase == node_phase::replaying;
         return loads && !parts_.core->status().fenced;
     }
+    // Older snapshots hold links to files that the state machine has deleted. No new snapshot will
+    // displace them while commands are rejected, so those that would expire later are removed now.
+    [[gnu::cold]] void release_state_files() {
+        const kept_snapshots& kept = shared_.saves.kept();
+        const kept_snapshots::entry* current = kept.reached(parts_.core->applied());
+        if (!serving_ || current == nullptr) return;
+        const auto is_needed = [&](snapshot_id id) {
+            return !older(id, current->manifest.meta.id) || shared_.pins.pinned(id) ||
+                   !some_of(kept.find(id)->manifest.sections,
+                            [](const section_meta& each) { return is_shared_file(each); });
+        };
+        shared_.saves.retain(retention_at_last_rank{parts_}, parts_.now, is_needed,
+                             shared_.actions);
+    }
+    // Keeps only the snapshots that the policy would keep after any number of further saves.
+    struct retention_at_last_rank {
+        bool keeps(kept_snapshot asked, instant now) const noexcept {
+            asked.rank = 1U << 30;
+            return parts.policies.retention.keeps(asked, now);
+        }
+        const Parts& parts;
+    };
     bool must_free_space() noexcept {
         return !compaction::keeps_for_ever(parts_.policies.compaction) &&
                parts_.space.must_compact(extent(), shared_.fits());

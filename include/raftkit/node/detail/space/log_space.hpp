@@ -7,6 +7,7 @@
 //   The storage has rejected an append.   Save, and compact beyond the policy's wishes.
 //   The next snapshot needs the space.    Save early, and reject commands until the log shrinks.
 //   The state machine lacks space.        Reject commands, save, and compact as for a full log.
+//   It still does after five seconds.     Remove the older snapshots that link its files.
 //   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
 //   A leader's shortage lasts a second.   Give up leadership until the rejected command would fit.
 //
@@ -97,7 +98,17 @@ public:
     }
 
     /// Records whether a durable state machine lacks disk space or file descriptors.
-    void set_state_shortage(bool is_short) noexcept { has_state_shortage_ = is_short; }
+    void set_state_shortage(const error& why) noexcept {
+        has_state_shortage_ = bool(why);
+        remove_at_ =
+            why.code == errc::no_space ? earliest(remove_at_, now_ + removal_delay) : never;
+    }
+    /// Returns true once per `removal_delay` for as long as the state machine lacks disk space.
+    bool take_snapshot_removal() noexcept {
+        if (now_ < remove_at_) return false;
+        remove_at_ = now_ + removal_delay;
+        return true;
+    }
     bool has_state_shortage() const noexcept { return has_state_shortage_; }
 
     // ---- The reserve for the next snapshot ----
@@ -266,6 +277,8 @@ public:
     }
 
 private:
+    static constexpr duration removal_delay = seconds(5);
+
     bool shrinking_needs_save(const log_extent& log) const noexcept {
         return is_shrinking(log) && log.snapshot < shrink_upto_;
     }
@@ -279,7 +292,7 @@ private:
     // Compaction continues until the largest rejected append fits. A leader stays as long as the
     // smallest rejected proposal does. Both sizes are 0 if there is no such rejection.
     u64 largest_rejected_ = 0, smallest_rejected_ = 0;
-    instant rejected_at_ = core::long_ago, drops_until_;
+    instant rejected_at_ = core::long_ago, drops_until_, remove_at_ = never;
     bool has_new_rejection_ = false, has_state_shortage_ = false;
 
     u64 wanted_bytes_ = 0;
