@@ -3,6 +3,7 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <map>
 #include <tuple>
 
 #include <raftkit/io/clock.hpp>
@@ -67,15 +68,38 @@ result<group_data> choose_data(const std::vector<survivor>& survivors, const ide
                   " has no usable state: add another --survivor, or restore a backup");
 }
 
+// Returns whether the other members can serve the group. `answers` keeps the result of each address.
+bool has_running_quorum(const configuration& members, node_id self,
+                        std::map<std::string, bool>& answers) {
+    std::set<u64> running;
+    for (const member& each : members.members) {
+        if (each.id == self) continue;
+        const auto [known, is_new] = answers.try_emplace(each.address);
+        if (is_new) known->second = accepts_connections(each.address);
+        if (known->second) running.insert(each.id.value);
+    }
+    return is_quorum(members, running);
+}
+
 result<std::vector<recovered_group>> plan_groups(const std::vector<survivor>& survivors,
                                                  const request& req) {
     // Groups that had one cluster id get one id again, because kvd has a single --join for all.
     const u64 random = os_random();
     std::vector<recovered_group> groups;
+    std::map<std::string, bool> answers;
     for (const hosting::stored_group& stored : survivors[0].log->groups()) {
         result<group_data> data = choose_data(survivors, stored.self, req);
         if (!data) return data.why();
-        const u64 incarnation = recovery::recovered_incarnation(stored.self.incarnation);
+        // A rehearsal or a mistake must not stop a group that still serves.
+        const bool is_copy = has_running_quorum(data->state.members, stored.self.self, answers);
+        if (is_copy) {
+            std::printf(
+                "  group %llu: a quorum of its other hosts is running, so it would exist twice. "
+                "Unless you want a separate copy, stop those hosts first\n",
+                n(stored.self.group));
+        }
+        const u64 incarnation =
+            is_copy ? 0 : recovery::recovered_incarnation(stored.self.incarnation);
         auto next =
             recovery::make_plan(std::move(data->state), {stored.self, random, {}, incarnation});
         if (!next) return next.why();
@@ -103,7 +127,7 @@ void print_plan(const std::vector<recovered_group>& groups) {
         "Recovery commits each group's entries up to the last one, even unacknowledged ones.\n"
         "Entries that only other hosts stored are lost. If other hosts have survived, name each\n"
         "with --survivor DIR, and every group gets the newest log that any of them has.\n"
-        "Other replicas stop when they meet this host, even if their group still has a quorum.\n");
+        "The replicas of a lost quorum stop if they return and meet the recovered host.\n");
 }
 
 error create_host(survivor& old, const std::vector<recovered_group>& groups,

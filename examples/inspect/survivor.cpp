@@ -1,8 +1,13 @@
 #include "survivor.hpp"
 
+#include <poll.h>
+
+#include <algorithm>
 #include <cstdio>
 
+#include <raftkit/io/socket.hpp>
 #include <raftkit/node/startup/recovered.hpp>
+#include <raftkit/server_tools.hpp>
 
 #include "host.hpp"
 
@@ -66,6 +71,27 @@ wal_options wal_options_of(const survivor& host) {
         if (header && header->bytes < options.segment_bytes) options.segment_bytes = header->bytes;
     }
     return options;
+}
+
+bool accepts_connections(const std::string& address) {
+    const auto resolved = server_tools::addresses_of(address);
+    return resolved && std::ranges::any_of(*resolved, [](const socket_address& each) {
+               const result<tcp_socket> socket = connect_tcp(each);
+               if (!socket) return false;
+               pollfd connecting{socket->fd(), POLLOUT, 0};
+               return ::poll(&connecting, 1, 3000) == 1 && connect_outcome(*socket);
+           });
+}
+
+bool is_quorum(const configuration& members, const std::set<u64>& ids) {
+    const auto is_majority = [&](member_role member::*role) {
+        int surplus = 0;
+        for (const member& each : members.members) {
+            if (each.*role == member_role::voter) surplus += ids.contains(each.id.value) ? 1 : -1;
+        }
+        return surplus > 0;
+    };
+    return is_majority(&member::role) && (!members.joint || is_majority(&member::old_role));
 }
 
 }  // namespace inspect

@@ -1,6 +1,8 @@
 #pragma once
 // Opens the directory of a stopped host for recovery, and reports what the library finds in it.
 
+#include <set>
+
 #include "host_log.hpp"
 #include "log_state.hpp"
 
@@ -21,5 +23,10 @@ result<survivor> open_survivor(const std::string& directory);
 std::optional<group_data> examine_group(const survivor& host, u64 group, const request& req);
 /// Returns log options that keep the host's segment size, for which its disk may have been sized.
 wal_options wal_options_of(const survivor& host);
+
+/// Returns whether a process listens at a member's peer address. Blocks for up to a few seconds.
+bool accepts_connections(const std::string& address);
+/// Returns whether the nodes `ids` are a quorum of `members`.
+bool is_quorum(const configuration& members, const std::set<u64>& ids);
 
 }  // namespace inspect

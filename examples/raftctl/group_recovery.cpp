@@ -1,7 +1,6 @@
 // recover-group, restore-group and rejoin-group, which replace one replica on a stopped host. See
 // docs/operations/recovering-a-group.md.
 
-#include <poll.h>
 #include <sys/stat.h>
 
 #include <cstdio>
@@ -9,7 +8,6 @@
 #include <set>
 
 #include <inspect/survivor.hpp>
-#include <raftkit/io/socket.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/recover_host.hpp>
 #include <raftkit/node/startup/recovered.hpp>
@@ -22,6 +20,8 @@ namespace raftctl {
 
 namespace {
 
+using inspect::accepts_connections;
+using inspect::is_quorum;
 using raftkit::configuration;
 using raftkit::member;
 using group_writer = raftkit::server_tools::recovery::group_writer<raftkit::posix_files>;
@@ -41,28 +41,6 @@ struct findings_to_stderr {
     }
     raftkit::posix_file original{::dup(STDOUT_FILENO)};
 };
-
-bool accepts_connections(const std::string& address) {
-    const auto resolved = raftkit::server_tools::addresses_of(address);
-    return resolved && std::ranges::any_of(*resolved, [](const raftkit::socket_address& each) {
-               const raftkit::result<raftkit::tcp_socket> socket = raftkit::connect_tcp(each);
-               if (!socket) return false;
-               pollfd connecting{socket->fd(), POLLOUT, 0};
-               return ::poll(&connecting, 1, 3000) == 1 && raftkit::connect_outcome(*socket);
-           });
-}
-
-bool is_quorum(const configuration& members, const std::set<u64>& ids) {
-    const auto is_majority = [&](raftkit::member_role member::*role) {
-        int surplus = 0;
-        for (const member& each : members.members) {
-            if (each.*role == raftkit::member_role::voter)
-                surplus += ids.contains(each.id.value) ? 1 : -1;
-        }
-        return surplus > 0;
-    };
-    return is_majority(&member::role) && (!members.joint || is_majority(&member::old_role));
-}
 
 configuration members_of(const raftkit::recovered_log& log) {
     return inspect::newest_configuration(raftkit::gather(log, {}, {}));

@@ -228,7 +228,8 @@ move_step next_step(const replica_move& move, const group_view& group, bool may_
         if (!target->responsive) {
             return {wait, 0,
                     host + " does not answer the leader at " + target->address +
-                        "; check that address, and that the application opens wanted groups"};
+                        "; check that address, and that the application opens wanted groups. If "
+                        "the group was once recovered, the host may need rejoin-group"};
         }
         if (target->mode != "replicating")
             return {wait, 0, host + " is still copying the state; raise --timeout"};

@@ -46,7 +46,9 @@ std::string advice_about_rival(const node_view& node, const group_view& view) {
     }
     return node.endpoint + ": group " + group + " was last recovered or restored on host " + rival +
            ". Stop host " + to_string(node.id) + ", and run raftctl --group " + group +
-           " rejoin-group DIR " + hexadecimal(view.rival_cluster) + ", which keeps the old data";
+           " rejoin-group DIR " + hexadecimal(view.rival_cluster) +
+           ", which keeps the old data. To undo the recovery instead, see "
+           "docs/operations/recovering-a-group.md";
 }
 
 // Returns one line, with a leading newline, for each conflict between the identities of `nodes`.

@@ -240,6 +240,27 @@ def test_recovered_host():
         wait_for_value(two, b"saved")
 
 
+def test_recovered_twice():
+    """a host that is recovered beside a quorum does not stop it, and of two recovered hosts only the last serves"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        one.kill()
+        recover_host(one)
+        one.start()
+        for node in two, three:
+            node.wait_for_log("foreign")
+        one.kill()
+        hosts.put(KEY[LOST], "newer")
+
+        hosts.kill()
+        recover_host(three)
+        last = recover_host(two)
+        two.start()
+        three.start()
+        wait_until(lambda: raftctl("status", at=[two, three]).stdout.count("rejoin-group DIR " + last) == len(KEY))
+        wait_for_value(two, b"newer")
+
+
 def test_interrupted():
     """a restore that is killed before any file operation leaves the old or the new replica, and can be repeated"""
     if not FAULTS:

@@ -137,8 +137,7 @@ private:
     // The old replica may be the only one that stores the host's deployment id.
     peer_book new_annotations(bool starts_lineage) const {
         const peer_book old = old_ ? old_->peers : peer_book{};
-        const auto now_ms = static_cast<u64>(std::max<i64>(unix_ns, 0) / milliseconds(1).ns);
-        peer_book made = starts_lineage ? next_lineage(old, now_ms) : peer_book{};
+        peer_book made = starts_lineage ? next_lineage(old, unix_ns) : peer_book{};
         if (!starts_lineage) made.incarnations.emplace_back(lineage_key, to_annotation(0));
         if (const u64 stored = old.find(deployment_key))
             made.incarnations.emplace_back(deployment_key, stored);

@@ -4,6 +4,7 @@
 // Invariant: the survivors' directories never change, and the new one is complete or absent.
 
 #include <algorithm>
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -75,33 +76,41 @@ private:
 
 /// Returns the peer book of a replica that starts a lineage (rule H5 in node/README.md) in place of
 /// a replica with the book `old`. An unknown origin stays unknown.
-inline peer_book next_lineage(const peer_book& old, u64 rank_min) {
+inline peer_book next_lineage(const peer_book& old, i64 unix_ns) {
+    const auto now_ms = static_cast<u64>(std::max<i64>(unix_ns, 0) / milliseconds(1).ns);
     const u64 rank = annotation_in(old, lineage_key);
     const u64 origin =
         rank != 0 ? annotation_in(old, origin_key) : history_in(old.find(history_key));
     peer_book made;  // Sorted by key.
     made.incarnations.emplace_back(origin_key, to_annotation(origin));
-    made.incarnations.emplace_back(lineage_key, to_annotation(std::max(rank + 1, rank_min)));
+    made.incarnations.emplace_back(lineage_key, to_annotation(std::max(rank + 1, now_ms)));
     return made;
 }
 
 template <class Files>
-error copy_group_log(const planned_group<Files>& group, host_log_writer& log) {
+error copy_group_log(const planned_group<Files>& group, const peer_book* peers,
+                     host_log_writer& log) {
     const plan& next = group.next;
     result<std::vector<run>> entries = std::vector<run>();
     if (next.state.last.index > next.state.base.at.index)
         entries = group.source->log->entries_of(group.log);
     if (!entries) return entries.why();
-    // A group that was once recovered alone has its own cluster id, which empty replicas learn only
-    // together with a rank.
-    const peer_book lineage = next_lineage(group.log.peers, 0);
-    const peer_book* const peers =
-        annotation_in(group.log.peers, lineage_key) != 0 ? &lineage : nullptr;
     return write_membership_entry(next, [&](const run_view& entry) {
         std::vector<run_view> views = views_of(*entries);
         views.push_back(entry);
         return log.create(next.self, {{1}, &next.hard, nullptr, peers, &next.state.base, views});
     });
+}
+
+// Every rank is reported to every host once a second, so a large host ranks only the groups that
+// have had a rank. Their own cluster ids reach empty replicas only with such a report.
+template <class Files>
+bool needs_rank(const stopped_host<Files>& old, const planned_group<Files>& group,
+                std::size_t group_count) {
+    constexpr std::size_t ranked_groups_max = 256;
+    const auto before = old.log->log_of(group.next.self.group);
+    return before && was_recovered_as(before->self.incarnation, group.next.self.incarnation) &&
+           (group_count <= ranked_groups_max || annotation_in(group.log.peers, lineage_key) != 0);
 }
 
 template <class Files>
@@ -119,7 +128,9 @@ error fill_host(stopped_host<Files>& old, const std::vector<planned_group<Files>
         const offline_store<Files> store = each.source->store_of(each.log.self);
         const store_target target{draft.directory, each.next.self, true};
         if (const error why = store.copy(each.next.state.snapshots, target, report)) return why;
-        if (const error why = copy_group_log(each, log)) return why;
+        const peer_book lineage = next_lineage(each.log.peers, unix_ns());
+        const peer_book* const peers = needs_rank(old, each, groups.size()) ? &lineage : nullptr;
+        if (const error why = copy_group_log(each, peers, log)) return why;
         copied += each.next.state.snapshot_bytes;
     }
     for (const u64 group : old.log->removed_groups()) {
