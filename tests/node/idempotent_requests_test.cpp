@@ -409,7 +409,7 @@ struct steady_load {
 }  // namespace
 
 TEST_CASE("a member with mixed timeouts recovers from a failover in which some requests expire") {
-    steady_load load({5000, 5000, 5000, 5000, 5000, 5000, 5000, 500});
+    steady_load load({30'000, 500});
     load.c.cut_off(load.c.lead);
     load.run(load.c.other, seconds(5));
     CHECK(load.run(load.c.other, seconds(1)) >= 95);

@@ -268,6 +268,11 @@ private:
         request.sequence = next_sequence_++;
         request.expiry = expiry;
     }
+    // Each request that is sent and then expires can leave a gap, which costs a round trip. No
+    // request therefore gets an id until an overdue one and its predecessors have completed.
+    void mark_overdue(u64 number, const open_request& request) noexcept {
+        if (request.expiry != never) overdue_end_ = std::max(overdue_end_, number + 1);
+    }
     void advance_if_due() {
         const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
         if (new_leader) {
@@ -367,6 +372,7 @@ private:
             return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
         if (deadline <= state_.now) {
             pacer_.on_finished();
+            mark_overdue(number, request);
             if (request.status && !request.may_have_executed && request.local_attempts == 0)
                 return fail(request, request.status);
             if (!leader_) return fail(request, {errc::not_leader, 0, request_errors.request});
@@ -393,6 +399,7 @@ private:
             if (!request.forwarded.is_unanswered() && request.local_attempts == 0)
                 request.retry_at = {};
         } else if (request.retry_at <= state_.now) {
+            if (request.forwarded.is_unanswered()) mark_overdue(number, request);
             window_.remove_for_retry(request.forwarded);
             const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_ &&
                                !proposer_.waits_for_replay();
@@ -430,6 +437,7 @@ private:
         const byte_span command = command_of(submitted);
         if (const error why = check_size(command)) return fail(request, why);
         pop_completed();  // id_of() reads the oldest open request.
+        if (request.needs_id() && open_.first() < overdue_end_) return;
         const any_member::request_key id = id_of(request);
         const command_frame frame(id);
         if (leader_ == state_.self.self) {
@@ -490,7 +498,7 @@ private:
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
     std::byte session_[8]{};
-    u64 next_sequence_ = 1, large_reply_bytes_ = 0;
+    u64 next_sequence_ = 1, overdue_end_ = 0, large_reply_bytes_ = 0;
     forwarding_window window_;
     session_pacer pacer_;
     node_id leader_;
