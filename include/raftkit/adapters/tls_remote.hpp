@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <raftkit/adapters/tls_session.hpp>
@@ -91,6 +92,8 @@ inline tls_option mutual_tls(tls::credentials keys, std::string server_name = {}
 }
 /// Calls mutual_tls() with credentials that are read once from `files`.
 inline tls_option mutual_tls(tls::files files, std::string server_name = {}) {
+    if (files.names.peer_name == std::string_view("peer_name"))
+        files.names.peer_name = "server_name";
     return mutual_tls(tls::credentials(std::move(files)), std::move(server_name));
 }
 

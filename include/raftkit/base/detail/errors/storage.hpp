@@ -136,7 +136,7 @@ inline constexpr struct storage_error_group : error_group {
     cause newest_shrank{"wal: the newest segment shrank while it was opened",
         "the newest log segment shrank while it was being opened"};
     cause newest_corrupt{"wal: the newest segment's header or size",
-        "the newest log segment has a corrupt header or the wrong size"};
+        "the newest log segment has a corrupt or unreadable header, or the wrong size"};
     message no_next_segment{"wal: the next segment", space_reserved.text, space_reserved.remedy};
 } storage_errors;
 // clang-format on
