@@ -111,6 +111,10 @@ std::shared_ptr<const state_file> database::now() const {
 result<void> database::check_storage() {
     if (*now()->corrupt_flag()) return error{errc::corrupt, 0, shared_->link.c_str()};
     has_space_ = has_space_ || free_bytes_in(shared_->directory) >= free_bytes_min_;
+    if (has_space_) return {};
+    // SQLite's WAL keeps the size of a large transaction until the next write, which is rejected.
+    shared_->live->try_truncate_wal();
+    has_space_ = free_bytes_in(shared_->directory) >= free_bytes_min_;
     if (!has_space_) return error_of(SQLITE_FULL);
     return {};
 }
@@ -159,6 +163,7 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
 
 database::reply database::execute_entry(log_id at, const entry& next) {
     const auto& [kind, step, flags, around, body] = next;
+    io_failure_latch failure;
     reply made = std::string();
     raftkit::byte_reader in(body);
     switch (kind) {
@@ -174,10 +179,14 @@ database::reply database::execute_entry(log_id at, const entry& next) {
                                  kind == entry_kind::load_ignoring_checks});
             break;
     }
-    return made;
+    if (failure.code() == SQLITE_OK) return made;
+    // A checkpoint that fails after the commit does not change the result.
+    const result<log_id> stored = shared_->live->position();
+    return made && stored && stored->index >= at.index ? made : reply(error_of(failure.code()));
 }
 
-// The entry is committed, so it cannot be rejected. Each attempt starts as it would after a restart: on a new connection, and only if the file does not contain the entry yet.
+// The entry is committed, so it cannot be rejected. Each attempt starts as it would after a
+// restart: on a new connection, and only if the file does not contain the entry yet.
 database::reply database::retry_with_space(log_id at, const entry& next) {
     reply made = error_of(SQLITE_FULL);
     for (int attempt = 0; made.why().code == errc::no_space; ++attempt) {
@@ -188,10 +197,11 @@ database::reply database::retry_with_space(log_id at, const entry& next) {
         const result<log_id> stored = file.position();
         if (!stored || stored->index >= at.index) break;
         // The failed transaction still occupies space in SQLite's WAL, which the Raft log may need.
-        (void)file.writer().run("PRAGMA wal_checkpoint(TRUNCATE)");
+        file.try_truncate_wal();
         if (warn_ && attempt % 16 == 0) {
             warn_("the disk has no space to apply log entry " + std::to_string(at.index.value) +
-                  " to " + file.path() + ". Free some space, and the node resumes by itself");
+                  " to " + file.path() +
+                  ". Free some space there or in TMPDIR, and the node resumes by itself");
         }
         if (!pause_for_space(attempt, shared_->scans->until)) return node_stops;
         const result<void> connected = file.reconnect();

@@ -75,7 +75,8 @@ public:
     void warn_with(std::function<void(const std::string&)> warn) { warn_ = std::move(warn); }
 
     // StateMachine. An error of apply() is this node's trouble (its disk, its memory) and stops it;
-    // what is wrong with a statement is a reply, the same on every node. On a full disk, apply() waits for space.
+    // what is wrong with a statement is a reply, the same on every node. On a full disk, apply()
+    // waits for space.
     raftkit::result<void> apply(const raftkit::command& next, raftkit::reply_sink& out);
     raftkit::result<page_image> capture();
     raftkit::result<restore_writer> restore(const raftkit::snapshot_meta& of);
@@ -83,7 +84,8 @@ public:
     /// Fails with `corrupt` if a check has found the current file corrupt, or with `no_space`.
     raftkit::result<void> check_storage();
 
-    /// Checks the whole file after a query has reported corruption, which SQL can also provoke in an intact file. Thread-safe. Returns at once if another thread is already checking.
+    /// Checks the whole file after a query has reported corruption, which SQL can also provoke in
+    /// an intact file. Thread-safe. Returns at once if another thread is already checking.
     void verify() const;
 
     // Any thread. The file lives as long as somebody has it.

@@ -134,7 +134,8 @@ result<page_image> page_image::of(connection from, held_log log, raftkit::log_id
     return made;
 }
 
-// At most `pages_a_step` pages are read, and not many more written. The last step also checks the whole source.
+// At most `pages_a_step` pages are read, and not many more written. The last step also checks the
+// whole source.
 result<void> page_image::copy_more() {
     const int step = sqlite3_backup_step(copy_.get(), pages_a_step);
     if (step == SQLITE_OK) return {};

@@ -63,6 +63,8 @@ error file_error(const char* where, const std::error_code& why) {
     return {why == std::errc::no_space_on_device ? errc::no_space : errc::io, why.value(), where};
 }
 
+constexpr int busy_timeout_ms = 5000;
+
 std::string name_of(u64 number) { return "state-" + std::to_string(number) + ".sqlite"; }
 
 // 0: it is the name of something else.
@@ -148,7 +150,7 @@ result<void> state_file::reconnect(sql_rules rules) {
     set_position_.reset();
     cached_bytes_ = 0;
     const connection previous = std::exchange(writer_, std::move(*opened));
-    sqlite3_busy_timeout(writer_.get(), 5000);  // of a reader that recovers SQLite's log
+    sqlite3_busy_timeout(writer_.get(), busy_timeout_ms);  // of a reader that recovers SQLite's log
     sqlite3_db_config(writer_.get(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
     if (auto done = writer_.run(writer_pragmas()); !done) return done;
     mind_long_readers(writer_, *long_readers_);
@@ -195,8 +197,14 @@ result<connection> state_file::reader(const char* vfs) const {
     auto made = connection::open(path_, SQLITE_OPEN_READONLY, vfs);
     if (!made) return made;
     if (auto done = limit_searches(*made); !done) return done.why();
-    sqlite3_busy_timeout(made->get(), 5000);
+    sqlite3_busy_timeout(made->get(), busy_timeout_ms);
     return made;
+}
+
+void state_file::try_truncate_wal() const {
+    sqlite3_busy_timeout(writer_.get(), 0);
+    (void)writer_.run("PRAGMA wal_checkpoint(TRUNCATE)");
+    sqlite3_busy_timeout(writer_.get(), busy_timeout_ms);
 }
 
 result<pinned_state> state_file::pin() const {

@@ -40,6 +40,9 @@ public:
     const std::string& path() const noexcept { return path_; }
     // A connection that only reads; it sees one moment while it is in a transaction. Any thread.
     raftkit::result<connection> reader(const char* vfs = nullptr) const;
+    /// Frees the space of SQLite's WAL, unless a reader still needs it. Only `apply`'s thread calls
+    /// it.
+    void try_truncate_wal() const;
     // For a transaction that lasts: ends after it.
     held_log hold_log() const { return {path_, long_readers_}; }
     /// Pins the current state, in constant time. Fails if no connection can be opened.

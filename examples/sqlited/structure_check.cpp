@@ -8,8 +8,8 @@ bool is_malformed(const raftkit::error& why) noexcept {
 }
 
 // SQLite checks all B-trees first, and reports their faults under a heading. It then reads the
-// rows. Violated constraints, failing generated columns and inconsistent virtual tables are ignored,
-// because SQL can cause them on every node.
+// rows. Violated constraints, failing generated columns and inconsistent virtual tables are
+// ignored, because SQL can cause them on every node.
 raftkit::result<void> check_structure(const connection& reader,
                                       const std::atomic<raftkit::instant>& until) {
     const breakable until_stop(until);

@@ -8,6 +8,7 @@ constexpr sqlite3_int64 julian_ms_of_1970 = 210'866'760'000'000;
 
 thread_local std::optional<raftkit::i64> entry_ms;
 thread_local bool disk_full = false;
+thread_local int* entry_failure = nullptr;
 thread_local bool (*reads_ended)() = nullptr;
 
 int entry_time(sqlite3_vfs*, sqlite3_int64* julian_ms) {
@@ -31,13 +32,21 @@ int entry_time_in_days(sqlite3_vfs* vfs, double* days) {
 decltype(sqlite3_io_methods::xRead) system_read = nullptr;
 decltype(sqlite3_io_methods::xWrite) system_write = nullptr;
 
+int record_failure(int why) {
+    if (entry_failure != nullptr && *entry_failure == SQLITE_OK && why != SQLITE_IOERR_SHORT_READ)
+        *entry_failure = why;
+    return why;
+}
+
 int read_until_end(sqlite3_file* file, void* into, int bytes, sqlite3_int64 at) {
     if (reads_ended != nullptr && reads_ended()) return SQLITE_IOERR_READ;
-    return system_read(file, into, bytes, at);
+    return record_failure(system_read(file, into, bytes, at));
 }
 
 int write_and_remember(sqlite3_file* file, const void* from, int bytes, sqlite3_int64 at) {
-    const int why = system_write(file, from, bytes, at);
+    const bool has_failed = entry_failure != nullptr && *entry_failure != SQLITE_OK;
+    const int why =
+        has_failed ? *entry_failure : record_failure(system_write(file, from, bytes, at));
     if (why == SQLITE_FULL) disk_full = true;
     return why;
 }
@@ -85,5 +94,8 @@ void set_entry_time(std::optional<raftkit::i64> unix_ms) { entry_ms = unix_ms; }
 void set_end_of_reads(bool (*ended)()) { reads_ended = ended; }
 void forget_full_disk() { disk_full = false; }
 bool disk_was_full() { return disk_full; }
+
+io_failure_latch::io_failure_latch() noexcept { entry_failure = &code_; }
+io_failure_latch::~io_failure_latch() { entry_failure = nullptr; }
 
 }  // namespace sqlited

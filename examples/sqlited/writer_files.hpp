@@ -20,4 +20,19 @@ void set_end_of_reads(bool (*ended)());
 void forget_full_disk();
 bool disk_was_full();
 
+/// Records this thread's first failed read or write, and fails all later writes while it exists.
+/// SQLite reports some such failures as ordinary SQL errors, and that result must not be committed.
+class io_failure_latch {
+public:
+    io_failure_latch() noexcept;
+    io_failure_latch(io_failure_latch&&) = delete;
+    ~io_failure_latch();
+
+    /// Returns SQLite's code for the failure, or SQLITE_OK.
+    int code() const noexcept { return code_; }
+
+private:
+    int code_ = SQLITE_OK;
+};
+
 }  // namespace sqlited

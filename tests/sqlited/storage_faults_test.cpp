@@ -1,6 +1,9 @@
 // A corrupt database file, and a full disk.
 
+#include <unistd.h>
+
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 
 #include "member.hpp"
@@ -32,6 +35,26 @@ struct full_disk {
         sqlite3_vfs* vfs = sqlite3_vfs_find("unix");
         for (const char* name : {"pwrite", "pwrite64"}) vfs->xSetSystemCall(vfs, name, with);
     }
+};
+
+// While it lives, the read with the given number fails with EIO.
+struct failing_read {
+    explicit failing_read(int number) {
+        reads_left = number;
+        replace_reads(reinterpret_cast<sqlite3_syscall_ptr>(&read));
+    }
+    ~failing_read() { replace_reads(nullptr); }
+
+    static ssize_t read(int file, void* into, std::size_t bytes, off_t offset) {
+        if (--reads_left != 0) return ::pread(file, into, bytes, offset);
+        errno = EIO;
+        return -1;
+    }
+    static void replace_reads(sqlite3_syscall_ptr with) {
+        sqlite3_vfs* vfs = sqlite3_vfs_find("unix");
+        for (const char* name : {"pread", "pread64"}) vfs->xSetSystemCall(vfs, name, with);
+    }
+    static inline int reads_left = 0;
 };
 
 }  // namespace
@@ -94,11 +117,15 @@ TEST_CASE("inconsistencies that SQL can cause do not count as corruption") {
     }
 }
 
-TEST_CASE("a database reports a shortage before its disk is full") {
+TEST_CASE("a database reports a shortage before its disk is full, and frees its WAL") {
     folder place("shortage");
     auto opened = database::open(place.path, u64{1} << 62);
     REQUIRE(opened);
+    const std::string wal = opened->now()->path() + "-wal";
+    REQUIRE(opened->now()->writer().run("CREATE TABLE t(a)"));
+    REQUIRE(std::filesystem::file_size(wal) > 0);
     CHECK(opened->check_storage().why().code == errc::no_space);
+    CHECK(std::filesystem::file_size(wal) == 0);
 }
 
 TEST_CASE("an entry that finds the disk full waits, and takes effect once") {
@@ -116,4 +143,22 @@ TEST_CASE("an entry that finds the disk full waits, and takes effect once") {
     }
     CHECK(!full);
     CHECK(*node.machine->now()->writer().number("SELECT count(*) FROM t") == 501);
+}
+
+TEST_CASE("a read error fails an entry even if SQLite reports it as an error in the SQL") {
+    folder place("masked");
+    member node(place.path);
+    node.request("CREATE TABLE u(a)", "CREATE VIRTUAL TABLE f USING fts5(v)",
+                 "CREATE VIEW w AS SELECT * FROM f");
+    const std::string entry = entry_of_request(then, list_of("ALTER TABLE u RENAME TO renamed"));
+    const log_id at{node.last.index.next(), node.last.term};
+    int failures = 0;
+    for (; node.start(), node.last.index < at.index; ++failures) {
+        REQUIRE(failures < 1000);
+        const failing_read fault(failures + 1);
+        raftkit::reply_sink replies;
+        if (node.machine->apply({at, raftkit::as_bytes(entry)}, replies)) break;
+    }
+    CHECK(failures > 0);
+    CHECK(*node.machine->now()->writer().has_table("renamed"));
 }
