@@ -114,6 +114,20 @@ TEST_CASE("an unreadable sector is corruption") {
     }
 }
 
+TEST_CASE("a start quarantines a snapshot with an unreadable manifest, unless it is the only one") {
+    for (const bool is_only : {false, true}) {
+        testing::sim_disk disk(1);
+        save_two(disk);
+        if (is_only) REQUIRE(shelf(disk).from.remove(id_at(9)));
+        const std::string manifest = directory_of(5) + "/manifest.snap";
+        REQUIRE(disk.break_sector(manifest, 0));
+        store restarted("snap", disk.files());
+        CHECK(restarted.recover(conform::store_owner).why().code ==
+              (is_only ? errc::io : errc::ok));
+        CHECK(bool(disk.files().open(manifest, {})) == is_only);
+    }
+}
+
 TEST_CASE("a failure of the whole disk is not corruption, whenever it begins and ends") {
     testing::sim_disk disk(1);
     save_two(disk);
