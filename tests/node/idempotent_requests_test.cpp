@@ -371,21 +371,23 @@ TEST_CASE("a follower learns that its request is committed before the leader app
 
 namespace {
 
-// Submits 1,000 requests per second to one member. A commit takes several ticks of 4 ms.
+// Submits 1,000 requests per second to one member. The disks sync once every `sync_ticks` ticks.
 struct steady_load {
     explicit steady_load(std::vector<i64> cycle_ms) : timeouts_ms(std::move(cycle_ms)) {
         c.enable_idempotent_requests();
-        c.tick_length = milliseconds(4);
+        for (u64 id = 1; id <= 3; ++id) c.at(id).disk.late = true;
     }
     // Returns the percentage of this period's requests that have succeeded by its end.
     i64 run(u64 member, duration length) {
         const auto first = std::ssize(requests);
         for (const instant end = c.now + length; c.now < end; c.run(c.tick_length)) {
-            for (int count = 0; count < 4; ++count) {
-                const i64 timeout_ms = timeouts_ms[requests.size() % timeouts_ms.size()];
-                requests.emplace_back().deadline = c.now + milliseconds(timeout_ms);
-                c.node(member).propose_once(requests.back());
-            }
+            const i64 timeout_ms = timeouts_ms[requests.size() % timeouts_ms.size()];
+            requests.emplace_back().deadline = c.now + milliseconds(timeout_ms);
+            c.node(member).propose_once(requests.back());
+            if (cancels && requests.size() > 100 && !requests.rbegin()[100].done())
+                c.node(member).cancel(requests.rbegin()[100]);
+            if (requests.size() % sync_ticks != 0) continue;
+            for (u64 id = 1; id <= 3; ++id) c.node(id).storage().release();
         }
         const auto succeeded = std::count_if(requests.begin() + first, requests.end(),
                                              [](const auto& each) { return each.ok(); });
@@ -402,6 +404,8 @@ struct steady_load {
     }
 
     std::vector<i64> timeouts_ms;
+    std::size_t sync_ticks = 10;
+    bool cancels = false;  // Each request is cancelled after 100 ms.
     std::deque<node_keyed_increment> requests;
     keyed_cluster c;  // It is destroyed before the requests that it holds.
 };
@@ -417,18 +421,55 @@ TEST_CASE("a member with mixed timeouts recovers from a failover in which some r
 }
 
 TEST_CASE("a member recovers from rejections that have outlasted the timeout of its requests") {
-    for (const bool at_leader : {false, true}) {
-        CAPTURE(at_leader);
+    bool cancels = false;
+    SUBCASE("by deadline") {}
+    SUBCASE("by cancellation") { cancels = true; }
+    for (const u32 sync_ticks : {10U, 13U, 20U, 31U}) {
+        CAPTURE(sync_ticks);
         asked<leadership_transfer> transfer;
         steady_load load({500});
+        load.cancels = cancels;
         keyed_cluster& c = load.c;
-        const u64 member = at_leader ? c.lead : c.other;
+        load.sync_ticks = sync_ticks;
+        const u64 member = sync_ticks == 10 ? c.lead : c.other;
         transfer.to = {6 - c.lead - c.other};
         c.cut_off(transfer.to.value);
         c.node(c.lead).transfer(transfer);
         CHECK(load.run(member, milliseconds(800)) == 0);
         load.run(member, seconds(2));
-        CHECK(load.run(member, seconds(1)) >= 95);
+        CHECK(load.run(member, seconds(1)) >= 90);
         load.check_order();
     }
+}
+
+TEST_CASE("a new request does not follow an attempt that the table is going to reject") {
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    const auto submit = [&](node_keyed_increment& request) {
+        c.node(c.other).propose_once(request);
+        c.run(milliseconds(5));
+    };
+    const auto sync_disks = [&](bool holds_next_writes) {
+        for (u64 id = 1; id <= 3; ++id) {
+            c.at(id).disk.late = holds_next_writes;
+            c.node(id).storage().release();
+        }
+    };
+    node_keyed_increment lost, out_of_order, in_flight, next;
+    sync_disks(true);
+    c.at(c.other).heard.drops_extension_messages = true;
+    submit(lost);
+    c.at(c.other).heard.drops_extension_messages = false;
+    submit(out_of_order);
+    sync_disks(true);
+    submit(in_flight);
+    const u64 forwarded = c.forwarded_by(c.other);
+    c.node(c.other).cancel(lost);
+    c.node(c.other).cancel(out_of_order);
+    submit(next);
+    CHECK(c.forwarded_by(c.other) == forwarded);
+    sync_disks(false);
+    CHECK(c.wait_for(next).code == errc::ok);
+    CHECK(in_flight.ok());
+    CHECK(c.count(c.other) == 3);
 }

@@ -134,6 +134,8 @@ public:
         due_ = earliest(due_, request.retry_at);
         if (rejected && request.has_own_id()) {
             pacer_.on_rejected();
+            // The table will reject the attempts after this one, and any new one that follows them.
+            overdue_end_ = assigned_end_;
             schedule_scan();
         }
         // A later attempt has reached the leader, so the oldest one is no longer being transferred.
@@ -199,7 +201,7 @@ private:
                 send(submitted, (own_id ? own_frame : *client_frame).bytes());
             if (request == nullptr) return;
             ++state_.operations;
-            if (own_id) assign_id(*request, expiry);
+            if (own_id) assign_id(open_.end() - 1, *request, expiry);
             due_ = earliest(due_, submitted.deadline);
             rest = std::exchange(submitted.next, nullptr);
         }
@@ -264,12 +266,13 @@ private:
         return request;
     }
     // A request gets its id with its first attempt, so that one that expires unsent leaves no gap.
-    void assign_id(open_request& request, instant expiry) noexcept {
+    void assign_id(u64 number, open_request& request, instant expiry) noexcept {
+        assigned_end_ = number + 1;
         request.sequence = next_sequence_++;
         request.expiry = expiry;
     }
-    // Each request that is sent and then expires can leave a gap, which costs a round trip. No
-    // request therefore gets an id until an overdue one and its predecessors have completed.
+    // Each request that is sent and then given up can leave a gap, which costs a round trip. After
+    // an attempt has timed out, no new id is assigned until the requests up to it have completed.
     void mark_overdue(u64 number, const open_request& request) noexcept {
         if (request.expiry != never) overdue_end_ = std::max(overdue_end_, number + 1);
     }
@@ -368,11 +371,14 @@ private:
         const instant deadline = request.submitted->deadline;
         if (request.decided_at && request.decided_at <= state_.core->applied())
             return complete_decided(request);
-        if (request.submitted->cancel_asked.load(std::memory_order_relaxed))
-            return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
-        if (deadline <= state_.now) {
+        const bool is_cancelled = request.submitted->cancel_asked.load(std::memory_order_relaxed);
+        if (is_cancelled || deadline <= state_.now) {
             pacer_.on_finished();
             mark_overdue(number, request);
+        }
+        if (is_cancelled)
+            return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
+        if (deadline <= state_.now) {
             if (request.status && !request.may_have_executed && request.local_attempts == 0)
                 return fail(request, request.status);
             if (!leader_) return fail(request, {errc::not_leader, 0, request_errors.request});
@@ -464,7 +470,7 @@ private:
             request.may_have_executed = true;
             request.retry_at = window_.add(request.forwarded, bytes, state_.now, state_.options);
         }
-        if (request.needs_id()) assign_id(request, id.until);
+        if (request.needs_id()) assign_id(number, request, id.until);
         this->send(leader_, number, frame.bytes(), command, submitted.deadline);
     }
 
@@ -498,7 +504,10 @@ private:
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
     std::byte session_[8]{};
-    u64 next_sequence_ = 1, overdue_end_ = 0, large_reply_bytes_ = 0;
+    u64 next_sequence_ = 1, large_reply_bytes_ = 0;
+    // The positions in `open_` after the last request with an id, and after the last one that must
+    // complete before another id is assigned.
+    u64 assigned_end_ = 0, overdue_end_ = 0;
     forwarding_window window_;
     session_pacer pacer_;
     node_id leader_;

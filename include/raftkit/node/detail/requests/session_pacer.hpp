@@ -26,7 +26,7 @@ public:
         remaining_ = limit_;
         visited_ = 0;
     }
-    /// The table may reject the request after a gap in the numbers until it is the oldest one.
+    /// Allows no attempt after a gap in the numbers, because the table would reject it.
     void visit(u64 sequence) noexcept {
         if (is_limited() && visited_ != 0 && sequence > visited_ + 1) remaining_ = 0;
         visited_ = sequence;
