@@ -1,12 +1,14 @@
 // Implements recover for a host's directory. The library plans and writes each group, and this file
 // reports the choices.
 
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <map>
+#include <set>
 #include <tuple>
 
 #include <raftkit/io/clock.hpp>
+#include <raftkit/node/startup/recovered.hpp>
 
 #include "host.hpp"
 #include "survivor.hpp"
@@ -68,36 +70,26 @@ result<group_data> choose_data(const std::vector<survivor>& survivors, const ide
                   " has no usable state: add another --survivor, or restore a backup");
 }
 
-// Returns whether the other members can serve the group. `answers` keeps the result of each address.
-bool has_running_quorum(const configuration& members, node_id self,
-                        std::map<std::string, bool>& answers) {
-    std::set<u64> running;
-    for (const member& each : members.members) {
-        if (each.id == self) continue;
-        const auto [known, is_new] = answers.try_emplace(each.address);
-        if (is_new) known->second = accepts_connections(each.address);
-        if (known->second) running.insert(each.id.value);
+// Returns a member's address at which a process listens, or "".
+std::string find_running_member(const survivor& host) {
+    std::set<std::string> addresses;
+    for (const hosting::stored_group& group : host.log->groups()) {
+        const configuration members =
+            newest_configuration(gather(*host.log->log_of(group.self.group), {}, {}));
+        for (const member& each : members.members) addresses.insert(each.address);
     }
-    return is_quorum(members, running);
+    const auto found = std::ranges::find_if(addresses, accepts_connections);
+    return found != addresses.end() ? *found : "";
 }
 
 result<std::vector<recovered_group>> plan_groups(const std::vector<survivor>& survivors,
-                                                 const request& req) {
+                                                 const request& req, bool is_copy) {
     // Groups that had one cluster id get one id again, because kvd has a single --join for all.
     const u64 random = os_random();
     std::vector<recovered_group> groups;
-    std::map<std::string, bool> answers;
     for (const hosting::stored_group& stored : survivors[0].log->groups()) {
         result<group_data> data = choose_data(survivors, stored.self, req);
         if (!data) return data.why();
-        // A rehearsal or a mistake must not stop a group that still serves.
-        const bool is_copy = has_running_quorum(data->state.members, stored.self.self, answers);
-        if (is_copy) {
-            std::printf(
-                "  group %llu: a quorum of its other hosts is running, so it would exist twice. "
-                "Unless you want a separate copy, stop those hosts first\n",
-                n(stored.self.group));
-        }
         const u64 incarnation =
             is_copy ? 0 : recovery::recovered_incarnation(stored.self.incarnation);
         auto next =
@@ -126,8 +118,7 @@ void print_plan(const std::vector<recovered_group>& groups) {
     std::printf(
         "Recovery commits each group's entries up to the last one, even unacknowledged ones.\n"
         "Entries that only other hosts stored are lost. If other hosts have survived, name each\n"
-        "with --survivor DIR, and every group gets the newest log that any of them has.\n"
-        "The replicas of a lost quorum stop if they return and meet the recovered host.\n");
+        "with --survivor DIR, and every group gets the newest log that any of them has.\n");
 }
 
 error create_host(survivor& old, const std::vector<recovered_group>& groups,
@@ -154,11 +145,25 @@ error recover_host(const request& req) {
         survivors.push_back(std::move(*opened));
     }
 
-    const result<std::vector<recovered_group>> groups = plan_groups(survivors, req);
+    // A rehearsal or a mistake must not stop a cluster that may still serve.
+    const std::string running = find_running_member(survivors[0]);
+    const result<std::vector<recovered_group>> groups =
+        plan_groups(survivors, req, !running.empty());
     if (!groups) return groups.why();
     if (groups->empty()) return refuse(req.words[0] + " stores no group");
     report_other_groups(survivors);
     print_plan(*groups);
+    if (running.empty()) {
+        std::printf(
+            "The replicas of a lost quorum stop if they return and meet the recovered host.\n");
+    } else {
+        std::printf(
+            "warning: a host is running at %s, so the result is a separate copy, beside which\n"
+            "old replicas keep serving. To replace the cluster instead, stop all hosts, and "
+            "repeat\n"
+            "this command with another new directory.\n",
+            running.c_str());
+    }
     if (!req.yes) {
         std::printf("nothing was done: add --yes to create the new cluster\n");
         return {};

@@ -83,15 +83,4 @@ bool accepts_connections(const std::string& address) {
            });
 }
 
-bool is_quorum(const configuration& members, const std::set<u64>& ids) {
-    const auto is_majority = [&](member_role member::*role) {
-        int surplus = 0;
-        for (const member& each : members.members) {
-            if (each.*role == member_role::voter) surplus += ids.contains(each.id.value) ? 1 : -1;
-        }
-        return surplus > 0;
-    };
-    return is_majority(&member::role) && (!members.joint || is_majority(&member::old_role));
-}
-
 }  // namespace inspect

@@ -1,8 +1,6 @@
 #pragma once
 // Opens the directory of a stopped host for recovery, and reports what the library finds in it.
 
-#include <set>
-
 #include "host_log.hpp"
 #include "log_state.hpp"
 
@@ -26,7 +24,5 @@ wal_options wal_options_of(const survivor& host);
 
 /// Returns whether a process listens at a member's peer address. Blocks for up to a few seconds.
 bool accepts_connections(const std::string& address);
-/// Returns whether the nodes `ids` are a quorum of `members`.
-bool is_quorum(const configuration& members, const std::set<u64>& ids);
 
 }  // namespace inspect

@@ -21,7 +21,6 @@ namespace raftctl {
 namespace {
 
 using inspect::accepts_connections;
-using inspect::is_quorum;
 using raftkit::configuration;
 using raftkit::member;
 using group_writer = raftkit::server_tools::recovery::group_writer<raftkit::posix_files>;
@@ -41,6 +40,18 @@ struct findings_to_stderr {
     }
     raftkit::posix_file original{::dup(STDOUT_FILENO)};
 };
+
+bool is_quorum(const configuration& members, const std::set<u64>& ids) {
+    const auto is_majority = [&](raftkit::member_role member::*role) {
+        int surplus = 0;
+        for (const member& each : members.members) {
+            if (each.*role == raftkit::member_role::voter)
+                surplus += ids.contains(each.id.value) ? 1 : -1;
+        }
+        return surplus > 0;
+    };
+    return is_majority(&member::role) && (!members.joint || is_majority(&member::old_role));
+}
 
 configuration members_of(const raftkit::recovered_log& log) {
     return inspect::newest_configuration(raftkit::gather(log, {}, {}));

@@ -1,4 +1,5 @@
 #include <raftkit/adapters/tls_remote.hpp>
+#include <raftkit/base/error_text.hpp>
 
 #include "remote/support/connected_sets.hpp"
 #include "support/certificates.hpp"
@@ -51,6 +52,7 @@ TEST_CASE_FIXTURE(secured_sets, "a TLS connection needs the right certificate on
     const auto ends = sets.connect(wrong);
     REQUIRE(ends.accepted == 0);
     CHECK(sets.client_failures.at(ends.dialled).code == errc::unauthentic);
+    CHECK(to_string(sets.client_failures.at(ends.dialled)).find("peer_name") == std::string::npos);
 }
 
 TEST_CASE_FIXTURE(secured_sets, "removing a CA closes the connections that it authenticated") {

@@ -36,7 +36,7 @@ public:
         u64 uncommitted = 0;
         u64 large = 0;      ///< The part of `uncommitted` that is in one large message per group.
         u64 committed = 0;  ///< A running total.
-        /// When the oldest unacknowledged entry was sent, if that is a heartbeat interval ago.
+        /// When the oldest unacknowledged entry was sent, if at least a heartbeat interval ago.
         instant overdue_since = never;
     };
 

@@ -86,7 +86,8 @@ TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and t
           "seconds=20\nwords[1] snapshot in progress use=send index=51 to=4 bytes=30 of=50 "
           "seconds=20\nwords[1] snapshot failed index=51 from=2 bytes=30 of=50 why=no_space: there "
           "is no space left. Free some disk space. No acknowledged write is "
-          "lost\nwords[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: node 4 did "
+          "lost. If the state is in memory, any *.corrupt snapshots can move to another disk\n"
+          "words[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: node 4 did "
           "not install the snapshot. Check its log output for the cause, such as a full "
           "disk\nwords[1] snapshot sent index=51 to=4\n");
 }

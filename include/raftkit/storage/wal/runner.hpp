@@ -282,8 +282,8 @@ public:
         if (work_.waiting()) thread_->ask();
         return work_.watermark();
     }
-    /// Returns true if flush() would commit on the caller's thread. A batch follows an unfinished one
-    /// on the runner's thread instead, because the caller would have to wait for both.
+    /// Returns true if flush() would commit on the caller's thread. A batch follows an unfinished
+    /// one on the runner's thread instead, because the caller would have to wait for both.
     bool flush_waits() const noexcept {
         return work_.waiting() && !thread_->commits_here() &&
                !(thread_->has_commit() && thread_is_free());

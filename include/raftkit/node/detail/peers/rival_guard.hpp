@@ -154,7 +154,7 @@ private:
     void on_other_lineage(const rival_report& report) noexcept {
         if (!same_cluster_name(report.id, state_.self.cluster)) return;
         if (report.what == rival_report::kind::leader) {
-            // A group that 0.4 has recovered, or that was recovered with its host, has no rank.
+            // A group that 0.4 has recovered, or that was recovered with a large host, has no rank.
             const bool heals = state_.options.first_start == start_rule::returns;
             const bool had_list = !book().newcomer || book().find(first_cluster_key) != 0;
             if (heals && had_list && rank_ == 0) join({0, report.id});

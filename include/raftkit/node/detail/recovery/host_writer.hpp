@@ -103,7 +103,7 @@ error copy_group_log(const planned_group<Files>& group, const peer_book* peers,
 }
 
 // Every rank is reported to every host once a second, so a large host ranks only the groups that
-// have had a rank. Their own cluster ids reach empty replicas only with such a report.
+// have had a rank. An empty replica of such a group learns its cluster id only from these reports.
 template <class Files>
 bool needs_rank(const stopped_host<Files>& old, const planned_group<Files>& group,
                 std::size_t group_count) {
