@@ -33,9 +33,19 @@ decltype(sqlite3_io_methods::xRead) system_read = nullptr;
 decltype(sqlite3_io_methods::xWrite) system_write = nullptr;
 
 int record_failure(int why) {
-    if (entry_failure != nullptr && *entry_failure == SQLITE_OK && why != SQLITE_IOERR_SHORT_READ)
-        *entry_failure = why;
+    const int kind = why & 0xff;
+    const bool is_failure = kind == SQLITE_FULL || kind == SQLITE_CANTOPEN ||
+                            (kind == SQLITE_IOERR && why != SQLITE_IOERR_SHORT_READ);
+    if (is_failure && entry_failure != nullptr && *entry_failure == SQLITE_OK) *entry_failure = why;
     return why;
+}
+
+// Makes `Method` pass its result to record_failure(). All files that have the method share one.
+template <auto Method>
+void record_failures_of(sqlite3_io_methods& methods) {
+    if (methods.*Method == nullptr) return;
+    static const auto original = methods.*Method;
+    methods.*Method = [](auto... arguments) { return record_failure(original(arguments...)); };
 }
 
 int read_until_end(sqlite3_file* file, void* into, int bytes, sqlite3_int64 at) {
@@ -55,12 +65,16 @@ sqlite3_io_methods remembering(const sqlite3_io_methods& of) {
     sqlite3_io_methods made = of;
     made.xRead = read_until_end;
     made.xWrite = write_and_remember;
+    record_failures_of<&sqlite3_io_methods::xTruncate>(made);
+    record_failures_of<&sqlite3_io_methods::xSync>(made);
+    record_failures_of<&sqlite3_io_methods::xFileSize>(made);
+    record_failures_of<&sqlite3_io_methods::xShmMap>(made);
     return made;
 }
 
 int open_file(sqlite3_vfs* vfs, const char* name, sqlite3_file* file, int flags, int* opened) {
     const int why = sqlite3_vfs_find(nullptr)->xOpen(vfs, name, file, flags, opened);
-    if (why != SQLITE_OK || file->pMethods == nullptr) return why;
+    if (why != SQLITE_OK || file->pMethods == nullptr) return record_failure(why);
     [[maybe_unused]] static const auto reads = system_read = file->pMethods->xRead;
     [[maybe_unused]] static const auto writes = system_write = file->pMethods->xWrite;
     if ((flags & SQLITE_OPEN_MAIN_DB) != 0) {

@@ -20,7 +20,7 @@ void set_end_of_reads(bool (*ended)());
 void forget_full_disk();
 bool disk_was_full();
 
-/// Records this thread's first failed read or write, and fails all later writes while it exists.
+/// Records this thread's first failed file operation, and fails all later writes while it exists.
 /// SQLite reports some such failures as ordinary SQL errors, and that result must not be committed.
 class io_failure_latch {
 public:

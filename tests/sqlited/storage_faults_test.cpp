@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include <sqlited/writer_files.hpp>
+
 #include "member.hpp"
 
 using namespace sqlited;
@@ -161,4 +163,21 @@ TEST_CASE("a read error fails an entry even if SQLite reports it as an error in 
     }
     CHECK(failures > 0);
     CHECK(*node.machine->now()->writer().has_table("renamed"));
+}
+
+TEST_CASE("a failure to grow the index of SQLite's WAL also blocks the entry's writes") {
+    folder place("index");
+    member node(place.path);
+    const connection& writer = node.machine->now()->writer();
+    sqlite3_file* file = nullptr;
+    REQUIRE(sqlite3_file_control(writer.get(), "main", SQLITE_FCNTL_FILE_POINTER, &file) ==
+            SQLITE_OK);
+    io_failure_latch failure;
+    {
+        const full_disk full;
+        volatile void* region = nullptr;
+        CHECK(file->pMethods->xShmMap(file, 8, 32 << 10, 1, &region) == SQLITE_IOERR_SHMSIZE);
+    }
+    CHECK(failure.code() == SQLITE_IOERR_SHMSIZE);
+    CHECK(!writer.run("CREATE TABLE t(a)"));
 }
