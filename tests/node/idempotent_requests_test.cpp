@@ -455,7 +455,7 @@ TEST_CASE("a new request does not follow an attempt that the table is going to r
             c.node(id).storage().release();
         }
     };
-    node_keyed_increment lost, out_of_order, in_flight, next;
+    node_keyed_increment lost, out_of_order, in_flight, next, last;
     sync_disks(true);
     c.at(c.other).heard.drops_extension_messages = true;
     submit(lost);
@@ -467,6 +467,9 @@ TEST_CASE("a new request does not follow an attempt that the table is going to r
     c.node(c.other).cancel(lost);
     c.node(c.other).cancel(out_of_order);
     submit(next);
+    submit(last);
+    c.node(c.other).cancel(last);  // The node reconsiders all open requests.
+    c.run(milliseconds(5));
     CHECK(c.forwarded_by(c.other) == forwarded);
     sync_disks(false);
     CHECK(c.wait_for(next).code == errc::ok);
