@@ -153,6 +153,10 @@ inline constexpr struct store_error_group : error_group {
     cause file_chunk_corrupt{"snapshot/store/file: a damaged chunk", "a snapshot chunk is corrupt"};
     cause sector_unreadable{"snapshot/store/file: an unreadable sector",
         "a snapshot file has an unreadable sector"};
+    message only_unreadable{"snapshot/store/file: the only snapshot is unreadable",
+        "the node's only snapshot[ @] has an unreadable sector",
+        "Check the disk, and start the node again. If the error remains, add .corrupt to that "
+        "directory's name, so that the node tries to start without it"};
     cause file_manifest_corrupt{"snapshot/store/file: a damaged manifest",
         "a snapshot manifest is corrupt"};
     cause file_reference_missing{"snapshot/store/file: a referenced file is missing",

@@ -79,7 +79,8 @@ basic_file_snapshots<Files>::inspect(const std::vector<std::string>& names) noex
     // A read error may pass, so it must not cost the node its only snapshot.
     const char* const unreadable = detail::store_errors.sector_unreadable;
     if (seen.size() == 1 && detail::is_caused_by(seen[0].manifest.why(), unreadable))
-        return detail::about({errc::io, EIO, unreadable}, catalog().root + "/" + seen[0].name);
+        return detail::about({errc::io, 0, detail::store_errors.only_unreadable},
+                             catalog().root + "/" + seen[0].name);
     return seen;
 }
 
