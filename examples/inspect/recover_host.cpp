@@ -71,12 +71,14 @@ result<group_data> choose_data(const std::vector<survivor>& survivors, const ide
 }
 
 // Returns a member's address at which a process listens, or "".
-std::string find_running_member(const survivor& host) {
+std::string find_running_member(const std::vector<survivor>& survivors) {
     std::set<std::string> addresses;
-    for (const hosting::stored_group& group : host.log->groups()) {
-        const configuration members =
-            newest_configuration(gather(*host.log->log_of(group.self.group), {}, {}));
-        for (const member& each : members.members) addresses.insert(each.address);
+    for (const survivor& host : survivors) {
+        for (const hosting::stored_group& group : host.log->groups()) {
+            const configuration members =
+                newest_configuration(gather(*host.log->log_of(group.self.group), {}, {}));
+            for (const member& each : members.members) addresses.insert(each.address);
+        }
     }
     const auto found = std::ranges::find_if(addresses, accepts_connections);
     return found != addresses.end() ? *found : "";
@@ -146,7 +148,7 @@ error recover_host(const request& req) {
     }
 
     // A rehearsal or a mistake must not stop a cluster that may still serve.
-    const std::string running = find_running_member(survivors[0]);
+    const std::string running = find_running_member(survivors);
     const result<std::vector<recovered_group>> groups =
         plan_groups(survivors, req, !running.empty());
     if (!groups) return groups.why();
