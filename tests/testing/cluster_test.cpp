@@ -200,6 +200,10 @@ TEST_CASE("commands during a replace_state leave enough space to commit its end"
     CHECK(run_or_tell(replaced_now_and_then(73'000'610)).ok);
 }
 
+TEST_CASE("a series of membership changes does not grow a full backlog without a limit") {
+    CHECK(run_or_tell(replaced_now_and_then(84'000'469)).ok);
+}
+
 TEST_CASE("a trusted founder whose backup is corrupt takes the history id of its first leader") {
     CHECK(run_or_tell(replaced_now_and_then(74'000'150)).ok);
 }

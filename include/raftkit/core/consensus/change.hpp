@@ -62,6 +62,12 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     if (now.joint || now.index > commit_)
         return error{errc::change_in_progress, 0, "core.change_members"};
     if (commit_ < office.barrier) return error{errc::busy, 0, detail::core_errors.barrier_pending};
+    // A change must get past a full backlog of commands. But entries count until they reach the
+    // state machine, so a series of changes that it does not keep up with has to wait.
+    constexpr u64 reserve_bytes = 2048;
+    if (!forced && apply_.applied() < now.index && uncommitted_bytes_ > reserve_bytes &&
+        uncommitted_bytes_ - reserve_bytes > options_.uncommitted_bytes_max)
+        return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     // A change that was derived from an outdated configuration would undo the later changes.
     if (next.index != now.index)
         return error{errc::invalid_change, 0, detail::core_errors.stale_configuration,
