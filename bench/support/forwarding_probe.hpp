@@ -128,7 +128,7 @@ inline void forwarding_member(seat& self) {
     if (self.layout.nodes == 1 || self.id > 2) return member<no_duties>(self);
     if (self.id == 1) forwarding_leader(self).run();
     forwarding_follower follower(self);
-    self.leads->store(true);  // This flag tells the benchmark which process has the client.
+    self.leads->store(true);  // The benchmark runs its client in the process with this flag.
     for (order wanted; self.take(wanted);) self.answer(follower.run(wanted));
     _exit(0);
 }
