@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from sharding import KEY, Sharded, groups_of
-from support import DEADLINE, FAULTS, NotRun, free_port, run, tests_of, wait_until
+from support import DEADLINE, FAULTS, NotRun, run, tests_of, wait_until
 
 LOST = 2  # The group that is recovered.
 
@@ -201,15 +201,19 @@ def test_restored_twice():
         hosts.kill()
         shutil.rmtree(one.data)
         one.start()
-        for _ in range(2):
-            one.stop()
-            last = change("restore-group", one.data, hosts.backup, "--yes")["cluster"]
-            one.start()
-            wait_for_value(one, b"saved")
-            change("add", 4, "127.0.0.1:%d" % free_port(), at=[one])  # A learner makes it store its history id.
-        two.start()
-        three.start()
-        wait_until(lambda: raftctl("status", at=hosts.nodes).stdout.count("rejoin-group DIR " + last) == 2)
+        one.stop()
+        first = change("restore-group", one.data, hosts.backup, "--yes")["cluster"]
+        one.start()
+        four = hosts.node_type(hosts, 4)
+        hosts.nodes.append(four)
+        four.start("--join", first)  # A second voter makes the restored replica store its history id.
+        change("add", 4, "127.0.0.1:%d" % four.peer, "--voter", at=[one])
+        four.kill()
+        one.stop()
+        last = change("restore-group", one.data, hosts.backup, "--yes")["cluster"]
+        for node in one, two, three:
+            node.start()
+        wait_until(lambda: raftctl("status", at=[one, two, three]).stdout.count("rejoin-group DIR " + last) == 2)
 
 
 def recover_host(node):
