@@ -476,3 +476,20 @@ TEST_CASE("a new request does not follow an attempt that the table is going to r
     CHECK(in_flight.ok());
     CHECK(c.count(c.other) == 3);
 }
+
+TEST_CASE("a request that has expired while the event loop was blocked is not sent") {
+    static instant clock;
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    c.node(c.lead).use_clocks({.monotonic = []() noexcept { return clock; },
+                               .unix_ns = []() noexcept { return keyed::wall_ns; }});
+    clock = c.now + seconds(2);  // The iteration that takes the requests began two seconds ago.
+    node_keyed_increment first, expired, last;
+    expired.deadline = c.now + seconds(1);
+    last.deadline = c.now + seconds(3);
+    for (auto* each : {&first, &expired, &last}) c.node(c.lead).propose_once(*each);
+    CHECK(outcome_of(c.wait_for(expired).code) == outcome::not_done);
+    CHECK(c.wait_for(last).code == errc::ok);
+    CHECK(first.ok());
+    CHECK(c.count(c.lead) == 3);
+}

@@ -160,14 +160,21 @@ public:
 private:
     // Returns the operations in the mailbox as a list, oldest first, with absolute deadlines.
     operation* take_submitted() noexcept {
+        operation* rest = state_.inbox.take_submitted();
+        if (rest == nullptr) return nullptr;
         operation* oldest_first = nullptr;
-        instant taken_at = never;
-        for (operation* rest = state_.inbox.take_submitted(); rest != nullptr;) {
+        const instant taken_at = state_.read_clock();
+        while (rest != nullptr) {
             operation& request = *rest;
             rest = std::exchange(request.next, std::exchange(oldest_first, &request));
-            if (!std::exchange(request.has_relative_deadline, false)) continue;
-            if (taken_at == never) taken_at = state_.read_clock();
-            request.deadline = taken_at + duration{request.deadline.ns};
+            if (std::exchange(request.has_relative_deadline, false)) {
+                request.deadline = taken_at + duration{request.deadline.ns};
+            } else if (request.what == operation::kind::propose_once &&
+                       request.deadline <= taken_at) {
+                // The request has expired while this iteration was blocked. If it were sent and
+                // then lost, it would leave a gap in the session, which costs a round trip.
+                request.deadline = state_.now;
+            }
         }
         return oldest_first;
     }
