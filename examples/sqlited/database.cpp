@@ -147,7 +147,8 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
                      "sqlite: a later sqlited wrote the next entry of the log: start that version",
                      next.at.index.value};
     }
-    const auto& [kind, step, flags, around, body] = *decoded;
+    const comparison_step step = decoded->step;
+    const raftkit::byte_span body = decoded->body;
     has_space_ = false;
     reply made = execute_entry(next.at, *decoded);
     if (made.why().code == errc::no_space) made = retry_with_space(next.at, *decoded);
@@ -162,13 +163,17 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
 }
 
 database::reply database::execute_entry(log_id at, const entry& next) {
-    const auto& [kind, step, flags, around, body] = next;
+    const auto& [kind, step, flags, around, body, rebuilds_indexes] = next;
     io_failure_latch failure;
     reply made = std::string();
     raftkit::byte_reader in(body);
     switch (kind) {
-        case entry_kind::statements: made = execute(at, around, raftkit::as_text(body)); break;
-        case entry_kind::request: made = execute_request(at, next); break;
+        case entry_kind::statements:
+        case entry_kind::request:
+            made = execute_sql(at, next);
+            if (is_malformed(made.why()) && failure.code() == SQLITE_OK)
+                made = retry_with_new_indexes(at, next);
+            break;
         case entry_kind::load_piece: made = take_piece(at, around.seed, body); break;
         case entry_kind::load_end:
             made = end_load(at, {around.seed, in.take_u64(), sql_rules::of_0_2, around});
@@ -210,9 +215,41 @@ database::reply database::retry_with_space(log_id at, const entry& next) {
     return made;
 }
 
+// Valid SQL can leave an index that disagrees with its table, on every node alike. SQLite reports
+// that as corruption too, so stopping here could stop the whole cluster. Rejecting the entry would
+// be wrong if only this node's index were corrupt. A rebuilt index is right in both cases.
+database::reply database::retry_with_new_indexes(log_id at, entry next) {
+    state_file& file = *shared_->live;
+    if (auto done = file.reconnect(); !done) return done.why();
+    {
+        const result<pinned_state> state = file.pin();
+        if (!state) return state.why();
+        if (state->at.index >= at.index) return error_of(SQLITE_CORRUPT);
+        if (auto intact = check_of(file)(state->reader); !intact) return intact.why();
+    }
+    if (warn_) {
+        warn_("an index of " + file.path() + " disagrees with its table, so log entry " +
+              std::to_string(at.index.value) +
+              " is retried after REINDEX. If no other member logs this, replace this member");
+    }
+    next.rebuilds_indexes = true;
+    reply made = execute_sql(at, next);
+    if (!is_malformed(made.why())) return made;
+    if (auto done = file.reconnect(); !done) return done.why();
+    const result<log_id> stored = file.position();
+    if (!stored || stored->index >= at.index) return made;
+    return error_json(
+        "the request makes an index disagree with its table, and was rolled back: send its "
+        "statements separately, or drop the index first");
+}
+
+database::reply database::execute_sql(log_id at, const entry& next) {
+    return next.kind == entry_kind::request ? execute_request(at, next) : execute(at, next);
+}
+
 // All of it or nothing, and the entry's position with it.
-database::reply database::execute(log_id at, const surroundings& around,
-                                  std::string_view statements) {
+database::reply database::execute(log_id at, const entry& next) {
+    const surroundings& around = next.around;
     state_file& file = *shared_->live;
     const connection& on = file.writer();
     if (auto done = file.let_grow(around.steps_max / steps_per_page); !done) return done.why();
@@ -221,10 +258,13 @@ database::reply database::execute(log_id at, const surroundings& around,
     answer made;
     std::string refusal;
     bool changed_schema = false, broken_off = false;
-    {
+    if (next.rebuilds_indexes && !on.run("REINDEX")) {
+        made.failed = sqlite3_extended_errcode(on.get());
+        made.json = error_json(sqlite3_errmsg(on.get()));
+    } else {
         const breakable until_stop(shared_->scans->until);
         const replay here(on, around);
-        made = run_statements(on, statements, reply_bytes_max);
+        made = run_statements(on, raftkit::as_text(next.body), reply_bytes_max);
         refusal = replay::refusal();
         if (replay::is_allowed_by_0_3()) refusal = with_level_advice(refusal);
         if (is_limit_of_0_2(made.why))

@@ -103,7 +103,9 @@ private:
     reply execute_entry(raftkit::log_id at, const entry& next);
     reply retry_with_space(raftkit::log_id at, const entry& next);
     page_image::source_check check_of(const state_file& file) const;
-    reply execute(raftkit::log_id at, const surroundings& around, std::string_view statements);
+    reply execute_sql(raftkit::log_id at, const entry& next);
+    reply retry_with_new_indexes(raftkit::log_id at, entry next);
+    reply execute(raftkit::log_id at, const entry& next);
     reply take_piece(raftkit::log_id at, u64 load, raftkit::byte_span body);
     reply execute_request(raftkit::log_id at, const entry& request);
     reply vacuum(raftkit::log_id at);

@@ -49,6 +49,8 @@ struct entry {
     request_flags flags;
     surroundings around;
     raftkit::byte_span body;
+    /// Whether this attempt begins its transaction with REINDEX. The log does not store this flag.
+    bool rebuilds_indexes = false;
 
     /// Returns the command version that a node needs to execute the entry.
     u32 command_version() const noexcept {

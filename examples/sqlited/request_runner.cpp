@@ -67,6 +67,7 @@ public:
           at_(at),
           independent_(request.flags == request_flags::independent),
           without_foreign_keys_(request.flags == request_flags::without_foreign_keys),
+          rebuilds_indexes_(request.rebuilds_indexes),
           items_(json::parse(raftkit::as_text(request.body), nullptr, false)),
           outcomes_(items_.size()),
           initial_settings_(settings),
@@ -138,7 +139,7 @@ private:
         settings_ = initial_settings_;
         if (!file_.has_settings() && !check(store_settings(db_, settings_))) return;
         if (!file_.has_settings() || changed_connection_ || without_foreign_keys_) use_settings();
-        check(file_.set_position(at_));
+        if (check(file_.set_position(at_)) && rebuilds_indexes_) check(db_.run("REINDEX"));
         sqlite3_set_last_insert_rowid(db_.get(), 0);
         savepoints_.clear();
         in_unit_ = begun_ = deferring_ = false;
@@ -299,7 +300,7 @@ private:
     const state_file& file_;
     const connection& db_;
     const log_id at_;
-    const bool independent_, without_foreign_keys_;
+    const bool independent_, without_foreign_keys_, rebuilds_indexes_;
     const json items_;
     std::vector<outcome> outcomes_;
     const replicated_settings initial_settings_;

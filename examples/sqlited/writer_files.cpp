@@ -73,8 +73,16 @@ sqlite3_io_methods remembering(const sqlite3_io_methods& of) {
 }
 
 int open_file(sqlite3_vfs* vfs, const char* name, sqlite3_file* file, int flags, int* opened) {
-    const int why = sqlite3_vfs_find(nullptr)->xOpen(vfs, name, file, flags, opened);
+    int granted = 0;
+    const int why = sqlite3_vfs_find(nullptr)->xOpen(vfs, name, file, flags, &granted);
     if (why != SQLITE_OK || file->pMethods == nullptr) return record_failure(why);
+    // SQLite retries a failed open as read-only, which would later look like a fault of the file.
+    if ((flags & SQLITE_OPEN_READWRITE) != 0 && (granted & SQLITE_OPEN_READONLY) != 0) {
+        file->pMethods->xClose(file);
+        file->pMethods = nullptr;
+        return record_failure(SQLITE_CANTOPEN);
+    }
+    if (opened != nullptr) *opened = granted;
     [[maybe_unused]] static const auto reads = system_read = file->pMethods->xRead;
     [[maybe_unused]] static const auto writes = system_write = file->pMethods->xWrite;
     if ((flags & SQLITE_OPEN_MAIN_DB) != 0) {

@@ -1,5 +1,6 @@
 // A corrupt database file, and a full disk.
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -58,6 +59,26 @@ struct failing_read {
     }
     static inline int reads_left = 0;
 };
+
+// While it lives, files can be opened only for reading.
+struct failing_open {
+    failing_open() { replace_open(reinterpret_cast<sqlite3_syscall_ptr>(&open)); }
+    ~failing_open() { replace_open(nullptr); }
+
+    static int open(const char* path, int flags, int mode) {
+        if ((flags & O_ACCMODE) == O_RDONLY) return ::open(path, flags, mode);
+        errno = ENFILE;
+        return -1;
+    }
+    static void replace_open(sqlite3_syscall_ptr with) {
+        sqlite3_vfs* vfs = sqlite3_vfs_find("unix");
+        vfs->xSetSystemCall(vfs, "open", with);
+    }
+};
+
+// The quoted word is a string until a column has that name, which changes the index's condition.
+constexpr const char* partial_index = R"(CREATE INDEX i ON t(a) WHERE s <> \"gone\")";
+constexpr const char* add_column = "ALTER TABLE t ADD gone DEFAULT 'here'";
 
 }  // namespace
 
@@ -180,4 +201,52 @@ TEST_CASE("a failure to grow the index of SQLite's WAL also blocks the entry's w
     }
     CHECK(failure.code() == SQLITE_IOERR_SHMSIZE);
     CHECK(!writer.run("CREATE TABLE t(a)"));
+}
+
+TEST_CASE("the writer does not fall back to a read-only file") {
+    folder place("read-only");
+    member node(place.path);
+    io_failure_latch failure;
+    const failing_open fault;
+    CHECK(!connection::open(node.machine->now()->path(), SQLITE_OPEN_READWRITE, writer_files()));
+    CHECK(failure.code() == SQLITE_CANTOPEN);
+}
+
+TEST_CASE("an index that SQL has made inconsistent does not stop a node") {
+    folder place("stale-index");
+    member node(place.path);
+    bool is_of_0_2 = false;
+    SUBCASE("entries of 0.2") { is_of_0_2 = true; }
+    SUBCASE("entries of 0.3") {}
+    const auto succeeds = [&](const auto&... sql) {
+        return (is_of_0_2 ? node.execute(sql...) : node.request(sql...))
+            .starts_with(R"({"results")");
+    };
+    const auto count = [&] {
+        return *node.machine->now()->writer().number("SELECT count(s) FROM t");
+    };
+    int warnings = 0;
+    node.machine->warn_with([&](const std::string&) { ++warnings; });
+    REQUIRE(succeeds("CREATE TABLE t(a, s)", partial_index, "INSERT INTO t VALUES(1, 'gone')"));
+    // A request that causes the inconsistency itself is rolled back.
+    CHECK(!succeeds(add_column, "DELETE FROM t WHERE a = 1"));
+    CHECK(count() == 1);
+    REQUIRE(succeeds(add_column));
+    CHECK(succeeds("INSERT INTO t(a, s) VALUES(2, '')", "DELETE FROM t WHERE a = 1"));
+    CHECK(count() == 1);
+    CHECK(warnings == 2);
+    CHECK(node.machine->check_storage());
+}
+
+TEST_CASE("an entry that reads a corrupt page stops the node instead of being rejected") {
+    folder place("corrupt-page");
+    member node(place.path);
+    fill_table(node);
+    node.machine.reset();
+    std::fstream(place.path + "/state.sqlite").seekp(leaf_offset) << std::string(512, '\0');
+    node.start();
+    const std::string entry = entry_of_request(then, list_of("UPDATE t SET a = 1"));
+    const log_id at{node.last.index.next(), node.last.term};
+    raftkit::reply_sink replies;
+    CHECK(node.machine->apply({at, raftkit::as_bytes(entry)}, replies).why().code == errc::corrupt);
 }
