@@ -129,3 +129,37 @@ TEST_CASE("what is counted as uncommitted survives a lost office and a truncatio
     CHECK(play.node(1).status().commit == play.node(1).status().last);
     CHECK(play.node(1).status().uncommitted_bytes == 0);
 }
+
+TEST_CASE("a leader that inherits a backlog can change the members, but not without a limit") {
+    stage play("cluster voters=3 learners=1 uncommitted_bytes=10000 apply_bytes=4096");
+    // Node 2 stores every entry, but applies none.
+    const auto settle = [&] {
+        for (int round = 0; round < 8; ++round) {
+            for (const char* line :
+                 {"deliver all", "persisted 1", "persisted 2", "persisted 3", "applied 1"})
+                (void)run_command(play.at, line);
+        }
+    };
+    const auto change = [&](u64 leader) {
+        configuration next = play.node(leader).members();
+        ++next.members.back().id.value;
+        const result<log_id> made = play.node(leader).change_members(next);
+        play.at.flush(*play.at.find(leader));
+        settle();
+        return made.why().code;
+    };
+    (void)play.say("campaign 1");
+    settle();
+    for (int count = 0; count < 30; ++count) {
+        REQUIRE(play.propose(1, std::string(1000, 'x')));
+        settle();
+    }
+    REQUIRE(change(1) == errc::ok);
+    (void)play.say("transfer 1 2");
+    settle();
+    REQUIRE(play.node(2).status().uncommitted_bytes > 20000);
+    int changes = 0;
+    while (changes < 100 && change(2) == errc::ok) ++changes;
+    CHECK(changes >= 3);
+    CHECK(change(2) == errc::busy);
+}

@@ -310,8 +310,9 @@ private:
     };
     struct leader_state {
         detail::lean_vector<progress> peers;
-        voter_table voters;  // The voters' positions in `peers`.
-        index_t barrier;     // The first entry of this term.
+        voter_table voters;       // The voters' positions in `peers`.
+        index_t barrier;          // The first entry of this term.
+        u64 inherited_bytes = 0;  // The value of `uncommitted_bytes_` at the election.
         read_queue reads;
         detail::leader_lease lease;
         instant elected_at, heartbeat_at, quorum_at, notice_at = never;

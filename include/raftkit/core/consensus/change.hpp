@@ -65,8 +65,9 @@ inline result<log_id> basic_consensus<Unused>::propose_members(configuration nex
     // A change must get past a full backlog of commands. But entries count until they reach the
     // state machine, so a series of changes that it does not keep up with has to wait.
     constexpr u64 reserve_bytes = 2048;
+    const u64 backlog_max = std::max(options_.uncommitted_bytes_max, office.inherited_bytes);
     if (!forced && apply_.applied() < now.index && uncommitted_bytes_ > reserve_bytes &&
-        uncommitted_bytes_ - reserve_bytes > options_.uncommitted_bytes_max)
+        uncommitted_bytes_ - reserve_bytes > backlog_max)
         return error{errc::busy, 0, detail::core_errors.uncommitted_full};
     // A change that was derived from an outdated configuration would undo the later changes.
     if (next.index != now.index)

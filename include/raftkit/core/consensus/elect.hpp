@@ -242,6 +242,7 @@ inline void basic_consensus<Unused>::become_leader() noexcept {
     }
     members_in_force();
     uncommitted_bytes_ = apply_.unreleased_bytes(log_.tail());
+    office.inherited_bytes = uncommitted_bytes_;
     // A leader first appends an entry of its own term. It needs that entry to commit older ones
     // (Raft §5.4.2) and to serve reads (Raft §8).
     office.barrier = log_.last_index().next();
