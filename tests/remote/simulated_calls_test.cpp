@@ -412,3 +412,17 @@ TEST_CASE("a node's own oversized commands do not hold up the commands behind th
     CHECK(site.executed().size() == 91);
     CHECK(site.status(leader).last.value - before < 100);
 }
+
+TEST_CASE("after a command has expired at a hung leader, new commands leave no further gaps") {
+    simulated_service service;
+    auto& sender = service.add_user();
+    REQUIRE(!service.write(sender).why);
+    service.servers[service.elect()].node_hangs = true;
+    auto& first = service.begin(sender, false);
+    CHECK(service.await(service.begin(sender, false, milliseconds(50))).why.code ==
+          errc::outcome_unknown);
+    CHECK(service.await(service.begin(sender, false, milliseconds(50))).why.code ==
+          errc::timed_out);
+    CHECK(!service.write(sender).why);
+    CHECK(!service.await(first).why);
+}

@@ -131,6 +131,9 @@ private:
         instant expiry = never;  // No call has an earlier deadline.
         // The table rejects the successors of a rejected request, so a retry waits for them.
         bool is_draining = false;
+        // A command that expires with a number may leave a gap, which costs a round trip. To keep
+        // such gaps few, new commands then wait for those in flight.
+        bool has_overdue = false;
         instant awaited_since = never;  // Since when a reply to any attempt is outstanding.
         bool is_stalled = false;
         // The leader's replies would hide the silence of a former leader, so the attempts at other
@@ -314,6 +317,10 @@ private:
             client_call* const call = path.calls.find(tag);
             if (call == nullptr || call->server != 0 || call->deadline <= now_) continue;
             if (path.in_flight >= in_flight_max || link.is_closed()) return never;
+            if (path.has_overdue && call->number == 0 && !call->is_query) {
+                if (path.numbered_in_flight != 0) return never;
+                path.has_overdue = false;
+            }
             if (link.unsent_bytes() >= unsent_bytes_max) return now_ + milliseconds(1);
             if (call->body.size() <= server.request_bytes_max) {
                 append(link.output(), begin_attempt(path, tag, *call));
@@ -458,6 +465,7 @@ private:
                 const bool is_blocked =
                     call.server == 0 && !call.may_have_executed && path.obstacle;
                 const bool has_waited = call.may_wait && path.has_leader;
+                path.has_overdue |= call.number != 0;
                 fail(path, tag, is_blocked ? path.obstacle : has_waited ? wait_expired : timed_out);
             }
         });
