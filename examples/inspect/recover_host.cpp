@@ -53,8 +53,12 @@ result<group_data> choose_data(const std::vector<survivor>& survivors, const ide
     for (const survivor& each : survivors) {
         const std::optional<recovered_log> log = each.log->log_of(group.group);
         if (!log) continue;
-        if (log->self.cluster != group.cluster) {
-            return refuse(name + " belongs to different clusters in " + survivors[0].directory +
+        for (const survivor* earlier = survivors.data(); earlier != &each; ++earlier) {
+            const std::optional<recovered_log> other = earlier->log->log_of(group.group);
+            if (!other || (log->self.cluster == other->self.cluster &&
+                           !recovery::have_different_histories(*other, *log)))
+                continue;
+            return refuse(name + " belongs to different clusters in " + earlier->directory +
                           " and " + each.directory + ": name only survivors of one cluster");
         }
         std::optional<group_data> data = examine_group(each, group.group, req);
@@ -157,7 +161,10 @@ error recover_host(const request& req) {
     print_plan(*groups);
     if (running.empty()) {
         std::printf(
-            "The replicas of a lost quorum stop if they return and meet the recovered host.\n");
+            "No host answers at the members' stored addresses. Old replicas stop serving when "
+            "they\n"
+            "meet the recovered host%s, so rehearse only in a separate network.\n",
+            groups->size() > recovery::ranked_groups_max ? " at its old address" : "");
     } else {
         std::printf(
             "warning: a host is running at %s, so the result is a separate copy, beside which\n"

@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from sharding import KEY, Sharded, groups_of
-from support import DEADLINE, FAULTS, NotRun, run, tests_of, wait_until
+from support import DEADLINE, FAULTS, NotRun, free_port, run, tests_of, wait_until
 
 LOST = 2  # The group that is recovered.
 
@@ -263,6 +263,39 @@ def test_recovered_twice():
         three.start()
         wait_until(lambda: raftctl("status", at=[two, three]).stdout.count("rejoin-group DIR " + last) == len(KEY))
         wait_for_value(two, b"newer")
+
+
+def test_recovered_at_new_address():
+    """a recovered host that has moved stops a returning quorum"""
+    with Hosts() as hosts:
+        one, two, three = hosts.nodes
+        hosts.kill()
+        cluster_id = recover_host(one)
+        two.start()
+        three.start()
+        one.peer = free_port()
+        one.start()
+        wait_until(lambda: raftctl("status", at=[two]).stdout.count("rejoin-group DIR " + cluster_id) == len(KEY))
+
+
+def test_unrelated_survivor():
+    """a recovery rejects the volume of an earlier cluster that had the same flags"""
+    with Hosts() as hosts:
+        one, two, _ = hosts.nodes
+        two.stop()
+        hosts.kill()
+        earlier = shutil.copytree(two.data, hosts.folder + "/earlier")
+        for node in hosts.nodes:
+            shutil.rmtree(node.data)
+            node.start()
+        hosts.put(KEY[LOST], "newer")
+        wait_for_value(one, b"newer")
+        one.stop()
+        two.stop()
+        recover = "inspect", "recover", one.data, one.data + ".new", "--survivor"
+        assert raftctl(*recover, two.data).returncode == 0
+        done = raftctl(*recover, earlier)
+        assert done.returncode != 0 and "different clusters" in done.stderr, done.stderr
 
 
 def test_interrupted():

@@ -25,12 +25,17 @@ using detail::recovery::surviving_state;
 using detail::recovery::choose_state;
 /// `is_better(one, other)` compares the usable states of two replicas of a group.
 using detail::recovery::is_better;
+/// `have_different_histories(log, log)` returns whether two replicas with one cluster id belong to
+/// unrelated clusters, whose states must not be compared.
+using detail::recovery::have_different_histories;
 /// `make_plan(state, {survivor, random})` returns the identity, configuration and term of the new
 /// replica. Fails if the new configuration is invalid.
 using detail::recovery::make_plan;
 /// `recovered_incarnation(old)` returns the `new_incarnation` for make_plan() by which returning
 /// replicas recognize that they are outdated.
 using detail::recovered_incarnation;
+/// Old replicas recognize a recovered host with more groups than this only at its old address.
+using detail::recovery::ranked_groups_max;
 
 /// The plan of one group, and the survivor that provides its data.
 using detail::recovery::planned_group;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <raftkit/core/detail/history.hpp>
+#include <raftkit/core/detail/rivals.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/node/detail/recovery/stopped_host.hpp>
 #include <raftkit/node/detail/recovery/write_steps.hpp>
@@ -102,12 +103,31 @@ error copy_group_log(const planned_group<Files>& group, const peer_book* peers,
     });
 }
 
+/// Returns whether two replicas with one cluster id descend from different foundings (rule H2).
+inline bool have_different_histories(const recovered_log& one, const recovered_log& other) {
+    const auto claim = [](const recovered_log& own, node_id peer) {
+        const configuration members = newest_configuration(gather(own, {}, {}));
+        const member* const listed = members.find(peer);
+        const bool is_named = listed != nullptr && listed->incarnation != 0;
+        const u64 directory = is_named ? listed->incarnation : own.peers.find(peer);
+        return history_claim{.history = history_in(own.peers.find(history_key)),
+                             .listing = directory != 0 ? peer_listing::known : peer_listing::absent,
+                             .directory = directory,
+                             .settled = bool(own.last.index)};
+    };
+    const history_claim first = claim(one, other.self.self), second = claim(other, one.self.self);
+    return first.is_final() && second.is_final() &&
+           !share_history(first, one.self.incarnation, second, other.self.incarnation);
+}
+
+/// Old replicas recognize a recovered host with more groups than this only at its old address.
+inline constexpr std::size_t ranked_groups_max = 256;
+
 // Every rank is reported to every host once a second, so a large host ranks only the groups that
 // have had a rank. An empty replica of such a group learns its cluster id only from these reports.
 template <class Files>
 bool needs_rank(const stopped_host<Files>& old, const planned_group<Files>& group,
                 std::size_t group_count) {
-    constexpr std::size_t ranked_groups_max = 256;
     const auto before = old.log->log_of(group.next.self.group);
     return before && was_recovered_as(before->self.incarnation, group.next.self.incarnation) &&
            (group_count <= ranked_groups_max || annotation_in(group.log.peers, lineage_key) != 0);
@@ -124,11 +144,17 @@ error fill_host(stopped_host<Files>& old, const std::vector<planned_group<Files>
     u64 copied = 0, total = 0;
     for (const planned_group<Files>& each : groups) total += each.next.state.snapshot_bytes;
     const auto report = [&](u64 bytes) { return on_progress(copied + bytes, total); };
+    // The deployment id makes returning hosts accept the ranks, even from a new address.
+    deployment own;
+    for (const hosting::stored_group& each : old.log->groups()) {
+        if (own.yields_to(each.deployment)) own.adopt(each.deployment);
+    }
     for (const planned_group<Files>& each : groups) {
         const offline_store<Files> store = each.source->store_of(each.log.self);
         const store_target target{draft.directory, each.next.self, true};
         if (const error why = store.copy(each.next.state.snapshots, target, report)) return why;
-        const peer_book lineage = next_lineage(each.log.peers, unix_ns());
+        peer_book lineage = next_lineage(each.log.peers, unix_ns());
+        if (own.id != 0) lineage.incarnations.emplace_back(deployment_key, to_annotation(own.id));
         const peer_book* const peers = needs_rank(old, each, groups.size()) ? &lineage : nullptr;
         if (const error why = copy_group_log(each, peers, log)) return why;
         copied += each.next.state.snapshot_bytes;
