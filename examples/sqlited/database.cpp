@@ -217,7 +217,8 @@ database::reply database::retry_with_space(log_id at, const entry& next) {
 
 // Valid SQL can leave an index that disagrees with its table, on every node alike. SQLite reports
 // that as corruption too, so stopping here could stop the whole cluster. Rejecting the entry would
-// be wrong if only this node's index were corrupt. A rebuilt index is right in both cases.
+// be wrong if only this node's index were corrupt. A rebuilt index is right in both cases. It
+// does not repair a changed value in the table, which SQLite cannot tell from the other causes.
 database::reply database::retry_with_new_indexes(log_id at, entry next) {
     state_file& file = *shared_->live;
     if (auto done = file.reconnect(); !done) return done.why();
@@ -255,13 +256,13 @@ database::reply database::execute(log_id at, const entry& next) {
     if (auto done = file.let_grow(around.steps_max / steps_per_page); !done) return done.why();
     if (auto begun = on.run("BEGIN IMMEDIATE"); !begun) return begun.why();
     if (auto done = file.set_position(at); !done) return done.why();
+    if (next.rebuilds_indexes) {
+        if (auto done = rebuild_indexes(on); !done) return done.why();
+    }
     answer made;
     std::string refusal;
     bool changed_schema = false, broken_off = false;
-    if (next.rebuilds_indexes && !on.run("REINDEX")) {
-        made.failed = sqlite3_extended_errcode(on.get());
-        made.json = error_json(sqlite3_errmsg(on.get()));
-    } else {
+    {
         const breakable until_stop(shared_->scans->until);
         const replay here(on, around);
         made = run_statements(on, raftkit::as_text(next.body), reply_bytes_max);

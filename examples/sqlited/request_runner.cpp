@@ -9,6 +9,7 @@
 #include "schema_rules.hpp"
 #include "sql_tokens.hpp"
 #include "statements.hpp"
+#include "structure_check.hpp"
 
 namespace sqlited {
 
@@ -139,7 +140,8 @@ private:
         settings_ = initial_settings_;
         if (!file_.has_settings() && !check(store_settings(db_, settings_))) return;
         if (!file_.has_settings() || changed_connection_ || without_foreign_keys_) use_settings();
-        if (check(file_.set_position(at_)) && rebuilds_indexes_) check(db_.run("REINDEX"));
+        if (check(file_.set_position(at_)) && rebuilds_indexes_)
+            failure_ = rebuild_indexes(db_).why();
         sqlite3_set_last_insert_rowid(db_.get(), 0);
         savepoints_.clear();
         in_unit_ = begun_ = deferring_ = false;

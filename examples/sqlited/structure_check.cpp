@@ -29,4 +29,12 @@ raftkit::result<void> check_structure(const connection& reader,
     return {};
 }
 
+raftkit::result<void> rebuild_indexes(const connection& writer) {
+    const raftkit::result<void> done = writer.run("REINDEX");
+    if (done.why().code != raftkit::errc::corrupt) return done;
+    return raftkit::error{raftkit::errc::corrupt, 0,
+                          "REINDEX fails in sqlite/state.sqlite. If every member stops with this "
+                          "error, use sqlite3 to drop the failing index on each of them"};
+}
+
 }  // namespace sqlited

@@ -14,4 +14,8 @@ bool is_malformed(const raftkit::error& why) noexcept;
 raftkit::result<void> check_structure(const connection& reader,
                                       const std::atomic<raftkit::instant>& until);
 
+/// Runs REINDEX in the open transaction of `writer`. Fails with `corrupt` if a table's rows do not
+/// fit its indexes, which may be true on this node only. is_malformed() is false for that error.
+raftkit::result<void> rebuild_indexes(const connection& writer);
+
 }  // namespace sqlited

@@ -250,3 +250,26 @@ TEST_CASE("an entry that reads a corrupt page stops the node instead of being re
     raftkit::reply_sink replies;
     CHECK(node.machine->apply({at, raftkit::as_bytes(entry)}, replies).why().code == errc::corrupt);
 }
+
+TEST_CASE("a node whose indexes cannot be rebuilt stops instead of skipping the entry") {
+    folder place("duplicate");
+    member node(place.path);
+    node.execute("CREATE TABLE t(a UNIQUE)", "INSERT INTO t VALUES('user2'), ('user3')");
+    node.machine.reset();
+    {
+        std::fstream file(place.path + "/state.sqlite");
+        const std::string bytes(std::istreambuf_iterator<char>(file), {});
+        REQUIRE(bytes.find("user2") != std::string::npos);
+        file.seekp(static_cast<std::streamoff>(bytes.find("user2"))) << "user3";
+    }
+    node.start();
+    const std::string sql = list_of("DELETE FROM t WHERE rowid = 1");
+    std::string entry;
+    SUBCASE("entry of 0.2") { entry = entry_of(entry_kind::statements, then, sql); }
+    SUBCASE("entry of 0.3") { entry = entry_of_request(then, sql); }
+    const log_id at{node.last.index.next(), node.last.term};
+    raftkit::reply_sink replies;
+    const raftkit::error why = node.machine->apply({at, raftkit::as_bytes(entry)}, replies).why();
+    REQUIRE(why.code == errc::corrupt);
+    CHECK(std::string_view(why.where).starts_with("REINDEX fails"));
+}
