@@ -207,7 +207,7 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
         case X509_V_ERR_CERT_SIGNATURE_FAILURE:
             return {fault::unknown_ca,
                     "no CA in " + asked.ca_file + " signed " + asked.whose + " (issuer " +
-                        text_of(X509_get_issuer_name(leaf)) +
+                        inner::text_of(X509_get_issuer_name(leaf)) +
                         "). Add the issuer to that CA file, or have the certificate reissued",
                     X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY};
         case X509_V_ERR_CERT_HAS_EXPIRED:
@@ -215,9 +215,9 @@ inline verdict verdict_of(X509_STORE_CTX* search, const question& asked) {
             if (wrong == nullptr) break;
             if (verdict seen = judge_dates(
                     wrong,
-                    wrong == leaf
-                        ? asked.whose
-                        : "the CA " + text_of(X509_get_subject_name(wrong)) + " of " + asked.whose,
+                    wrong == leaf ? asked.whose
+                                  : "the CA " + inner::text_of(X509_get_subject_name(wrong)) +
+                                        " of " + asked.whose,
                     asked.now + (code == X509_V_ERR_CERT_HAS_EXPIRED ? 1 : 0)))
                 return seen;
             break;
