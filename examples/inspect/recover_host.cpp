@@ -164,7 +164,7 @@ error recover_host(const request& req) {
             "No host answers at the members' stored addresses. Old replicas stop serving when "
             "they\n"
             "meet the recovered host%s, so rehearse only in a separate network.\n",
-            groups->size() > recovery::ranked_groups_max ? " at its old address" : "");
+            recovery::must_keep_address(survivors[0], *groups) ? " at its old address" : "");
     } else {
         std::printf(
             "warning: a host is running at %s, so the result is a separate copy, beside which\n"

@@ -34,8 +34,9 @@ using detail::recovery::make_plan;
 /// `recovered_incarnation(old)` returns the `new_incarnation` for make_plan() by which returning
 /// replicas recognize that they are outdated.
 using detail::recovered_incarnation;
-/// Old replicas recognize a recovered host with more groups than this only at its old address.
-using detail::recovery::ranked_groups_max;
+/// `must_keep_address(host, groups)` returns whether old replicas recognize the recovered host
+/// only at its old address.
+using detail::recovery::must_keep_address;
 
 /// The plan of one group, and the survivor that provides its data.
 using detail::recovery::planned_group;

@@ -120,8 +120,29 @@ inline bool have_different_histories(const recovered_log& one, const recovered_l
            !share_history(first, one.self.incarnation, second, other.self.incarnation);
 }
 
-/// Old replicas recognize a recovered host with more groups than this only at its old address.
 inline constexpr std::size_t ranked_groups_max = 256;
+
+// Returns the deployment id with which returning hosts accept the ranks from any address, or 0.
+template <class Files>
+u64 deployment_of(const stopped_host<Files>& old, const std::vector<planned_group<Files>>& groups) {
+    std::vector<const stopped_host<Files>*> hosts{&old};
+    for (const planned_group<Files>& each : groups) {
+        if (std::ranges::count(hosts, each.source) == 0) hosts.push_back(each.source);
+    }
+    deployment oldest;
+    for (const stopped_host<Files>* host : hosts) {
+        for (const hosting::stored_group& each : host->log->groups()) {
+            if (oldest.yields_to(each.deployment)) oldest.adopt(each.deployment);
+        }
+    }
+    return oldest.id;
+}
+
+template <class Files>
+bool must_keep_address(const stopped_host<Files>& old,
+                       const std::vector<planned_group<Files>>& groups) {
+    return groups.size() > ranked_groups_max || deployment_of(old, groups) == 0;
+}
 
 // Every rank is reported to every host once a second, so a large host ranks only the groups that
 // have had a rank. An empty replica of such a group learns its cluster id only from these reports.
@@ -144,17 +165,14 @@ error fill_host(stopped_host<Files>& old, const std::vector<planned_group<Files>
     u64 copied = 0, total = 0;
     for (const planned_group<Files>& each : groups) total += each.next.state.snapshot_bytes;
     const auto report = [&](u64 bytes) { return on_progress(copied + bytes, total); };
-    // The deployment id makes returning hosts accept the ranks, even from a new address.
-    deployment own;
-    for (const hosting::stored_group& each : old.log->groups()) {
-        if (own.yields_to(each.deployment)) own.adopt(each.deployment);
-    }
+    const u64 deployed = deployment_of(old, groups);
     for (const planned_group<Files>& each : groups) {
         const offline_store<Files> store = each.source->store_of(each.log.self);
         const store_target target{draft.directory, each.next.self, true};
         if (const error why = store.copy(each.next.state.snapshots, target, report)) return why;
         peer_book lineage = next_lineage(each.log.peers, unix_ns());
-        if (own.id != 0) lineage.incarnations.emplace_back(deployment_key, to_annotation(own.id));
+        if (deployed != 0)
+            lineage.incarnations.emplace_back(deployment_key, to_annotation(deployed));
         const peer_book* const peers = needs_rank(old, each, groups.size()) ? &lineage : nullptr;
         if (const error why = copy_group_log(each, peers, log)) return why;
         copied += each.next.state.snapshot_bytes;
