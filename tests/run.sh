@@ -131,15 +131,17 @@ step_layer() {
 
 # The other steps use clang, but users build the example servers with g++. Like the lint, this build
 # starts early. The step repeats it, which reports any error and otherwise finds nothing to do.
+# Some warnings of g++ appear only with optimization, so call_cost compiles header-only nodes with -O2.
 gcc_targets=(kvd kvload sqlited inspect raftctl)
 start_gcc() {
-    in_idle_time sh -c 'cmake --preset gcc && cmake --build build/gcc --target "$@"' sh "${gcc_targets[@]}" \
+    in_idle_time sh -c 'cmake --preset gcc && cmake --build build/gcc --target "$@" &&
+        cmake --preset release && cmake --build build/release --target call_cost' sh "${gcc_targets[@]}" \
         >"$logs/gcc.output" 2>&1 &
     gcc_process=$!
 }
 step_gcc() {
     wait "$gcc_process"
-    build gcc "${gcc_targets[@]}" && ((passed += 1))
+    build gcc "${gcc_targets[@]}" && build release call_cost && ((passed += 1))
 }
 
 # Runs the code that macOS and FreeBSD use instead of epoll, eventfd and timerfd.

@@ -67,10 +67,7 @@ public:
     /// Sends the gathered requests and replies. The replies must not wait while the leader blocks
     /// on its next log write.
     void flush() noexcept {
-        if (std::exchange(unflushed_, 0) == 0) return;
-        send_requests();
-        send_replies();
-        peers_.flush();
+        if (unflushed_ != 0) send_gathered();
     }
 
     /// Handles one attempt from another node, or a range of them.
@@ -229,6 +226,14 @@ private:
             reply = bytes_view::of(status ? byte_span() : as_bytes(converted));
         }
         listener_.on_decided(from, number, status, at, reply, false);
+    }
+
+    // Without `noinline`, g++ would copy the whole transport into each flattened caller.
+    [[gnu::noinline]] void send_gathered() noexcept {
+        unflushed_ = 0;
+        send_requests();
+        send_replies();
+        peers_.flush();
     }
 
     [[gnu::noinline]] void send_requests() noexcept {
