@@ -163,8 +163,12 @@ error recover_host(const request& req) {
         std::printf(
             "No host answers at the members' stored addresses. Old replicas stop serving when "
             "they\n"
-            "meet the recovered host%s, so rehearse only in a separate network.\n",
-            recovery::must_keep_address(survivors[0], *groups) ? " at its old address" : "");
+            "meet the recovered host, so rehearse only in a separate network.\n");
+        if (recovery::must_keep_address(survivors[0], *groups)) {
+            std::printf(
+                "warning: start this host at its old address, or returning hosts will keep "
+                "serving.\n");
+        }
     } else {
         std::printf(
             "warning: a host is running at %s, so the result is a separate copy, beside which\n"

@@ -33,8 +33,8 @@ raftkit::result<void> rebuild_indexes(const connection& writer) {
     const raftkit::result<void> done = writer.run("REINDEX");
     if (done.why().code != raftkit::errc::corrupt) return done;
     return raftkit::error{raftkit::errc::corrupt, 0,
-                          "REINDEX fails in sqlite/state.sqlite. If every member stops with this "
-                          "error, use sqlite3 to drop the failing index on each of them"};
+                          "REINDEX fails in sqlite/state.sqlite. If other members stop too, keep "
+                          "all data, and follow 'Inconsistent indexes' in docs/servers/sqlited.md"};
 }
 
 }  // namespace sqlited
