@@ -240,8 +240,8 @@ database::reply database::retry_with_new_indexes(log_id at, entry next) {
     const result<log_id> stored = file.position();
     if (!stored || stored->index >= at.index) return made;
     return error_json(
-        "the request makes an index disagree with its table, and was rolled back: send its "
-        "statements separately, or drop the index first");
+        "the request makes an index disagree with its table, and was rolled back: drop the "
+        "index first");
 }
 
 database::reply database::execute_sql(log_id at, const entry& next) {
