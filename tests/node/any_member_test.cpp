@@ -112,7 +112,18 @@ TEST_CASE(
 TEST_CASE("a leader uses leases only if they were enabled when it started") {
     for (const bool from_start : {true, false}) {
         CAPTURE(from_start);
-        running_cluster c(from_start ? with_leases : nullptr);
+        running_cluster c(with_leases);
+        // Only the next leader starts without leases, so the followers' promises would count.
+        c.crash(c.other);
+        c.at(c.other).options.lease_reads = from_start;
+        REQUIRE(c.start(c.other));
+        c.run(seconds(3));
+        asked<leadership_transfer> transfer;
+        transfer.to = {c.other};
+        c.node(c.lead).transfer(transfer);
+        REQUIRE(c.run_until([&] { return transfer.ok(); }));
+        std::swap(c.lead, c.other);
+        c.run(seconds(3));
         node_options next = c.at(c.lead).options;
         next.lease_reads = true;
         REQUIRE(c.node(c.lead).reconfigure(next));
