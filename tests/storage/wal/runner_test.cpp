@@ -187,7 +187,7 @@ TEST_CASE("adaptive: the caller does not wait behind a commit that is running on
     } engine;
     mailbox box;
     adaptive_runner runner;
-    REQUIRE(runner.start(wal_work::of(engine, {&box}, minutes(1))));
+    REQUIRE(runner.start(wal_work::of(engine, {&box}, milliseconds(999))));
     engine.pending = true;
     runner.flush_on_thread();
     wait_until_committed(engine);
@@ -209,7 +209,7 @@ TEST_CASE("adaptive: only a large batch is committed on the thread while syncs a
     mailbox box;
     wal_options options = small_options();
     options.segment_bytes = 64U << 10;
-    options.sync_inline_max = minutes(1);
+    options.sync_inline_max = milliseconds(999);
     basic_wal<sim_files, adaptive_runner> log(options, disk.files());
     REQUIRE(log.open(who, {&box}));
     (void)log.flush();
@@ -229,6 +229,29 @@ TEST_CASE("adaptive: only a large batch is committed on the thread while syncs a
         CHECK(eventually([&] { return log.flush_waits() == (count < 256); }));
         if (count < 256) CHECK(log.flush().upto == id);
         CHECK(wait_for(log, box, id).upto == id);
+    }
+}
+
+TEST_CASE("adaptive: a very high sync_inline_max keeps even a large batch synchronous") {
+    sim_disk disk(1);
+    mailbox box;
+    wal_options options = small_options();
+    options.segment_bytes = 64U << 10;
+    options.sync_inline_max = minutes(1);
+    basic_wal<sim_files, adaptive_runner> log(options, disk.files());
+    REQUIRE(log.open(who, {&box}));
+    (void)log.flush();
+    REQUIRE(eventually([&] { return log.prepared_bytes() > 0; }));
+    const hard_state hard{{1}, {1}, {}};
+    for (u64 number = 0; number < 4; ++number) {
+        const run entries = make_run(1 + 256 * number, 1, 256, 8, 7);
+        persist_batch batch;
+        batch.id = {number + 1};
+        batch.hard = &hard;
+        batch.append = {&entries.view(), 1};
+        log.persist(batch);
+        CHECK(log.flush_waits());
+        CHECK(log.flush().upto == batch.id);
     }
 }
 

@@ -273,9 +273,11 @@ public:
         if (work_.wants_preparing()) thread_->wake_for_preparing();
         return done;
     }
-    /// Returns false if a commit on the thread might have to wait for work on segment files.
+    /// Returns false if a commit on the thread might have to wait for work on segment files. It is
+    /// also false with a `sync_inline_max` of a second or more, which asks for synchronous flushes.
     bool thread_is_free() const noexcept {
-        return !thread_->is_preparing() && !work_.wants_preparing();
+        return work_.sync_inline_max < seconds(1) && !thread_->is_preparing() &&
+               !work_.wants_preparing();
     }
     /// Acts like flush(), but never waits for the disk.
     persisted flush_on_thread() noexcept {
