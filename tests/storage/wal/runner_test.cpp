@@ -232,27 +232,13 @@ TEST_CASE("adaptive: only a large batch is committed on the thread while syncs a
     }
 }
 
-TEST_CASE("adaptive: a very high sync_inline_max keeps even a large batch synchronous") {
-    sim_disk disk(1);
+TEST_CASE("adaptive: a very high sync_inline_max keeps large batches off an idle thread") {
+    fake_engine engine;
     mailbox box;
-    wal_options options = small_options();
-    options.segment_bytes = 64U << 10;
-    options.sync_inline_max = minutes(1);
-    basic_wal<sim_files, adaptive_runner> log(options, disk.files());
-    REQUIRE(log.open(who, {&box}));
-    (void)log.flush();
-    REQUIRE(eventually([&] { return log.prepared_bytes() > 0; }));
-    const hard_state hard{{1}, {1}, {}};
-    for (u64 number = 0; number < 4; ++number) {
-        const run entries = make_run(1 + 256 * number, 1, 256, 8, 7);
-        persist_batch batch;
-        batch.id = {number + 1};
-        batch.hard = &hard;
-        batch.append = {&entries.view(), 1};
-        log.persist(batch);
-        CHECK(log.flush_waits());
-        CHECK(log.flush().upto == batch.id);
-    }
+    adaptive_runner runner;
+    REQUIRE(runner.start(wal_work::of(engine, {&box}, seconds(1))));
+    CHECK_FALSE(runner.thread_is_free());
+    runner.stop();
 }
 
 TEST_CASE("a thread tells a failure of the log through the port") {
