@@ -218,7 +218,7 @@ database::reply database::retry_with_space(log_id at, const entry& next) {
 // Valid SQL can leave an index that disagrees with its table, on every node alike. SQLite reports
 // that as corruption too, so stopping here could stop the whole cluster. Rejecting the entry would
 // be wrong if only this node's index were corrupt. A rebuilt index is right in both cases. It
-// does not repair a changed value in the table, which SQLite cannot tell from the other causes.
+// does not repair a corrupt value in the table, for which SQLite returns the same error.
 database::reply database::retry_with_new_indexes(log_id at, entry next) {
     state_file& file = *shared_->live;
     if (auto done = file.reconnect(); !done) return done.why();
