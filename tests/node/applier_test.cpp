@@ -446,3 +446,17 @@ TEST_CASE("no entry is skipped once the state has been restored or replaced") {
     CHECK(story.find("skipped") == story.npos);
     CHECK(story.ends_with(" applied "));
 }
+
+TEST_CASE("a replay applies only the last entries of the log one by one") {
+    bench b;
+    teller_of_ranges machine;
+    applier<teller_of_ranges> queue{machine};
+    run_view entries = b.log.command("a");
+    for (const char* text : {"b", "c", "d", "e"})
+        entries = b.log.both(entries, b.log.command(text));
+    // The empty path names no file, and the marker ignores that error.
+    queue.mark_replay(detail::make_owned<detail::replay_marker>("", entries.last(), 2U));
+    (void)queue.range(entries, false);
+    CHECK_FALSE(queue.step([]() noexcept { return fake_now; }, seconds(1)));
+    CHECK(story == "[ a b c ] [ d ] [ e ] ");
+}

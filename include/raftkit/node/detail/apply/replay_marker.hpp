@@ -38,9 +38,7 @@ public:
 
     /// Returns the first batch of `entries`, and records that it is in progress.
     run_view mark_next(const run_view& entries, clock_fn clock) noexcept {
-        const bool is_suspect = entries.first <= suspect_last_ && suspect_first_ <= entries.last();
-        const bool is_alone = is_suspect || takes_tail_singly(entries, clock);
-        const index_t last = is_alone ? entries.first : entries.last();
+        const index_t last = end_of_batch(entries, clock);
         if (file_ == nullptr) file_ = std::fopen(path_.c_str(), "we");
         std::array<std::byte, 2 * sizeof(u64)> stored{};
         store_le(stored.data(), entries.first.value);
@@ -61,12 +59,17 @@ public:
     }
 
 private:
-    // The time is limited, because a state machine may sync after each batch.
-    bool takes_tail_singly(const run_view& entries, clock_fn clock) noexcept {
-        if (clock == nullptr || entries.last().value + tail_entries_ <= last_.value) return false;
+    index_t end_of_batch(const run_view& entries, clock_fn clock) noexcept {
+        const bool is_suspect = entries.first <= suspect_last_ && suspect_first_ <= entries.last();
+        if (is_suspect) return entries.first;
+        if (clock == nullptr || entries.last().value + tail_entries_ <= last_.value)
+            return entries.last();
+        if (entries.first.value + tail_entries_ <= last_.value)
+            return {last_.value - tail_entries_};
+        // The time for single entries is limited, because a state machine may sync each batch.
         const instant now = clock();
         time_left_ = time_left_ - (now - earliest(std::exchange(marked_at_, now), now));
-        return time_left_.ns > 0;
+        return time_left_.ns > 0 ? entries.first : entries.last();
     }
 
     void report() const {
