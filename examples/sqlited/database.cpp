@@ -240,8 +240,8 @@ database::reply database::retry_with_new_indexes(log_id at, entry next) {
     const result<log_id> stored = file.position();
     if (!stored || stored->index >= at.index) return made;
     return error_json(
-        "the request makes an index disagree with its table, and was rolled back: drop the "
-        "index first");
+        "the request was rolled back because an index disagrees with its table: drop the index "
+        "first, as 'Inconsistent indexes' in docs/servers/sqlited.md describes");
 }
 
 database::reply database::execute_sql(log_id at, const entry& next) {

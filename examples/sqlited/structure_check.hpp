@@ -14,8 +14,9 @@ bool is_malformed(const raftkit::error& why) noexcept;
 raftkit::result<void> check_structure(const connection& reader,
                                       const std::atomic<raftkit::instant>& until);
 
-/// Runs REINDEX in the open transaction of `writer`. Fails with `corrupt` if a table's rows do not
-/// fit its indexes, which may be true on this node only. is_malformed() is false for that error.
+/// Runs REINDEX in the open transaction of `writer`. If a table's rows do not fit an index and SQL
+/// is the likely cause, that index stays unchanged. Otherwise this node may be corrupt, and the
+/// call fails with `corrupt`. is_malformed() is false for that error.
 raftkit::result<void> rebuild_indexes(const connection& writer);
 
 }  // namespace sqlited

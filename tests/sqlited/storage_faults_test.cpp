@@ -238,6 +238,38 @@ TEST_CASE("an index that SQL has made inconsistent does not stop a node") {
     CHECK(node.machine->check_storage());
 }
 
+TEST_CASE("rows that SQL has stored against their index do not stop a node") {
+    for (const bool is_of_0_2 : {true, false}) {
+        for (const char* index : {
+                 R"(CREATE UNIQUE INDEX i ON t(a) WHERE s <> \"gone\")",
+                 R"(CREATE UNIQUE INDEX i ON t(nullif(s, \"gone\")))",
+                 "CREATE UNIQUE INDEX i ON t(g)",
+                 "CREATE UNIQUE INDEX i ON t(a, b)",
+             }) {
+            CAPTURE(is_of_0_2);
+            CAPTURE(std::string(index));
+            folder place("unfit-rows");
+            member node(place.path);
+            const auto reply = [&](const auto&... sql) {
+                return is_of_0_2 ? node.execute(sql...) : node.request(sql...);
+            };
+            const auto succeeds = [&](const auto&... sql) {
+                return reply(sql...).starts_with(R"({"results")");
+            };
+            const char* insert = "INSERT INTO t(a, s) VALUES(1, 'gone')";
+            const char* remove = "DELETE FROM t WHERE rowid = 1";
+            REQUIRE(succeeds(R"(CREATE TABLE t(a, s, g AS (nullif(s, \"gone\"))))", insert,
+                             "ALTER TABLE t ADD b TEXT DEFAULT true", index, insert,
+                             "UPDATE t SET s = s", add_column));
+            CHECK(reply(remove).find("Inconsistent indexes") != std::string::npos);
+            CHECK(*node.machine->now()->writer().number("SELECT count(s) FROM t") == 2);
+            CHECK(succeeds("DROP INDEX i", remove));
+            CHECK(*node.machine->now()->writer().number("SELECT count(s) FROM t") == 1);
+            CHECK(node.machine->check_storage());
+        }
+    }
+}
+
 TEST_CASE("an entry that reads a corrupt page stops the node instead of being rejected") {
     folder place("corrupt-page");
     member node(place.path);
