@@ -2,6 +2,7 @@
 should notice. README.md says what is in the list and what a result means."""
 
 import argparse
+import functools
 import hashlib
 import itertools
 import multiprocessing
@@ -14,7 +15,9 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
+import schemata
 import watch
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -152,13 +155,13 @@ class Workshop:
                               capture_output=True, text=True, errors="replace")
         return done.stderr if done.returncode else None
 
-    def run(self, test, name="test", case="*"):
+    def run(self, test, name="test", case="*", mutant=0):
         """How the test's program ended: `passed`, or how it noticed."""
         log = os.path.join(self.directory, "test.log")
         status, unending = watch.run(
             [os.path.join(self.directory, name), "--abort-after=1", "--test-case=" + case], log,
             self.seconds_max, TEST_BYTES_MAX, cwd=self.directory,
-            env={**os.environ, **test.environment})
+            env={**os.environ, **test.environment, schemata.VARIABLE: str(mutant)})
         said = read(log).decode(errors="replace")
         if unending:
             return unending
@@ -174,14 +177,19 @@ class Workshop:
     def check(self, test: Test, failure: str) -> str | None:
         """Runs the test case that `failure` names, or else the entire test, on the unchanged code.
         Returns None if it passes. Otherwise the failure says nothing about the mutant."""
-        named = re.fullmatch(r"(?:failed|ended by signal \d+): (.+)", failure)
-        case = re.sub(r"[,\\]", "?", named.group(1)) if named else "*"
+        case = failed_case(failure)
         if (test.words, case) not in self.sound:
             error = None if self.unchanged == test.words else self.build(test, "unchanged")
             self.unchanged = None if error else test.words
             ended = first_error(error) if error else self.run(test, "unchanged", case)
             self.sound[test.words, case] = None if ended == "passed" else f"{test.words}: {ended}"
         return self.sound[test.words, case]
+
+
+def failed_case(failure: str) -> str:
+    """Returns doctest's filter for the test case that `failure` names, or else for all cases."""
+    named = re.fullmatch(r"(?:failed|ended by signal \d+): (.+)", failure)
+    return re.sub(r"[,\\]", "?", named.group(1)) if named else "*"
 
 
 def first_error(output: str) -> str:
@@ -238,6 +246,39 @@ def judge(workshop, mutant):
     return "survived", ", ".join(test.source for test in tests)
 
 
+def build_together(workshop: Workshop, test: Test, mutants: dict[int, Mutant]) -> set[int]:
+    """Builds the program `together`, and returns the numbers of the mutants that it can select."""
+    changes: dict[Path, dict[int, tuple[str, str]]] = {}
+    for number, each in mutants.items():
+        path = Path(workshop.path(each.fields["file"]))
+        changes.setdefault(path, {})[number] = ("\n".join(each.before), "\n".join(each.after))
+    originals = {path: path.read_bytes() for path in changes if path.exists()}
+    selectable: set[int] = set()
+    try:
+        for path, original in originals.items():
+            source, numbers = schemata.combine(original.decode(), changes[path])
+            path.write_bytes(source.encode())
+            selectable |= numbers
+        return selectable if selectable and not workshop.build(test, "together") else set()
+    finally:
+        for path, original in originals.items():
+            path.write_bytes(original)
+
+
+def judge_batch(workshop: Workshop, batch: list[Mutant]) -> Iterator[tuple[Mutant, tuple[str, str]]]:
+    """Tests mutants that have the same first test. Only a kill is accepted from their common
+    program. Every other mutant is then compiled separately."""
+    test, mutants = tests_of(batch[0])[0], dict(enumerate(batch, 1))
+    selectable = build_together(workshop, test, mutants)
+    run_unchanged = functools.cache(lambda case: workshop.run(test, "together", case))
+    for number, each in mutants.items():
+        ended = workshop.run(test, "together", mutant=number) if number in selectable else "passed"
+        if ended != "passed" and run_unchanged(failed_case(ended)) == "passed":
+            yield each, ("killed", f"{test.source}: {ended}")
+        else:
+            yield each, judge(workshop, each)
+
+
 def run_worker(workshop: Workshop, batches: "multiprocessing.Queue[list[Mutant]]",
                verdicts: "multiprocessing.Queue[tuple[Mutant, tuple[str, str, str]]]") -> None:
     """Tests batches of mutants until it receives an empty batch."""
@@ -247,14 +288,14 @@ def run_worker(workshop: Workshop, batches: "multiprocessing.Queue[list[Mutant]]
     if error := workshop.prepare():
         sys.exit(error)
     while batch := batches.get():
-        for each in batch:
-            verdicts.put((each, (fingerprint(each, workshop.tree), *judge(workshop, each))))
+        for each, verdict in judge_batch(workshop, batch):
+            verdicts.put((each, (fingerprint(each, workshop.tree), *verdict)))
 
 
 def run_in_parallel(mutants: list[Mutant],
                     asked: argparse.Namespace) -> Iterator[tuple[Mutant, tuple[str, str, str]]]:
     """Yields each mutant with its fingerprint, its result and the reason for that result."""
-    # One worker gets all mutants of a test, so that only this worker runs the unchanged test.
+    # One worker gets all mutants of a test, so that it can compile them into one program.
     by_test: dict[str, list[Mutant]] = {}
     for each in mutants:
         by_test.setdefault(tests_of(each)[0].words, []).append(each)
