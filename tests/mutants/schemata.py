@@ -15,9 +15,6 @@ inline int selected_mutant() noexcept {
     static const int number = std::atoi(std::getenv("VARIABLE") ?: "0");
     return number;
 }
-constexpr bool is_selected_mutant(int number) noexcept {
-    return !__builtin_is_constant_evaluated() && selected_mutant() == number;
-}
 #endif
 """.replace("VARIABLE", VARIABLE)
 
@@ -39,6 +36,9 @@ def enclosing_body(source: str, start: int, end: int) -> tuple[int, int] | None:
             opening = open_braces.pop()
             if opening in body_starts and opening < start and end <= brace.start():
                 outermost = (opening, brace.end())
+    # A selection at run time would not reach the calls that the compiler evaluates.
+    if outermost and "constexpr" in re.split(r"[;{}]", code[:outermost[0]])[-1]:
+        return None
     return outermost
 
 
@@ -54,7 +54,7 @@ def combine(source: str, changes: dict[int, tuple[str, str]]) -> tuple[str, set[
         end = len(source) - len(os.path.commonprefix([source[start:][::-1], mutated[start:][::-1]]))
         if body := enclosing_body(source, start, end):
             copy = mutated[body[0]:body[1] + len(after) - len(before)]
-            branches[body] = branches.get(body, "") + f"if (::is_selected_mutant({number})) {copy} else "
+            branches[body] = branches.get(body, "") + f"if (::selected_mutant() == {number}) {copy} else "
             combined.add(number)
     for (start, end), alternatives in sorted(branches.items(), reverse=True):
         source = source[:start] + "{ " + alternatives + source[start:end] + " }" + source[end:]
