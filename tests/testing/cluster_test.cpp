@@ -212,6 +212,10 @@ TEST_CASE("a cluster that has no leader because of downgraded members names one 
     CHECK(run_or_tell(replaced_now_and_then(77'001'510)).ok);
 }
 
+TEST_CASE("writes continue if the only successor that needs no snapshot has a backlog") {
+    CHECK(run_or_tell(asked_again(86'000'367)).ok);
+}
+
 // Most seeds agree on keys late, or never.
 TEST_CASE("a cluster whose clients ask again executes each request once") {  // I-18
     const seed_range seeds = seeds_from(4'000'001, seeds_default, 8);

@@ -113,6 +113,7 @@ private:
     void repeat_hang_of_leader();
     void return_with_backlog();
     void request_transfer(node_id to);
+    bool is_only_successor(node_id follower);
     bool has_healthy_quorum();
     bool probe();
     void check_writes_continue(duration at_least, const std::string& situation);

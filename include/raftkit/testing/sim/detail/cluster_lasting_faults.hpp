@@ -96,6 +96,17 @@ inline void cluster::repeat_hang_of_leader() {
     }
 }
 
+// Returns true if the leader is sending a snapshot to every voter except `follower`.
+inline bool cluster::is_only_successor(node_id follower) {
+    sim_seat* const leader = reported_leader();
+    if (leader == nullptr) return false;
+    const node_status now = leader->node().status();
+    return std::all_of(now.peers, now.peers + now.peer_count, [&](const core::peer_status& peer) {
+        return peer.id == follower || peer.role != member_role::voter ||
+               (peer.mode == core::peer_mode::snapshotting && peer.match < now.commit);
+    });
+}
+
 // The follower stores the entries that it has missed at once, and `apply` never stands still for an
 // election timeout. Leadership then moves several times, and must avoid that follower. A member of
 // version 0.1 could not announce its backlog, and a witness could leave the leader no choice.
@@ -116,9 +127,12 @@ inline void cluster::return_with_backlog() {
     check_writes_continue(timeout * 3, name + " has a backlog");
     RAFTKIT_MARK(sim_returned_with_backlog);
     for (u32 round = 1; round < all_.size() && runs() && has_healthy_quorum(); ++round) {
+        const bool has_choice = !is_only_successor(returning.id());
         request_transfer({});
-        if (returning.leads()) world_.fail(returning.id(), "I-22 took over with a backlog");
+        if (has_choice && returning.leads())
+            world_.fail(returning.id(), "I-22 took over with a backlog");
         check_writes_continue({}, name + " has a backlog");
+        if (!has_choice) break;
     }
     impaired_.clear();
     if (runs()) end_faults();
