@@ -208,11 +208,15 @@ TEST_CASE("a trusted founder whose backup is corrupt takes the history id of its
     CHECK(run_or_tell(replaced_now_and_then(74'000'150)).ok);
 }
 
+TEST_CASE("another node can bootstrap the cluster if the chosen node's backup is corrupt") {
+    CHECK(run_or_tell(replaced_now_and_then(87'000'786)).ok);
+}
+
 TEST_CASE("a cluster that has no leader because of downgraded members names one to upgrade") {
     CHECK(run_or_tell(replaced_now_and_then(77'001'510)).ok);
 }
 
-TEST_CASE("writes continue if the only successor that needs no snapshot has a backlog") {
+TEST_CASE("writes continue while one follower has a backlog and the other needs a snapshot") {
     CHECK(run_or_tell(asked_again(86'000'367)).ok);
 }
 

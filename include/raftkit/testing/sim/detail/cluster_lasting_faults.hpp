@@ -127,12 +127,10 @@ inline void cluster::return_with_backlog() {
     check_writes_continue(timeout * 3, name + " has a backlog");
     RAFTKIT_MARK(sim_returned_with_backlog);
     for (u32 round = 1; round < all_.size() && runs() && has_healthy_quorum(); ++round) {
-        const bool has_choice = !is_only_successor(returning.id());
-        request_transfer({});
-        if (has_choice && returning.leads())
-            world_.fail(returning.id(), "I-22 took over with a backlog");
+        // As the leader, the follower would be too slow for a probe, but not slow enough to resign.
+        if (!is_only_successor(returning.id())) request_transfer({});
+        if (returning.leads()) world_.fail(returning.id(), "I-22 took over with a backlog");
         check_writes_continue({}, name + " has a backlog");
-        if (!has_choice) break;
     }
     impaired_.clear();
     if (runs()) end_faults();

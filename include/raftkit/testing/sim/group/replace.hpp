@@ -33,6 +33,13 @@ void sim_group<Seat>::request_founding() {
     Seat& chosen = seat(world_.founders[world_.plan.seed % world_.founders.size()]);
     if (chosen.renewed() || reported_leader() != nullptr) return;
     if (chosen.up()) chosen.found_cluster();
+    // A node with corrupt files cannot campaign, so the others keep asking for the instruction.
+    for (const node_id id : world_.founders) {
+        Seat& other = seat(id);
+        if (chosen.weak() && other.up() && !other.renewed() &&
+            other.node().status().awaits_founding)
+            other.found_cluster();
+    }
     world_.time.after(milliseconds(50), 0, [this] { request_founding(); });
 }
 
