@@ -75,6 +75,21 @@ TEST_CASE("of two voters with a backlog, the one without another obstacle is cho
     CHECK(leader.succession.choose(reason::slow_apply).id.value == 3);
 }
 
+TEST_CASE("a voter with a backlog is preferred to one that cannot receive the committed entries") {
+    choosing_leader leader(busy_voter, fit_voter);
+    REQUIRE(leader.core->propose(entry_kind::command, as_bytes("command")));
+    leader.run_effects();
+    append_reply stored;
+    stored.term = leader.core->term();
+    append_reply rejected = stored;
+    stored.match = rejected.rejected = leader.core->status().last;
+    leader.receive(2, stored);
+    REQUIRE(leader.core->commit() == stored.match);
+    CHECK(leader.succession.choose(reason::requested).id.value == 3);
+    leader.receive(3, rejected);
+    CHECK(leader.succession.choose(reason::requested).id.value == 2);
+}
+
 TEST_CASE("a fit voter with a shorter log is preferred to a witness, and the reason is reported") {
     choosing_leader leader(witness_voter, fit_voter);
     REQUIRE(leader.core->propose(entry_kind::command, as_bytes("command")));
