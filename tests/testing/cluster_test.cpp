@@ -212,6 +212,10 @@ TEST_CASE("another node can bootstrap the cluster if the chosen node's backup is
     CHECK(run_or_tell(replaced_now_and_then(87'000'786)).ok);
 }
 
+TEST_CASE("a founder that is repaired during its first start catches up without a lost founder") {
+    CHECK(run_or_tell(left_to_heal(88'000'238)).ok);
+}
+
 TEST_CASE("a cluster that has no leader because of downgraded members names one to upgrade") {
     CHECK(run_or_tell(replaced_now_and_then(77'001'510)).ok);
 }

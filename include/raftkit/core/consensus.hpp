@@ -374,6 +374,7 @@ private:
     void campaign_early_if_starting() noexcept;
     void yield_to_pre_candidate(node_id from, log_id last) noexcept;
     void record_campaign(node_id by) noexcept;
+    void become_newcomer() noexcept;
     bool accepts_sender(const envelope& mail) noexcept;
     bool accepts_new_incarnation(const envelope& mail) noexcept;
     bool accepts_other_directory(const envelope& mail) noexcept;

@@ -155,6 +155,21 @@ TEST_CASE(
     CHECK_FALSE(campaigns(wiped));
 }
 
+TEST_CASE("a fenced would-be founder gives up when its leader says that the cluster exists") {
+    core::recovered found = empty_log_with_voters(3);
+    found.hard.term = {1};
+    found.fence.emplace();
+    found.fence->at_damage = {1};
+    const u64 repaired = original(1) + 1;
+    lone late(std::move(found), {}, repaired);
+    late.node.advance({});
+    late.hear(2, append_of(2, {{9}, {2}}, {}, 9), original(2));
+    late.hear(2, core::answer_introduction(repaired, verdict::already_founded, {2}), original(2));
+    CHECK(late.node.waits_for().empty());
+    CHECK(late.node.status().fenced);
+    CHECK_FALSE(campaigns(late));
+}
+
 TEST_CASE(
     "an imported backup does not stop a wiped node from dropping its bootstrap configuration") {
     core::recovered found = empty_log_with_voters(3);

@@ -88,20 +88,24 @@ inline void basic_consensus<Unused>::record_campaign(node_id by) noexcept {
 
 // Gives up bootstrapping the cluster, so that this node waits to be added by a leader. Returns
 // false, and changes nothing, if the node cannot give up, for example because it may already vote.
-//
+template <class Unused>
+inline bool basic_consensus<Unused>::forget_first_list() noexcept {
+    if (!running() || may_vote() || fence_.up() || is_superseded()) return false;
+    become_newcomer();
+    return true;
+}
+
 // A log that holds entries, or begins with a backup, is a prefix of the cluster's log and is kept.
 // An empty log loses its bootstrap configuration. That change is persisted before the `newcomer`
 // flag, so that version 0.2 cannot use the configuration after a downgrade.
 template <class Unused>
-inline bool basic_consensus<Unused>::forget_first_list() noexcept {
-    if (!running() || may_vote() || fence_.up() || is_superseded()) return false;
+inline void basic_consensus<Unused>::become_newcomer() noexcept {
     if (!log_.last_index() && !members_.latest().members.empty()) {
         reset_log_to({});
         announce_members(members_.latest());
     }
     directories_.mark_newcomer();
     book_changed();
-    return true;
 }
 
 template <class Unused>
@@ -299,6 +303,8 @@ inline void basic_consensus<Unused>::handle_introduction(node_id from,
         if (fence_.up()) lift_fence();
     }
     if (!waits_to_bootstrap()) return;
+    // Even a fenced node gives up here, because it must acknowledge entries to lift its fence.
+    if (*outcome == verdict::already_founded && from == leader()) return become_newcomer();
     if (*outcome != verdict::registered) return void(forget_first_list());
     if (!members_.latest().votes(from)) return;
     if (bootstrap_.on_registered(from, who.term, members_.latest())) try_become_founder();
