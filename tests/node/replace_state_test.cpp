@@ -368,3 +368,21 @@ TEST_CASE("full disks don't keep a replacement from its end, nor the saves that 
         CHECK(!c.set(1, 6));
     }
 }
+
+TEST_CASE("a leader keeps the space for its next snapshot while a replacement is open") {
+    constexpr u64 free_bytes = 40'000;
+    backup other(20'000);
+    cluster c(3, small_pieces);
+    for (u64 id = 1; id <= 3; ++id) c.at(id).shelf = memory_snapshots(free_bytes);
+    c.start_all();
+    const u64 leader = c.elect();
+    REQUIRE(!c.set(1, 5));
+    asked<operation> replacement;
+    c.node(leader).replace_state(*other.reader, replacement);
+    REQUIRE(c.run_until([&] { return c.status(leader).applied.value > 10; }));
+    c.at(leader).disk.room = free_bytes;
+    REQUIRE(c.run_until([&] { return replacement.done(); }));
+    CHECK(replacement.how.code == errc::busy);
+    CHECK(replacement.how.detail == u64(errc::no_space));
+    CHECK(c.values(leader).at(1) == 5);
+}

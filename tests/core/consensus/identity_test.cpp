@@ -155,6 +155,18 @@ TEST_CASE(
     CHECK_FALSE(campaigns(wiped));
 }
 
+TEST_CASE("the log position of a trusted founder's corrupt backup does not count as an entry") {
+    core::recovered found = empty_log_with_voters(3);
+    found.hard.term = {1};
+    found.base.at = found.last = {{1}, {1}};
+    found.peers.joined = true;
+    found.needs_install = true;
+    core::options trusted;
+    trusted.first_start_trusted = true;
+    const lone founder(std::move(found), trusted, original(1));
+    CHECK_FALSE(founder.node.has_entries());
+}
+
 TEST_CASE("a fenced would-be founder gives up when its leader says that the cluster exists") {
     core::recovered found = empty_log_with_voters(3);
     found.hard.term = {1};
