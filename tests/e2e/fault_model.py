@@ -540,9 +540,10 @@ def corrupt_state_is_backed_up(cell):
 @case(BAD_SECTOR, None, needs_rocksdb=True, **MANUAL_SNAPSHOTS)
 def corrupt_state_is_remembered(cell):
     """a member that has found corruption is not ready after a restart either, until its state is moved away"""
-    # The member needs the table's first block to start at all, so the corrupt row must come later.
-    cell.wait_for_service(20)
     path = corrupt_state(cell)
+    # A member cannot start at all without the metadata in the table's first and last data blocks.
+    if faults.garbage_sector(cell) not in path.read_bytes()[4096:-6144]:
+        raise Disturbed(f"the corrupt sector is at an end of {path}")
     cell.list_rows(1)
     if not has_logged_corruption(cell):
         raise Disturbed(f"nothing has read {path}")
