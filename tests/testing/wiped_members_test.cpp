@@ -11,6 +11,7 @@ using namespace cluster_runs;
 
 // Few seeds detect these mutants. A change to the simulator can make other seeds necessary.
 TEST_CASE("the seeds that depend on rarely used rules of member identity pass") {
+    CHECK(run_or_tell(wiped_often(6'000'210)).ok);
     CHECK(run_or_tell(wiped_often(6'000'324)).ok);  // sleeper_rejects_the_replacement
     CHECK(run_or_tell(wiped_often(6'000'716)).ok);  // backup_counts_as_a_promise
 }

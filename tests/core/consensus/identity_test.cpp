@@ -176,7 +176,10 @@ TEST_CASE("a fenced would-be founder gives up when its leader says that the clus
     lone late(std::move(found), {}, repaired);
     late.node.advance({});
     late.hear(2, append_of(2, {{9}, {2}}, {}, 9), original(2));
-    late.hear(2, core::answer_introduction(repaired, verdict::already_founded, {2}), original(2));
+    const introduce answer = core::answer_introduction(repaired, verdict::already_founded, {2});
+    late.hear(3, answer, original(3));
+    CHECK_FALSE(late.node.waits_for().empty());
+    late.hear(2, answer, original(2));
     CHECK(late.node.waits_for().empty());
     CHECK(late.node.status().fenced);
     CHECK_FALSE(campaigns(late));
