@@ -107,6 +107,19 @@ std::string describe_mix(const node_view& one, const node_view& other, u64 group
            "replaced volume or a recovery. Otherwise name the endpoints of only one cluster";
 }
 
+bool are_of_different_clusters(const group_view& one, const group_view& other, bool serving_only) {
+    const auto serves = [](const group_view& view) { return view.ready || view.leads; };
+    const auto counts = [&](const group_view& view) {
+        return serves(view) || (!serving_only && view.commit != 0);
+    };
+    if (!counts(one) || !counts(other)) return false;
+    if (one.cluster != other.cluster) return true;
+    if (one.history == other.history) return false;
+    if (serving_only) return one.ready && other.ready;
+    // A node that begins with a backup has committed entries, but no history until it has a leader.
+    return serves(one) || serves(other) || (one.history != 0 && other.history != 0);
+}
+
 // Returns true if `leader` may have started over on an empty volume, while `replica` on `node`
 // belongs to the original cluster and waits for a quorum. A member that `leader` lists does not
 // count, because it must remain removable.
@@ -133,23 +146,13 @@ std::map<u64, group_view> best_views(const std::vector<node_view>& nodes) {
 }
 
 std::string find_mixed_clusters(const std::vector<node_view>& nodes, bool serving_only) {
-    std::map<u64, const node_view*> first;
-    for (const node_view& node : nodes) {
-        for (const auto& [id, view] : node.groups) {
-            if (!view.ready && !view.leads && (serving_only || view.commit == 0)) continue;
-            const node_view& other = *first.emplace(id, &node).first->second;
-            const group_view& known = other.groups.at(id);
-            const bool may_differ = serving_only && (!known.ready || !view.ready);
-            if (known.cluster == view.cluster && (known.history == view.history || may_differ))
-                continue;
-            return describe_mix(other, node, id);
-        }
-    }
     for (const node_view& node : nodes) {
         for (const auto& [id, view] : node.groups) {
             for (const node_view& other : nodes) {
-                if (other.groups.contains(id) &&
-                    may_have_displaced(view, other.id, other.groups.at(id)))
+                if (!other.groups.contains(id)) continue;
+                const group_view& replica = other.groups.at(id);
+                if (are_of_different_clusters(view, replica, serving_only) ||
+                    may_have_displaced(view, other.id, replica))
                     return describe_mix(node, other, id);
             }
         }

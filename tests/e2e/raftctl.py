@@ -138,6 +138,27 @@ def test_wiped_founder():
         assert done.returncode == 0 and "may be acknowledged writes" in done.stderr, done
 
 
+def test_unfinished_restore():
+    """a restored node that has no history yet is not reported as another cluster"""
+    with Cluster(1) as source:
+        source.write(5)
+        backup = source.folder + "/backup"
+        raftctl(source.nodes, "backup", backup)
+    with Cluster(3, ["--begin-with", backup], SHORT) as cluster:
+        founder, waiting, _ = cluster.nodes
+        cluster.write(1)
+        cluster.caught_up(founder)
+        for node in cluster.nodes:
+            node.kill()
+        shutil.rmtree(waiting.data)
+        for node in founder, waiting:
+            node.start()
+        wait_until(lambda: all(node.raft()["commit_index"] for node in (founder, waiting)), "the backup to load")
+        assert founder.raft()["history_id"] != waiting.raft()["history_id"] == "none"
+        done = execute("-e", founder.data + "," + waiting.data, "status")
+        assert "no_leader" in done.stdout and "different clusters" not in done.stdout + done.stderr, done
+
+
 def test_membership():
     """changes reach the leader or name it, can be repeated, and never cost the quorum"""
     with Cluster(3) as cluster, Cluster(1) as other:
