@@ -216,6 +216,10 @@ TEST_CASE("a founder that is repaired during its first start catches up without 
     CHECK(run_or_tell(left_to_heal(88'000'238)).ok);
 }
 
+TEST_CASE("a simulated member of version 0.1 answers no marker after a failed write") {
+    CHECK(run_or_tell(draw_swarm(91'000'698)).ok);
+}
+
 TEST_CASE("a cluster that has no leader because of downgraded members names one to upgrade") {
     CHECK(run_or_tell(replaced_now_and_then(77'001'510)).ok);
 }

@@ -182,6 +182,7 @@ private:
     // to negotiate the protocol version. The sender thus learns that this node supports only
     // version 1.
     static void answer_version_marker(sim_witness& by, node_id peer) {
+        if (by.failed) return;  // In version 0.1 the core answers, and a failed write stops it.
         introduce answer;
         answer.answer = true;
         answer.asker = 1;  // No node has this incarnation, so the answer registers no peer.
