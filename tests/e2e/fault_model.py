@@ -541,7 +541,7 @@ def corrupt_state_is_backed_up(cell):
 def corrupt_state_is_remembered(cell):
     """a member that has found corruption is not ready after a restart either, until its state is moved away"""
     path = corrupt_state(cell)
-    # A member cannot start at all without the metadata in the table's first and last data blocks.
+    # Startup may read the table's first and last data blocks, and then fails instead.
     if faults.garbage_sector(cell) not in path.read_bytes()[4096:-6144]:
         raise Disturbed(f"the corrupt sector is at an end of {path}")
     cell.list_rows(1)
