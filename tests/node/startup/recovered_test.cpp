@@ -212,6 +212,19 @@ TEST_CASE("who votes alone does not repair its log: nobody has what it lost") {
     }
 }
 
+TEST_CASE("a node whose corrupt log may have named other voters first advises its replacement") {
+    for (const configuration& intact : {configuration{}, voters({1})}) {
+        plain_disk disk;
+        fill(disk);
+        disk.base.members = intact;
+        durable_bench<damaged_storage, no_snapshots> one(disk, {});
+        const std::string text = to_string(one.up->open().why());
+        CAPTURE(text);
+        REQUIRE(text.find("inspect recover") != std::string::npos);
+        CHECK(text.find("If other members still serve") < text.find("inspect recover"));
+    }
+}
+
 TEST_CASE("what a durable machine applied counts as committed, whatever the log's hint says") {
     plain_disk disk;
     fill(disk);

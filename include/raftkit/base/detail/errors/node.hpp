@@ -186,9 +186,12 @@ inline constexpr struct node_error_group : error_group {
         "Keep the directory. Recover the remaining data with inspect recover, or restore a backup "
         "into a new directory. Either may lack the latest writes"};
     cause no_copy_to_repair{"beyond repair: no other voter has what is damaged",
-        "no other voter has a copy of the corrupt data"};
-    message no_copy_to_repair_message{no_copy_to_repair, no_snapshot_to_repair_message.text,
-        no_snapshot_to_repair_message.remedy};
+        "the intact data names no other voter that could repair this node"};
+    message no_copy_to_repair_message{no_copy_to_repair,
+        "this node's data is corrupt[ in @], and its intact part names no other voter",
+        "Keep the directory. If other members still serve, remove this member there, and then add "
+        "it with a new directory. If it was the only voter, run inspect recover, or restore a "
+        "backup into a new directory. Either may lack the latest writes"};
     cause beyond_repair{
         "beyond repair: remove this member, add it as a learner on an empty directory, promote it",
         "this node cannot repair its data automatically"};
