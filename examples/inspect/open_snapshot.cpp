@@ -90,7 +90,8 @@ result<snapshot_reader_t> open_stopped_node(const std::string& node, const std::
     const u64 index = manifest.meta.id.at.index.value, last = last_entry(files, node).value;
     remark(node + ": " + why + ". Using the newest snapshot (index " + std::to_string(index) +
            ", saved " + time_of(manifest.created_at_unix_ms) + "), which lacks the last " +
-           std::to_string(std::max(last, index) - index) + " log entries");
+           std::to_string(std::max(last, index) - index) +
+           " log entries, or more if the log is corrupt");
     return newest;
 }
 
