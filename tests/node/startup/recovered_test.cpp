@@ -220,8 +220,8 @@ TEST_CASE("a node whose corrupt log may have named other voters first advises it
         durable_bench<damaged_storage, no_snapshots> one(disk, {});
         const std::string text = to_string(one.up->open().why());
         CAPTURE(text);
-        REQUIRE(text.find("inspect recover") != std::string::npos);
-        CHECK(text.find("If other members still serve") < text.find("inspect recover"));
+        REQUIRE(text.find("restore a backup") != std::string::npos);
+        CHECK(text.find("a new directory and the cluster id") < text.find("restore a backup"));
     }
 }
 

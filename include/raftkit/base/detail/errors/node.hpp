@@ -189,16 +189,17 @@ inline constexpr struct node_error_group : error_group {
         "the intact data names no other voter that could repair this node"};
     message no_copy_to_repair_message{no_copy_to_repair,
         "this node's data is corrupt[ in @], and its intact part names no other voter",
-        "Keep the directory. If other members still serve, remove this member there, and then add "
-        "it with a new directory. If it was the only voter, run inspect recover, or restore a "
-        "backup into a new directory. Either may lack the latest writes"};
+        "Keep the directory. If the cluster has other voters, remove this member on their leader, "
+        "then add it again with a new directory and the cluster id. Otherwise restore a backup or "
+        "the output of inspect export. Either may lack the latest writes"};
     cause beyond_repair{
         "beyond repair: remove this member, add it as a learner on an empty directory, promote it",
         "this node cannot repair its data automatically"};
     message beyond_repair_message{beyond_repair,
         "this node's data is corrupt[ in @], and the node cannot repair it automatically",
         "Keep the directory, and remove this member on the leader. After the removal has "
-        "succeeded, add the node as a learner with a new directory, then promote it"};
+        "succeeded, add the node as a learner with a new directory and the cluster id, then "
+        "promote it"};
     message late_bootstrap{"bootstrap_from: once, before open()",
         "bootstrap_from() was called too late", "Call it only once, before open()"};
     cause no_snapshot_store{"no_snapshots: this node was built without a snapshot store",

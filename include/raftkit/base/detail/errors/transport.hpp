@@ -118,7 +118,7 @@ inline constexpr struct transport_error_group : error_group {
         "missed the replacement",
         "If a newer directory of this node exists, start this node with it. Otherwise, unless this "
         "node logs \"asks to be taken back\", remove this member on the leader. After the removal "
-        "has succeeded, add this node again with a new directory"};
+        "has succeeded, add this node again with a new directory and the cluster id"};
     message duplicate{"transport: runs twice",
         "[@|a member] is running twice: two processes with the same id are connecting to this node",
         "Stop the duplicate, which may have been started on a copy of the data directory. If it "
@@ -134,7 +134,7 @@ inline constexpr struct transport_error_group : error_group {
         "If the member itself is healthy, correct that address. "
         "If its newest directory still exists, start that node with it. Otherwise, unless that "
         "node logs \"asks to be taken back\", remove the member on the leader. After the removal "
-        "has succeeded, add the node again with a new directory"};
+        "has succeeded, add the node again with a new directory and the cluster id"};
     message other_history{"transport: of another history",
         "two unrelated clusters have the same cluster id, and reject each other[: @]",
         "Correct the member's address if it leads to the wrong cluster. If one of the two nodes "
