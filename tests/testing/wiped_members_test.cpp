@@ -33,6 +33,10 @@ TEST_CASE("a backup does not settle the history id of a trusted founder") {
     CHECK(run_or_tell(wiped_often(64'000'828)).ok);
 }
 
+TEST_CASE("a removed founder whose history id no peer had adopted returns on a new directory") {
+    CHECK(run_or_tell(wiped_often(92'002'065)).ok);
+}
+
 TEST_CASE("a voter can be retired after an offline voter has been removed") {
     for (const u64 seed : {41'050'401U, 41'057'841U})
         CHECK(run_or_tell(with_unlimited_links(seed)).ok);

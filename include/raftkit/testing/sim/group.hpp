@@ -147,6 +147,7 @@ protected:
     bool remove_offline_voter();
     bool remove_awaited_founders();
     bool replace_rejected_members();
+    bool replace_unrecognized_founder();
 
     // --- final checks: sim/group/outcome.hpp
     template <class Asked>

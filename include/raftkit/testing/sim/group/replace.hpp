@@ -218,10 +218,31 @@ bool sim_group<Seat>::remove_awaited_founders() {
     return false;
 }
 
+// A founder with start_rule::trusted may lead and append entries before any peer has adopted its
+// history id. After its removal, it cannot prove that it belongs to this cluster (rule H3). If it
+// is added again, the leader reports it as foreign, and advises a new directory.
+template <class Seat>
+bool sim_group<Seat>::replace_unrecognized_founder() {
+    Seat* leader = reported_leader();
+    if (leader == nullptr || !world_.plan.trusted_start) return false;
+    const member* listed = leader->node().members()->find(leader->node().status().foreign_peer);
+    if (listed == nullptr || listed->role != member_role::learner || listed->incarnation != 0)
+        return false;
+    Seat& node = seat(listed->id);
+    if (!node.up() || !node.is_founder()) return false;
+    const node_status status = node.node().status();
+    const index_t start = world_.plan.from_backup ? foreign_state::position.index : index_t{};
+    if (status.commit > start || status.last <= index_t{1}) return false;
+    node.lose();
+    begin_task({.who = node.id(), .replaces = true});
+    return true;
+}
+
 // The autopilot may remove a member just as its original disk is mounted again. The leader then
 // reports that it rejects the directory, and the node has to start on an empty one.
 template <class Seat>
 bool sim_group<Seat>::replace_rejected_members() {
+    if (replace_unrecognized_founder()) return true;
     Seat* leader = reported_leader();
     if (leader == nullptr || !leader->has_reported_a_peer()) return false;
     for (const auto& each : seats_) {
