@@ -233,6 +233,7 @@ bool sim_group<Seat>::replace_unrecognized_founder() {
     const node_status status = node.node().status();
     const index_t start = world_.plan.from_backup ? foreign_state::position.index : index_t{};
     if (status.commit > start || status.last <= index_t{1}) return false;
+    if (status.history == leader->node().status().history) return false;
     node.lose();
     begin_task({.who = node.id(), .replaces = true});
     return true;
