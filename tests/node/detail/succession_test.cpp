@@ -75,7 +75,7 @@ TEST_CASE("of two voters with a backlog, the one without another obstacle is cho
     CHECK(leader.succession.choose(reason::slow_apply).id.value == 3);
 }
 
-TEST_CASE("a voter with a backlog is preferred to one that cannot receive the committed entries") {
+TEST_CASE("a fit voter that has missed a message gets one attempt before a voter with a backlog") {
     choosing_leader leader(busy_voter, fit_voter);
     REQUIRE(leader.core->propose(entry_kind::command, as_bytes("command")));
     leader.run_effects();
@@ -87,6 +87,8 @@ TEST_CASE("a voter with a backlog is preferred to one that cannot receive the co
     REQUIRE(leader.core->commit() == stored.match);
     CHECK(leader.succession.choose(reason::requested).id.value == 3);
     leader.receive(3, rejected);
+    REQUIRE(leader.succession.transfer(reason::requested));
+    CHECK(leader.core->status().transfer_target.value == 3);
     CHECK(leader.succession.choose(reason::requested).id.value == 2);
 }
 

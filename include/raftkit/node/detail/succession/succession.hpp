@@ -72,7 +72,7 @@ public:
     successor choose(reason why, auto score, bool accepts_disconnected = false) const noexcept {
         const core::status& now = core_->status();
         successor best;
-        std::array<u64, 11> best_rank{};
+        std::array<u64, 12> best_rank{};
         for (u32 i = 0; i < now.peer_count; ++i) {
             core::peer_status peer = now.peers[i];
             peer.reachable |= accepts_disconnected;
@@ -81,9 +81,15 @@ public:
             const bool has_committed = voter.stored >= now.commit;
             const bool receives = peer.mode == core::peer_mode::replicating;
             const bool was_sent_committed = receives && peer.next > now.commit;
-            const std::array<u64, 11> rank{
-                has_committed || receives,  // Any other transfer would probably time out.
+            const bool keeps_up = has_committed || receives;
+            // After a lost message, the leader probes a healthy voter for one round trip.
+            const bool may_resume = peer.mode == core::peer_mode::probing && peer.match &&
+                                    voter.health == fitness::fit &&
+                                    tried_.age_of(peer.id) == recent_nodes::unlisted;
+            const std::array<u64, 12> rank{
+                keeps_up || may_resume,  // Any other transfer would probably time out.
                 static_cast<u64>(std::min(voter.health, fitness::reluctant)),  // It can serve now.
+                keeps_up,
                 static_cast<u64>(score(voter)),
                 has_committed || was_sent_committed,  // The transfer will be quick.
                 tried_.age_of(peer.id),  // The voters take turns after failed transfers.
@@ -153,6 +159,8 @@ public:
 
 private:
     struct recent_nodes {
+        static constexpr u64 unlisted = ~u64{0};
+
         void add(node_id id) noexcept {
             ids.erase_if([id](node_id each) { return each == id; });
             if (ids.size() == peers_max) ids.erase(ids.begin());
@@ -163,7 +171,7 @@ private:
             for (std::size_t at = 0; at < ids.size(); ++at) {
                 if (ids[at] == id) return ids.size() - at;
             }
-            return ~u64{0};
+            return unlisted;
         }
         lean_vector<node_id> ids;
     };
