@@ -189,7 +189,12 @@ private:
             delay_ = {};
     }
 
-    static u32 bit_of(problem kind) noexcept { return 1U << static_cast<u32>(kind); }
+    // A backlog is a kind of its own, so that earlier load does not delay the reaction to a hang.
+    u32 bit_of(problem kind) const noexcept {
+        constexpr u32 backlog_bit = 1U << 31;
+        if (kind == problem::slow_apply && monitor_.leader_problem() != kind) return backlog_bit;
+        return 1U << static_cast<u32>(kind);
+    }
 
     // The back-off only keeps leadership from circulating among members that may be equally slow.
     // It does not apply to the first transfer to a voter that is known to do better.
