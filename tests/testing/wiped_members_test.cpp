@@ -37,6 +37,10 @@ TEST_CASE("a removed founder whose history id no peer had adopted returns on a n
     CHECK(run_or_tell(wiped_often(92'002'065)).ok);
 }
 
+TEST_CASE("a replaced leader sends its old snapshot to a voter that its first commit needs") {
+    CHECK(run_or_tell(wiped_often(92'004'567)).ok);
+}
+
 TEST_CASE("a voter can be retired after an offline voter has been removed") {
     for (const u64 seed : {41'050'401U, 41'057'841U})
         CHECK(run_or_tell(with_unlimited_links(seed)).ok);

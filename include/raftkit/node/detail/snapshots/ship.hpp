@@ -116,6 +116,7 @@ public:
         cancel_all();
         shared_.progress.end_all(bulk_use::send);
         followers_.clear();
+        commit_deadline_ = never;
     }
     void transfer_failed(node_id to, snapshot_id id, errc why) {
         shared_.progress.end(bulk_use::send, to);
@@ -167,14 +168,22 @@ private:
         if (shared_.state_is_only_in_machine())
             needed.at_least = std::max(what.at_least, parts_.core->status().first.previous());
         // A snapshot from before this node's disk was replaced lists its old data directory. A peer
-        // that installed that snapshot would reject this node from then on.
+        // of an older release would reject this node after installing it. But a newer snapshot
+        // requires a commit, which may in turn require this peer, so the wait for one is limited.
         if (const kept_snapshots::entry* newest = kept().newest()) {
             const snapshot_meta& meta = newest->manifest.meta;
             report_oversized_offer(newest->manifest, what.to);
             const member* self_in_snapshot = meta.members.find(parts_.self.self);
             if (self_in_snapshot != nullptr && self_in_snapshot->incarnation != 0 &&
                 !same_directory(self_in_snapshot->incarnation, parts_.self.incarnation)) {
-                needed.at_least = std::max(needed.at_least, meta.id.at.index.next());
+                commit_deadline_ =
+                    earliest(commit_deadline_, parts_.now + parts_.options.election_timeout_max);
+                if (parts_.core->commit() > meta.id.at.index) {
+                    needed.at_least = std::max(needed.at_least, meta.id.at.index.next());
+                } else if (parts_.now < commit_deadline_) {
+                    // The core asks again at the next heartbeat.
+                    return parts_.core->ship_ended(what.to, meta.id, errc::busy);
+                }
             }
         }
         const term_t term = parts_.core->status().term;
@@ -233,6 +242,7 @@ private:
     snapshot_context<Parts>& shared_;
     sender<typename Parts::store_type> sender_;
     catch_up followers_;
+    instant commit_deadline_ = never;  // Ends the wait for a commit in start_transfer().
 };
 
 }  // namespace detail
