@@ -93,6 +93,10 @@ TEST_CASE("a wiped host that has founded a group alone still opens groups for it
     CHECK(host_runs::run_or_explain(draw_hosts_plan(72'001'184)).ok);
 }
 
+TEST_CASE("a host that was wiped before it could vote becomes a founder once a leader names it") {
+    CHECK(host_runs::run_or_explain(draw_hosts_plan(92'004'830)).ok);
+}
+
 TEST_CASE("a restarted leader whose disk hangs is replaced before it has accepted a write") {
     for (const u64 seed : {15'011'807U, 15'013'228U})
         CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);

@@ -101,7 +101,11 @@ void observed_member<Node>::check_joining(const node_status& now) {
     for (const node_id each : in_->founders) founders |= u64{1} << each.value;
     const bool all_wiped = (in_->answered_by_wiped[id_] | u64{1} << id_.value) == founders;
     const index_t start = in_->plan.from_backup ? foreign_state::position.index : index_t{};
-    if (first && in_->check.committed() == start && directory_.has_list) {
+    // A leader that never met the earlier directory names this one, and its peers then register it.
+    const index_t committed = in_->check.committed();
+    const bool may_found =
+        committed == start || in_->check.is_named_upto(committed, id_, incarnation());
+    if (first && may_found && directory_.has_list) {
         directory_.founder = true;
     } else if (all_wiped && directory_.has_list && !in_->plan.founds_on_request) {
         in_->found_second_cluster(id_);
