@@ -98,6 +98,15 @@ public:
                    same_directory(named->incarnation, incarnation);
         });
     }
+    /// Returns true if any committed configuration lists that data directory as the voter `who`.
+    bool was_named_as_voter(node_id who, u64 incarnation) const {
+        for (const index_t each : committed_membership_indexes_) {
+            const configuration& members = committed_members(each);
+            if (members.votes(who) && same_directory(members.find(who)->incarnation, incarnation))
+                return true;
+        }
+        return false;
+    }
     /// Returns the number of terms in which a leader was elected.
     std::size_t terms_led() const noexcept { return leaders_.size(); }
 

@@ -102,10 +102,8 @@ void observed_member<Node>::check_joining(const node_status& now) {
     const bool all_wiped = (in_->answered_by_wiped[id_] | u64{1} << id_.value) == founders;
     const index_t start = in_->plan.from_backup ? foreign_state::position.index : index_t{};
     // A leader that never met the earlier directory names this one, and its peers then register it.
-    const member* listed = in_->check.members_now().find(id_);
-    const bool is_named_as_voter = listed != nullptr && listed->role == member_role::voter &&
-                                   same_directory(listed->incarnation, incarnation());
-    const bool may_found = in_->check.committed() == start || is_named_as_voter;
+    const bool may_found =
+        in_->check.committed() == start || in_->check.was_named_as_voter(id_, incarnation());
     if (first && may_found && directory_.has_list) {
         directory_.founder = true;
     } else if (all_wiped && directory_.has_list && !in_->plan.founds_on_request) {
