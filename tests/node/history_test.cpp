@@ -406,6 +406,31 @@ TEST_CASE("running clusters stay apart although each trusts a founder that it ha
     CHECK(one.status(one.elect()).foreign_peer == node_id{3});
 }
 
+TEST_CASE("a new member without entries and an unrelated trusted founder reject each other") {
+    site one(100, 4), other(200, 4);
+    other.found_without(4);
+    other.run(seconds(1));
+    one.found(1);
+    one.make_leader(1);
+    REQUIRE(!one.assign(4, member_role::none));
+    one.wipe(4);
+    one.at(1).heard.carry_message = [&](const envelope& mail) {
+        if (mail.peer.value != 4 || one.status(4).history == 0)
+            one.node(1).transport().inproc_transport::send(mail);
+    };
+    REQUIRE(!one.assign(4, member_role::learner));
+    const u64 history = one.status(1).history;
+    REQUIRE(one.status(4).history == history);
+    REQUIRE(!one.status(4).last);
+
+    other.take_disk(one, 4);
+    other.cut_off(4, false);
+    other.run(seconds(5));
+    CHECK(other.status(4).history == history);
+    CHECK(!other.status(4).last);
+    CHECK(other.status(other.elect()).foreign_peer == node_id{4});
+}
+
 TEST_CASE("a trusted founder's history id is provisional if its first leader is an older release") {
     site one(100);
     one.found_without(3);

@@ -220,6 +220,10 @@ TEST_CASE("a simulated member of version 0.1 answers no marker after a failed wr
     CHECK(run_or_tell(draw_swarm(91'000'698)).ok);
 }
 
+TEST_CASE("the delayed claim of a new member does not make an unrelated founder trust it") {
+    CHECK(run_or_tell(draw_swarm(94'003'135)).ok);
+}
+
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {
     CHECK(run_or_tell(replaced_now_and_then(92'003'039)).ok);
 }

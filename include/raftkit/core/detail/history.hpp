@@ -97,7 +97,7 @@ struct history_claim {
     /// is empty: the incarnation that has answered at the peer's address, or 0.
     u64 directory = 0;
     bool answer = false;
-    bool settled = false;  ///< The sender holds a committed entry of its history.
+    bool settled = false;  ///< The sender knows of a committed entry of its history.
 
     constexpr bool is_final() const noexcept {
         return settled && (history & final_history_bit) != 0;

@@ -63,7 +63,7 @@ public:
             claim.listing =
                 members.votes(peer) ? peer_listing::unmet_voter : peer_listing::new_learner;
         }
-        claim.settled = own.is_settled();
+        claim.settled = own.is_confirmed();
         if (claim.history != 0) return claim;
         claim.empty = true;
         for (const contact& each : contacts_) {

@@ -271,7 +271,7 @@ private:
 
     // The claim may have been delayed, so this node asks again until a leader reports a commit.
     void adopt_id(const history_claim& leader) noexcept {
-        own_.adopt(leader.history);
+        own_.adopt(leader.history, leader.is_final());
         confirmed_term_ = {};
         id_may_be_outdated_ = !leader.settled;
     }

@@ -48,10 +48,18 @@ public:
                (state_.core->has_entries() && has_stored_settled());
     }
 
-    /// Takes over the history id of a leader.
-    void adopt(u64 history) noexcept {
+    /// Returns whether an entry is known to be committed under this node's history id. Unlike
+    /// is_settled(), this can hold before the node has received its first entry.
+    bool is_confirmed() const noexcept { return is_settled() || has_stored_settled(); }
+
+    /// Takes over the history id of a leader. `is_final` means that the leader has committed an
+    /// entry under that id.
+    void adopt(u64 history, bool is_final = false) noexcept {
+        const bool confirmed = state_.core->has_entries()
+                                   ? has_stored_settled()
+                                   : is_final || (has_stored_settled() && history == stored_id());
         evidence.history = id_ = history;
-        const u64 settled = must_store_settled() || has_stored_settled() ? settled_history_bit : 0;
+        const u64 settled = confirmed || must_store_settled() ? settled_history_bit : 0;
         state_.core->annotate(history_key, (history | settled) << 16);
     }
 
