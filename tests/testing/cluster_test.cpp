@@ -224,6 +224,10 @@ TEST_CASE("the delayed claim of a new member does not make an unrelated founder 
     CHECK(run_or_tell(draw_swarm(94'003'135)).ok);
 }
 
+TEST_CASE("a learner joins although the history id changes before its first entry arrives") {
+    CHECK(run_or_tell(draw_swarm(94'003'359)).ok);
+}
+
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {
     CHECK(run_or_tell(replaced_now_and_then(92'003'039)).ok);
 }
