@@ -167,28 +167,37 @@ private:
         // While the transfer was delayed, the log may have been compacted past the newest snapshot.
         if (shared_.state_is_only_in_machine())
             needed.at_least = std::max(what.at_least, parts_.core->status().first.previous());
-        // A snapshot from before this node's disk was replaced lists its old data directory. A peer
-        // of an older release would reject this node after installing it. But a newer snapshot
-        // requires a commit, which may in turn require this peer, so the wait for one is limited.
         if (const kept_snapshots::entry* newest = kept().newest()) {
             const snapshot_meta& meta = newest->manifest.meta;
+            const index_t index = meta.id.at.index;
             report_oversized_offer(newest->manifest, what.to);
-            const member* self_in_snapshot = meta.members.find(parts_.self.self);
-            if (self_in_snapshot != nullptr && self_in_snapshot->incarnation != 0 &&
-                !same_directory(self_in_snapshot->incarnation, parts_.self.incarnation)) {
-                commit_deadline_ =
-                    earliest(commit_deadline_, parts_.now + parts_.options.election_timeout_max);
-                if (parts_.core->commit() > meta.id.at.index) {
-                    needed.at_least = std::max(needed.at_least, meta.id.at.index.next());
-                } else if (parts_.now < commit_deadline_) {
-                    // The core asks again at the next heartbeat.
-                    return parts_.core->ship_ended(what.to, meta.id, errc::busy);
-                }
+            if (index >= needed.at_least && lists_previous_directory(meta) && may_wait_for_save()) {
+                if (shared_.saves.quiet())
+                    shared_.saves.wanted_by_peers(index.next(), parts_.now, shared_.actions);
+                // The core asks again at the next heartbeat.
+                return parts_.core->ship_ended(what.to, meta.id, errc::busy);
             }
         }
         const term_t term = parts_.core->status().term;
         if (sender_.ship(needed, term, kept(), parts_.now, shared_.actions)) return;
         shared_.saves.wanted_by_peers(needed.at_least, parts_.now, shared_.actions);
+    }
+
+    // Returns true for a snapshot from before this node's disk was replaced. A peer of 0.3 or
+    // earlier would reject this node after installing it, so a newer snapshot is preferable.
+    bool lists_previous_directory(const snapshot_meta& meta) const noexcept {
+        const member* self = meta.members.find(parts_.self.self);
+        return self != nullptr && self->incarnation != 0 &&
+               !same_directory(self->incarnation, parts_.self.incarnation);
+    }
+
+    // Returns false if saves fail, or if commits have stalled and may be waiting for the peer.
+    bool may_wait_for_save() noexcept {
+        const core::status& now = parts_.core->status();
+        const bool has_advanced = std::exchange(last_commit_, now.commit) != now.commit;
+        if (has_advanced || now.commit == now.last || commit_deadline_ == never)
+            commit_deadline_ = parts_.now + parts_.options.election_timeout_max;
+        return parts_.now < commit_deadline_ && shared_.saves.counts().failures == 0;
     }
 
     // The largest directory snapshot fits into a message only with the default limits.
@@ -242,7 +251,9 @@ private:
     snapshot_context<Parts>& shared_;
     sender<typename Parts::store_type> sender_;
     catch_up followers_;
-    instant commit_deadline_ = never;  // Ends the wait for a commit in start_transfer().
+    // The commit index that may_wait_for_save() last saw, and the time by which it must advance.
+    index_t last_commit_;
+    instant commit_deadline_ = never;
 };
 
 }  // namespace detail
