@@ -120,6 +120,39 @@ TEST_CASE("a witness that alone has the last entries gives them to the survivor,
     c.write(8, 10);
 }
 
+TEST_CASE("a slow leader keeps leading until the other member has its snapshot") {
+    pair_and_witness c;
+    c.start_three();
+    const u64 slow = c.leader(), behind = 3 - slow;
+    c.crash(behind);
+    c.write(0, 50);
+    c.save(c.node(slow));
+    c.save(*c.up);
+    c.work.closed = true;  // The snapshot's transfer lasts until the test ends it.
+    c.at(slow).disk.late = true;
+    REQUIRE(c.start(behind));
+
+    std::deque<set_command> writes;
+    const auto write_slowly = [&](u32 count) {
+        for (u32 each = 0; each < count; ++each) {
+            c.node(slow).propose(writes.emplace_back(each, each));
+            c.run(milliseconds(400));
+            c.node(slow).storage().release();
+        }
+    };
+    write_slowly(40);  // The leader steps down once, because the witness might have the entries.
+    const term_t term = c.status(slow).term;
+    const index_t commit = c.status(slow).commit;
+    write_slowly(50);
+    CHECK(c.status(slow).term == term);
+    CHECK(c.status(slow).commit.value >= commit.value + 45);
+
+    c.work.open();
+    write_slowly(25);
+    CHECK(c.leader() == behind);
+    c.crash(slow);
+}
+
 TEST_CASE("a witness transfers leadership to the other voter if its first choice has failed") {
     pair_and_witness c;
     c.start_three();

@@ -97,7 +97,7 @@ private:
         const successor next = choose_successor(found);
         if (!next.id) return;
         // Another leader helps against a slow disk or link only if it can commit without this node.
-        const bool dispensable = followers_form_quorum(now, found);
+        const bool dispensable = followers_form_quorum(now, found) && !has_only_state(now);
         if (!dispensable && (found == problem::slow_log || found == problem::slow_network)) return;
 
         const bool transfer_failed = has_attempted_ && dispensable && found != problem::no_space;
@@ -235,6 +235,20 @@ private:
             return core::ballot::refused;
         };
         return core::tally(state_.core->members(), ballot_of) == core::vote_outcome::won;
+    }
+
+    // Returns true if a witness has handed leadership back, and the other voters need this node's
+    // snapshot. Each further election would interrupt that transfer. A hung disk cannot supply it.
+    bool has_only_state(const core::status& now) const noexcept {
+        if (state_.now >= unfit_until_ || monitor_.health() == problem::slow_log) return false;
+        const auto has_handed_back = [](const successor& voter) {
+            return voter.health == fitness::witness && voter.led_last;
+        };
+        const auto needs_no_snapshot = [&](const successor& voter) {
+            return voter.stored.next() >= now.first;
+        };
+        return state_.succession.choose(reason::requested, has_handed_back).id &&
+               !state_.succession.choose(reason::slow_network, needs_no_snapshot).id;
     }
 
     successor choose_successor(problem found) const noexcept {
