@@ -26,6 +26,14 @@ inline void run_one_in_words(const swarm& drawn) {
     CHECK_MESSAGE(ended.ok, "seed " << drawn.seed << ": " << ended.why);
 }
 
+inline swarm with_snapshot_chains(u64 seed) {
+    swarm drawn = draw_swarm(seed);
+    drawn.chain_max = static_cast<u32>(2 + seed % 7);
+    drawn.snapshot_every = 1 + seed % 9;
+    drawn.image_weight = 9000;
+    return drawn;
+}
+
 inline swarm replaced_now_and_then(u64 seed) {
     swarm drawn = draw_swarm(seed);
     drawn.import_every = milliseconds(static_cast<i64>(100 + seed % 10 * 100));

@@ -155,13 +155,7 @@ TEST_CASE("a cluster of real nodes keeps its promises under every seed and comes
 TEST_CASE("a cluster whose snapshots are chains keeps its promises as well") {
     const seed_range seeds = seeds_from(1'000'001, seeds_default, 4);
     const u64 saved = hits<marks::sim_delta_saved>(), sent = hits<marks::sim_chain_installed>();
-    const auto total = run_seeds(seeds, [](u64 seed) {
-        swarm drawn = draw_swarm(seed);
-        drawn.chain_max = static_cast<u32>(2 + seed % 7);
-        drawn.snapshot_every = 1 + seed % 9;
-        drawn.image_weight = 9000;
-        return drawn;
-    });
+    const auto total = run_seeds(seeds, with_snapshot_chains);
     if (!total || seeds.count < few) return;
     CHECK(hits<marks::sim_delta_saved>() > saved + seeds.count * 5);
     CHECK(hits<marks::sim_chain_installed>() > sent);
@@ -226,6 +220,10 @@ TEST_CASE("the delayed claim of a new member does not make an unrelated founder 
 
 TEST_CASE("a learner joins although the history id changes before its first entry arrives") {
     CHECK(run_or_tell(draw_swarm(94'003'359)).ok);
+}
+
+TEST_CASE("a slow leader keeps leading while it has the only state beside a witness") {
+    CHECK(run_or_tell(with_snapshot_chains(94'002'405)).ok);
 }
 
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {

@@ -119,6 +119,8 @@ protected:
     bool has_directory_of(const member& listed);
     template <class Counts>
     bool has_intact_quorum(Counts counts);
+    template <class Counts>
+    bool lacks_state(node_id stateless, Counts counts);
     bool quorum_is_up(node_id without = {});
     bool may_wipe_disk(node_id who, bool beyond_model);
     Seat* next_to_wipe();

@@ -166,12 +166,21 @@ inline void cluster::check_writes_continue(duration at_least, const std::string&
                            std::max<i64>(1, static_cast<i64>(impaired_.size()));
     const instant end = world_.time.now() + at_least;
     instant served_at = world_.time.now();
+    // A witness has no state to send, so the quorum may first need a snapshot from a slow disk.
+    const auto awaits_snapshot = [&, deadline = served_at + bound * 4] {
+        const auto is_healthy = [&](node_id id) {
+            return !raftkit::detail::is_among(id, impaired_);
+        };
+        return world_.time.now() < deadline && lacks_state(world_.plan.machine.witness, is_healthy);
+    };
     // A membership change that is in progress may make the quorum depend on an impaired node.
     for (u32 successes = 0; runs() && has_healthy_quorum();) {
         successes = probe() ? successes + 1 : 0;
         if (successes >= 4) {
             served_at = world_.time.now();
             if (served_at >= end) return;
+        } else if (runs() && awaits_snapshot()) {
+            served_at = world_.time.now();
         } else if (runs() && successes == 0 && world_.time.now() - served_at > bound) {
             if (!upgrade_reported_nodes())
                 return world_.fail({}, "I-22 writes stall while " + situation);

@@ -49,6 +49,22 @@ bool sim_group<Seat>::has_intact_quorum(Counts counts) {
            });
 }
 
+// Returns true if the witness `stateless` has compacted entries that all other running nodes lack
+// for whose ids `counts` holds.
+template <class Seat>
+template <class Counts>
+bool sim_group<Seat>::lacks_state(node_id stateless, Counts counts) {
+    const auto is_running_witness = [&](const auto& each) {
+        return each->id() == stateless && each->up();
+    };
+    if (!raftkit::detail::some_of(seats_, is_running_witness)) return false;
+    const index_t first = seat(stateless).node().status().first;
+    return !raftkit::detail::some_of(seats_, [&](const auto& each) {
+        return each->id() != stateless && each->up() && counts(each->id()) &&
+               each->node().status().last.next() >= first;
+    });
+}
+
 // Returns true if a quorum is running, not counting node `without`. A founder (a voter of the
 // bootstrap configuration) that has not joined the cluster yet counts only if every founder is
 // running and still has its bootstrap configuration.

@@ -54,12 +54,7 @@ public:
     /// for which `counts` holds. Those hosts cannot serve, because a witness has no state to send.
     template <class Counts>
     bool lacks_state_on(Counts counts) {
-        if (!plan_->witness || !seat(plan_->witness).up()) return false;
-        const index_t first = seat(plan_->witness).node().status().first;
-        return !raftkit::detail::some_of(seats_, [&](const auto& each) {
-            return each->id() != plan_->witness && each->up() && counts(each->id()) &&
-                   each->node().status().last.next() >= first;
-        });
+        return lacks_state(plan_->witness, counts);
     }
     /// Returns whether a member's host has yet to open its replica.
     bool awaits_replica() {
