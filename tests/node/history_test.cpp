@@ -327,31 +327,6 @@ TEST_CASE("a new member without entries and an unrelated trusted founder reject 
     CHECK(other.status(other.elect()).foreign_peer == node_id{4});
 }
 
-TEST_CASE("a learner without entries accepts a new history id that its first leader reports") {
-    site one(100);
-    one.found_without(3);
-    one.cut_off(3, false);
-    one.run(seconds(2));
-    one.make_leader(1);
-    // Node 4 registers the leader, but stores no entry, and the leader receives no reply.
-    one.at(4).heard.carry_message = [&](const envelope& mail) {
-        if (detail::claim_in(mail.body)) one.node(4).transport().inproc_transport::send(mail);
-    };
-    REQUIRE(!one.assign(4, member_role::learner));
-    REQUIRE(!one.status(4).last);
-    one.cut_off(4);
-    one.at(4).heard.carry_message = {};
-    for (const u64 id : {1U, 2U, 3U}) one.discard_history(id);
-    for (const u64 id : {1U, 2U, 3U}) REQUIRE(one.start(id));
-    one.make_leader(2);
-    REQUIRE(one.status(4).history != one.status(2).history);
-
-    one.cut_off(4, false);
-    one.run(seconds(5));
-    CHECK(one.status(4).history == one.status(2).history);
-    CHECK(one.status(4).last == one.status(2).last);
-}
-
 TEST_CASE("a trusted founder's history id is provisional if its first leader is an older release") {
     site one(100);
     one.found_without(3);

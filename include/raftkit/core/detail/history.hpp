@@ -131,7 +131,7 @@ constexpr bool may_adopt_history(const history_claim& leader, u64 own_directory)
     return !leader.empty && (leader.listing != peer_listing::known || leader.names(own_directory));
 }
 
-/// Returns whether a node without entries may adopt `history` because the directory `sender` has
+/// Returns whether a founder without entries may adopt `history` because the directory `sender` has
 /// `reported` an id (rule H3). `known` is the directory that it has registered for that member.
 constexpr bool vouches_for(u64 history, u64 reported, u64 sender, u64 known) noexcept {
     return reported == history && known != 0 && same_directory(known, sender);

@@ -263,7 +263,7 @@ private:
             if (id_may_be_outdated_) confirmed_term_ = {};
         } else {
             sender.is = relation::foreign;
-            if (leads && theirs.answer) ask_registered_peers();
+            if (leads && theirs.answer) ask_cofounders();
             expected_.on_foreign(sender.peer);
             report_foreign(sender, other_history_error(sender.peer, theirs.history, own.history));
         }
@@ -284,12 +284,13 @@ private:
                state_.core->status().joined && own_.has_unmet_voter();
     }
 
-    // A node without entries may have missed that the others changed their id. It asks the peers
-    // that it has registered before it keeps rejecting a leader that it has never met.
-    void ask_registered_peers() noexcept {
+    // A founder without entries may have missed that the others adopted a trusted founder's id. It
+    // asks them before it keeps rejecting a leader that joined later.
+    void ask_cofounders() noexcept {
         if (state_.core->has_entries()) return;
-        for (const auto& [peer, directory] : state_.core->peers().incarnations) {
-            if (!is_annotation(directory)) send_claim(peer, false);
+        for (const member& each : state_.core->members().members) {
+            if (each.id != state_.self.self && own_.directory_of(each.id) != 0)
+                send_claim(each.id, false);
         }
     }
     bool is_history_of_cofounder(u64 history) noexcept {
@@ -301,8 +302,8 @@ private:
             return true;
         if (state_.core->has_entries()) return false;
         for (const contact& each : contacts_) {
-            const u64 registered = state_.core->peers().find(each.peer);
-            if (vouches_for(history, each.history, each.incarnation, registered)) return true;
+            if (vouches_for(history, each.history, each.incarnation, own_.directory_of(each.peer)))
+                return true;
         }
         return false;
     }
