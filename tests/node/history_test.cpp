@@ -99,6 +99,28 @@ TEST_CASE("a trusted founder stores no entry before the leader's history id is d
     CHECK(!one.status(3).last);
 }
 
+TEST_CASE("the cofounder of a trusted founder stores no entry under another history id") {
+    site one(100);
+    one.at(1).options.first_start = start_rule::trusted;
+    one.at(2).options.priority = 0;
+    one.start_all();
+    REQUIRE(one.run_until([&] { return one.status(2).joined && one.status(3).joined; }));
+    one.cut_off(3);
+    REQUIRE(one.elect() == 1);
+    REQUIRE(one.start(3));
+    REQUIRE(one.status(3).history != one.status(1).history);
+    one.at(3).heard.carry_message = [&](const envelope& mail) {
+        if (!detail::claim_in(mail.body)) one.node(3).transport().inproc_transport::send(mail);
+    };
+    one.cut_off(3, false);
+    one.run(seconds(2));
+    CHECK(!one.status(3).last);
+
+    one.at(3).heard.carry_message = {};
+    CHECK(one.run_until([&] { return one.status(3).last == one.status(1).last; }));
+    CHECK(one.status(3).history == one.status(1).history);
+}
+
 TEST_CASE("a delayed claim from before the first commit does not change a follower's history id") {
     site one(100);
     one.found(1);
@@ -306,6 +328,17 @@ TEST_CASE("a new member without entries and an unrelated trusted founder reject 
     site one(100, 4), other(200, 4);
     other.found_without(4);
     other.run(seconds(1));
+    const u64 stranger = other.leader();
+    SUBCASE("after the founder's first commit") {}
+    SUBCASE("before it") {
+        other.at(stranger).heard.carry_message = [&](envelope mail) {
+            if (auto claim = detail::claim_in(mail.body)) {
+                claim->settled = false;
+                mail.body = detail::as_message(*claim);
+            }
+            other.node(stranger).transport().inproc_transport::send(mail);
+        };
+    }
     one.found(1);
     one.make_leader(1);
     REQUIRE(!one.assign(4, member_role::none));

@@ -218,7 +218,7 @@ TEST_CASE("the delayed claim of a new member does not make an unrelated founder 
     CHECK(run_or_tell(draw_swarm(94'003'135)).ok);
 }
 
-TEST_CASE("a learner joins although the history id changes before its first entry arrives") {
+TEST_CASE("founders with different start rules keep one history id after their first commit") {
     CHECK(run_or_tell(draw_swarm(94'003'359)).ok);
 }
 

@@ -34,6 +34,8 @@ template <class Unused>
 inline bool basic_consensus<Unused>::has_committed_entries() const noexcept {
     const auto& newest = snapshots_.newest();
     const bool imported = newest && newest->origin == snapshot_origin::imported;
+    // A backup that was found corrupt leaves only its log position, which no leader has committed.
+    if (!newest && snapshots_.needs_install() && commit_ == index_t{1}) return false;
     return has_entries() && commit_ > (imported ? newest->id.at.index : index_t{});
 }
 

@@ -38,6 +38,13 @@ public:
     contact* begin() noexcept { return contacts_.begin(); }
     contact* end() noexcept { return contacts_.end(); }
 
+    /// Returns whether any sender has claimed a history id other than `own`.
+    bool has_other_history(u64 own) const noexcept {
+        return some_of(contacts_, [own](const contact& each) {
+            return each.history != 0 && each.history != own;
+        });
+    }
+
     /// Returns the contact with this id and data directory, or null.
     contact* find(node_id peer, u64 incarnation) noexcept {
         contact* found = first_where(contacts_, [&](const contact& each) {

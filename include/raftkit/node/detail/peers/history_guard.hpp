@@ -30,6 +30,7 @@ public:
 
     /// Lends the evidence to the transport. Call it when the core has started.
     void start() noexcept {
+        has_restarted_ = !state_.core->peers().incarnations.empty();
         if constexpr (collects_evidence<Transport>) transport_.use_evidence(own_.evidence);
         if (state_.self.incarnation != 0) (void)own_.advance();
     }
@@ -180,7 +181,14 @@ private:
         const contact* leader = contacts_.find(mail.peer, mail.incarnation);
         if (leader != nullptr && leader->is == relation::older) return false;
         if (leader != nullptr && leader->history != 0) return leader->history != own_.id();
-        return own_.id() == 0 || starts_trusted();
+        if (own_.id() == 0 || starts_trusted()) return true;
+        // Another founder may have started with start_rule::trusted. A restart loses its claim.
+        return begins_log(mail) && (has_restarted_ || contacts_.has_other_history(own_.id()));
+    }
+    bool begins_log(const envelope& mail) const noexcept {
+        const auto* append = std::get_if<append_request>(&mail.body);
+        return !state_.core->has_entries() ||
+               (append != nullptr && append->previous.index < state_.core->status().first);
     }
     bool starts_trusted() const noexcept {
         return state_.options.first_start_trusted ||
@@ -247,7 +255,7 @@ private:
                 sender.is = relation::cofounder;
         } else if (theirs.empty) {
             if (sender.is != relation::trusted) sender.is = relation::empty;
-        } else if (share_history(own, state_.self.incarnation, theirs, sender.incarnation)) {
+        } else if (is_related(own, theirs, sender.incarnation)) {
             if (is_leader(sender) && theirs.history != own.history) {
                 // The leader may have sent this claim before it adopted the common id.
                 if (own.settled && !theirs.settled) return;
@@ -267,6 +275,13 @@ private:
             expected_.on_foreign(sender.peer);
             report_foreign(sender, other_history_error(sender.peer, theirs.history, own.history));
         }
+    }
+
+    // A new member that has a final id but no entries makes no allowance for trusted founders,
+    // because it would give up that id for theirs.
+    bool is_related(const history_claim& own, history_claim theirs, u64 sender) const noexcept {
+        theirs.settled |= own.listing == peer_listing::absent && !state_.core->has_entries();
+        return share_history(own, state_.self.incarnation, theirs, sender);
     }
 
     // The claim may have been delayed, so this node asks again until a leader reports a commit.
@@ -370,6 +385,7 @@ private:
     u64 rejected_ = 0;  // The number of claims from unexpected directories.
     term_t confirmed_term_;
     instant ask_leader_at_ = core::long_ago;
+    bool has_restarted_ = false;  // An earlier process may have received claims.
     bool id_may_be_outdated_ = false;
     bool holds_announcements_ = false;
     bool has_news_ = false;  // A held message may have become acceptable.
