@@ -330,10 +330,11 @@ TEST_CASE("a new member without entries and an unrelated trusted founder reject 
     other.run(seconds(1));
     const u64 stranger = other.leader();
     SUBCASE("after the founder's first commit") {}
-    SUBCASE("before it") {
+    SUBCASE("before it, and with a provisional id") {
         other.at(stranger).heard.carry_message = [&](envelope mail) {
             if (auto claim = detail::claim_in(mail.body)) {
                 claim->settled = false;
+                claim->history = detail::as_provisional(claim->history);
                 mail.body = detail::as_message(*claim);
             }
             other.node(stranger).transport().inproc_transport::send(mail);

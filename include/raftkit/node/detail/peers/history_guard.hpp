@@ -279,8 +279,12 @@ private:
 
     // A new member that has a final id but no entries makes no allowance for trusted founders,
     // because it would give up that id for theirs.
-    bool is_related(const history_claim& own, history_claim theirs, u64 sender) const noexcept {
-        theirs.settled |= own.listing == peer_listing::absent && !state_.core->has_entries();
+    bool is_related(const history_claim& own, const history_claim& theirs,
+                    u64 sender) const noexcept {
+        if (own.is_final() && !state_.core->status().joined && !state_.core->has_entries()) {
+            return own.history == theirs.history || own.names(sender) ||
+                   theirs.names(state_.self.incarnation);
+        }
         return share_history(own, state_.self.incarnation, theirs, sender);
     }
 
