@@ -226,6 +226,10 @@ TEST_CASE("a slow leader keeps leading while it has the only state beside a witn
     CHECK(run_or_tell(with_snapshot_chains(94'002'405)).ok);
 }
 
+TEST_CASE("a stalled leader times its slow disk although forwarded requests keep arriving") {
+    CHECK(run_or_tell(asked_again(97'000'705)).ok);
+}
+
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {
     CHECK(run_or_tell(replaced_now_and_then(92'003'039)).ok);
 }

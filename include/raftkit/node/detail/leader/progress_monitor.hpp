@@ -29,6 +29,7 @@ public:
         if (!state_.leads()) return;
         const bool has_committed = now.commit != commit_.position;
         commit_.update(now.commit, now.last, step);
+        whole_stall_.update(now.commit, now.last, step);
         time_log_read(has_committed, step);
         compare_log_with_followers(now, step);
         // The links are not to blame for the late replies of a peer that is capturing its state.
@@ -38,7 +39,7 @@ public:
     }
     /// Discards the measurements that only a leader takes.
     void on_role_change() noexcept {
-        commit_ = {};
+        commit_ = whole_stall_ = {};
         read_ = {};
         write_ = {};
         slow_writes_ = {};
@@ -83,8 +84,8 @@ public:
     /// waiting for that disk while the leader holds or rejects all proposals. The interval after
     /// `last_probe` grows with the stall, so that a long outage adds few entries.
     bool needs_probe_write(instant last_probe) const noexcept {
-        return commit_.waited >= timeout() && !log_.pending &&
-               state_.now >= last_probe + std::max(timeout() * 2, commit_.waited / 16) &&
+        return whole_stall_.waited >= timeout() && !log_.pending &&
+               state_.now >= last_probe + std::max(timeout() * 2, whole_stall_.waited / 16) &&
                state_.core->followers_keep_up(state_.core->status().last);
     }
 
@@ -264,6 +265,7 @@ private:
     instant updated_at_;
     timed_entry unapplied_;
     stall_timer log_, apply_, commit_;
+    stall_timer whole_stall_;  // Like commit_, but a busy link does not restart it.
     timed_read read_;
     timed_write write_;
     slow_series slow_writes_;
