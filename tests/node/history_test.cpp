@@ -318,6 +318,18 @@ TEST_CASE("running clusters stay apart although each trusts a founder that it ha
     one.set_many(20);
     one.take_disk(other, 3);
     const index_t last = one.status(3).last;
+    const u64 leader = one.leader();
+    bool is_first = true;
+    SUBCASE("with current claims") {}
+    SUBCASE("if the leader's first claim is from before its first commit") {
+        one.at(leader).heard.carry_message = [&](envelope mail) {
+            if (auto claim = detail::claim_in(mail.body); claim && mail.peer.value == 3) {
+                claim->settled = !std::exchange(is_first, false);
+                mail.body = detail::as_message(*claim);
+            }
+            one.node(leader).transport().inproc_transport::send(mail);
+        };
+    }
     one.cut_off(3, false);
     one.run(seconds(5));
     CHECK(one.status(3).last == last);

@@ -37,6 +37,10 @@ TEST_CASE("a removed founder whose history id no peer had adopted returns on a n
     CHECK(run_or_tell(wiped_often(92'002'065)).ok);
 }
 
+TEST_CASE("a founder that forgot its first commit in a crash cannot lead an unrelated node") {
+    CHECK(run_or_tell(wiped_often(98'001'294)).ok);
+}
+
 TEST_CASE("a replaced leader sends its old snapshot to a voter that its first commit needs") {
     CHECK(run_or_tell(wiped_often(92'004'567)).ok);
 }

@@ -28,6 +28,7 @@ public:
         u64 incarnation = 0;
         relation is = relation::unknown;
         bool leads = false;
+        bool is_presumed = false;  // The peer's last claim did not prove a common history.
         instant ask_at = core::long_ago, report_at = core::long_ago;
         // The last RequestVote or introduction that was dropped. Its sender would repeat it late.
         owned<message> held{};

@@ -37,9 +37,7 @@ public:
 
     /// Returns whether the sender is known to share this node's history, or cannot be checked.
     bool trusts(node_id peer, u64 incarnation) noexcept {
-        if (incarnation == 0 || state_.self.incarnation == 0) return true;
-        const u64 known = own_.directory_of(peer);
-        if (known != 0 && same_directory(known, incarnation)) return true;
+        if (needs_no_check(peer, incarnation)) return true;
         const contact* sender = contacts_.find(peer, incarnation);
         if (sender == nullptr) return false;
         return sender->is == relation::trusted ||
@@ -75,8 +73,7 @@ public:
     bool admits(const envelope& mail) noexcept {
         const bool is_vote = std::holds_alternative<vote_request>(mail.body) ||
                              std::holds_alternative<vote_reply>(mail.body);
-        return (!is_vote && own_.is_settled() && trusts(mail.peer, mail.incarnation)) ||
-               examine(mail);
+        return (!is_vote && own_.is_settled() && trusts_message(mail)) || examine(mail);
     }
 
     /// Does the work that is due, and calls `deliver(envelope)` for each message that was held
@@ -114,6 +111,25 @@ private:
     using contact = history_contacts::contact;
     using relation = history_contacts::relation;
 
+    bool needs_no_check(node_id peer, u64 incarnation) const noexcept {
+        if (incarnation == 0 || state_.self.incarnation == 0) return true;
+        const u64 known = own_.directory_of(peer);
+        return known != 0 && same_directory(known, incarnation);
+    }
+
+    // A rightful candidate or leader holds this node's committed entries, and therefore its id. A
+    // sender that is only presumed to be a late founder may reply, but may not campaign or lead.
+    bool trusts_message(const envelope& mail) noexcept {
+        if (needs_no_check(mail.peer, mail.incarnation)) return true;
+        if (!trusts(mail.peer, mail.incarnation)) return false;
+        if (!is_from_leader(mail.body) && !std::holds_alternative<vote_request>(mail.body))
+            return true;
+        const contact& sender = contacts_.sender_of(mail);
+        const bool are_comparable = (sender.history & own_.id() & final_history_bit) != 0;
+        return !sender.is_presumed || !own_.is_settled() || !are_comparable ||
+               sender.history == own_.id();
+    }
+
     // A later configuration may have named the directory of a sender that seemed foreign.
     bool is_foreign(const contact& sender) noexcept {
         return sender.is == relation::foreign && !trusts(sender.peer, sender.incarnation);
@@ -135,7 +151,7 @@ private:
                 probe_learner_log(mail.peer, state_, transport_);
             return false;
         }
-        if (trusts(mail.peer, mail.incarnation) && !needs_leaders_id(mail)) {
+        if (trusts_message(mail) && !needs_leaders_id(mail)) {
             if (!state_.core->has_entries() && is_from_leader(mail.body)) on_first_entries(mail);
             return true;
         }
@@ -231,6 +247,7 @@ private:
     void on_claim(contact& sender, const history_claim& theirs) noexcept {
         const history_claim own = contacts_.claim_for(sender.peer, state_, own_);
         const u64 previous = std::exchange(sender.history, theirs.empty ? 0 : theirs.history);
+        sender.is_presumed = !has_proof(own, state_.self.incarnation, theirs, sender.incarnation);
         has_news_ = true;
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
         // A wiped founder may already follow the sender, whose directory it has registered.
@@ -281,10 +298,8 @@ private:
     // because it would give up that id for theirs.
     bool is_related(const history_claim& own, const history_claim& theirs,
                     u64 sender) const noexcept {
-        if (own.is_final() && !state_.core->status().joined && !state_.core->has_entries()) {
-            return own.history == theirs.history || own.names(sender) ||
-                   theirs.names(state_.self.incarnation);
-        }
+        if (own.is_final() && !state_.core->status().joined && !state_.core->has_entries())
+            return has_proof(own, state_.self.incarnation, theirs, sender);
         return share_history(own, state_.self.incarnation, theirs, sender);
     }
 
@@ -343,10 +358,10 @@ private:
         for (contact& each : contacts_) {
             if (!each.held) continue;
             const bool introduces = std::holds_alternative<introduce>(*each.held);
-            if (!trusts(each.peer, each.incarnation) &&
+            const envelope mail{each.peer, each.incarnation, *each.held};
+            if (!trusts_message(mail) &&
                 !(introduces && admits_introduction(each.peer, each.incarnation)))
                 continue;
-            const envelope mail{each.peer, each.incarnation, *each.held};
             each.held.reset();
             deliver(mail);
         }
