@@ -230,6 +230,10 @@ TEST_CASE("a stalled leader times its slow disk although forwarded requests keep
     CHECK(run_or_tell(asked_again(97'000'705)).ok);
 }
 
+TEST_CASE("the target of a transfer counts the vote of a founder that it has never met") {
+    CHECK(run_or_tell(draw_swarm(99'002'019)).ok);
+}
+
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {
     CHECK(run_or_tell(replaced_now_and_then(92'003'039)).ok);
 }

@@ -30,7 +30,7 @@ public:
         bool leads = false;
         bool is_presumed = false;  // The peer's last claim did not prove a common history.
         instant ask_at = core::long_ago, report_at = core::long_ago;
-        // The last RequestVote or introduction that was dropped. Its sender would repeat it late.
+        // The last dropped RequestVote, vote or introduction. Its sender would repeat it late.
         owned<message> held{};
         u64 history = 0;  // The id in the peer's last claim, or 0 if its directory was empty.
         owned<core::about> announcement{};  // The last one that arrived while `is` was `foreign`.

@@ -174,7 +174,10 @@ private:
                 core::verdict::unexpected_directory)
             report_unproven(sender);
         sender.leads = is_from_leader(mail.body);
-        if (introduces || std::holds_alternative<vote_request>(mail.body)) {
+        // After a transfer of leadership, a vote can be the first contact of two trusted founders.
+        const auto* vote = std::get_if<vote_reply>(&mail.body);
+        const bool elects = vote != nullptr && vote->granted && !vote->pre;
+        if (introduces || elects || std::holds_alternative<vote_request>(mail.body)) {
             sender.incarnation = mail.incarnation;
             sender.held = make_owned<message>(mail.body);
         }
