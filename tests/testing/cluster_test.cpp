@@ -234,6 +234,10 @@ TEST_CASE("the target of a transfer counts the vote of a founder that it has nev
     CHECK(run_or_tell(draw_swarm(99'002'019)).ok);
 }
 
+TEST_CASE("without PreVote, a candidate with an old configuration yields to a newer voter") {
+    CHECK(run_or_tell(draw_swarm(100'004'952)).ok);
+}
+
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {
     CHECK(run_or_tell(replaced_now_and_then(92'003'039)).ok);
 }
