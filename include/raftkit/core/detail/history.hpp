@@ -111,8 +111,8 @@ struct history_claim {
 ///
 /// The ids of two members can differ until both have heard from the same leader, for example after
 /// an upgrade. A configuration that knows the other directory is therefore also a proof.
-constexpr bool has_proof(const history_claim& own, u64 own_directory, const history_claim& theirs,
-                         u64 their_directory) noexcept {
+constexpr bool proves_same_history(const history_claim& own, u64 own_directory,
+                                   const history_claim& theirs, u64 their_directory) noexcept {
     if (own.history == theirs.history) return true;
     return own.names(their_directory) || theirs.names(own_directory);
 }
@@ -120,7 +120,7 @@ constexpr bool has_proof(const history_claim& own, u64 own_directory, const hist
 /// Returns whether two directories that are not empty count as one history (rule H2).
 constexpr bool share_history(const history_claim& own, u64 own_directory,
                              const history_claim& theirs, u64 their_directory) noexcept {
-    if (has_proof(own, own_directory, theirs, their_directory)) return true;
+    if (proves_same_history(own, own_directory, theirs, their_directory)) return true;
     if (own.is_final() && theirs.is_final()) return false;
     // Founders that start_rule::trusted let start have different ids until they follow a leader.
     const auto is_open = [](peer_listing listing) {

@@ -97,7 +97,7 @@ private:
         const successor next = choose_successor(found);
         if (!next.id) return;
         // Another leader helps against a slow disk or link only if it can commit without this node.
-        const bool dispensable = followers_form_quorum(now, found) && !has_only_state(now);
+        const bool dispensable = followers_form_quorum(now, found) && !must_supply_snapshot(now);
         if (!dispensable && (found == problem::slow_log || found == problem::slow_network)) return;
 
         const bool transfer_failed = has_attempted_ && dispensable && found != problem::no_space;
@@ -239,7 +239,7 @@ private:
 
     // Returns true if a witness has handed leadership back, and the other voters need this node's
     // snapshot. Each further election would interrupt that transfer. A hung disk cannot supply it.
-    bool has_only_state(const core::status& now) const noexcept {
+    bool must_supply_snapshot(const core::status& now) const noexcept {
         if (state_.now >= unfit_until_ || monitor_.health() == problem::slow_log) return false;
         const auto has_handed_back = [](const successor& voter) {
             return voter.health == fitness::witness && voter.led_last;
@@ -247,6 +247,7 @@ private:
         const auto needs_no_snapshot = [&](const successor& voter) {
             return voter.stored.next() >= now.first;
         };
+        // Only the first of these reasons lets choose() return a witness.
         return state_.succession.choose(reason::requested, has_handed_back).id &&
                !state_.succession.choose(reason::slow_network, needs_no_snapshot).id;
     }

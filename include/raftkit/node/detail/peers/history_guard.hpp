@@ -250,7 +250,8 @@ private:
     void on_claim(contact& sender, const history_claim& theirs) noexcept {
         const history_claim own = contacts_.claim_for(sender.peer, state_, own_);
         const u64 previous = std::exchange(sender.history, theirs.empty ? 0 : theirs.history);
-        sender.is_presumed = !has_proof(own, state_.self.incarnation, theirs, sender.incarnation);
+        sender.is_presumed =
+            !proves_same_history(own, state_.self.incarnation, theirs, sender.incarnation);
         has_news_ = true;
         rejected_ += own.listing == peer_listing::known && !own.names(sender.incarnation);
         // A wiped founder may already follow the sender, whose directory it has registered.
@@ -302,7 +303,7 @@ private:
     bool is_related(const history_claim& own, const history_claim& theirs,
                     u64 sender) const noexcept {
         if (own.is_final() && !state_.core->status().joined && !state_.core->has_entries())
-            return has_proof(own, state_.self.incarnation, theirs, sender);
+            return proves_same_history(own, state_.self.incarnation, theirs, sender);
         return share_history(own, state_.self.incarnation, theirs, sender);
     }
 

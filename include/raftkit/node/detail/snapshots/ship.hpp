@@ -174,7 +174,7 @@ private:
             if (index >= needed.at_least && lists_previous_directory(meta) && may_wait_for_save()) {
                 if (shared_.saves.quiet())
                     shared_.saves.wanted_by_peers(index.next(), parts_.now, shared_.actions);
-                // The core asks again at the next heartbeat.
+                // The core retries the transfer at the next heartbeat.
                 return parts_.core->ship_ended(what.to, meta.id, errc::busy);
             }
         }

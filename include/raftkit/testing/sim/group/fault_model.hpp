@@ -49,8 +49,8 @@ bool sim_group<Seat>::has_intact_quorum(Counts counts) {
            });
 }
 
-// Returns true if the witness `stateless` has compacted entries that all other running nodes lack
-// for whose ids `counts` holds.
+// Returns true if the witness `stateless` has compacted entries that every other running node
+// lacks. Nodes for whose ids `counts` returns false are ignored.
 template <class Seat>
 template <class Counts>
 bool sim_group<Seat>::lacks_state(node_id stateless, Counts counts) {
