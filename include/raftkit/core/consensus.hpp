@@ -413,6 +413,7 @@ private:
     void become_leader() noexcept;
     void end_leadership() noexcept;
     void campaign(bool forced) noexcept;
+    void request_votes(bool pre, bool forced) noexcept;
     duration campaign_delay(node_id without) noexcept;
     void count_votes() noexcept;
     void count_own_vote_if_durable() noexcept;
@@ -542,6 +543,8 @@ private:
     detail::bootstrap_handshake bootstrap_;
     election_timer timer_;
     u64 rounds_ = 0;  // Numbers the campaigns, so that a late vote is not counted.
+    // The newest entry of any candidate that was not a voter in this node's configuration.
+    log_id unlisted_candidate_last_;
     u64 uncommitted_bytes_ = 0;
     bool suspended_ = false;
     bool started_ = false;           // advance() has been called.

@@ -159,10 +159,17 @@ inline void basic_consensus<Unused>::end_leadership() noexcept {
 // Starts a PreVote (thesis §9.6) or an election (Raft §5.2). A `forced` election skips the PreVote.
 template <class Unused>
 inline void basic_consensus<Unused>::campaign(bool forced) noexcept {
+    // A node that has missed a voter's promotion does not ask that voter. Without a PreVote, it
+    // could keep entering each term first, and would never have a vote left for the new voter.
+    const bool missed_promotion = !at_least_as_new(log_.last(), unlisted_candidate_last_);
+    request_votes(!forced && (options_.prevote || missed_promotion), forced);
+}
+
+template <class Unused>
+inline void basic_consensus<Unused>::request_votes(bool pre, bool forced) noexcept {
     RAFTKIT_ASSERT(is_needed());
     RAFTKIT_ASSERT(leading() == nullptr);
     ++elections_;
-    const bool pre = options_.prevote && !forced;
     if (!pre) {
         gate_.begin_election(who_.self);
         timer_.end_start();
@@ -201,9 +208,7 @@ template <class Unused>
     }
     if (running_for->pre) {
         if (may_campaign()) {
-            const bool prevote = std::exchange(options_.prevote, false);
-            campaign(false);
-            options_.prevote = prevote;
+            request_votes(/*pre=*/false, /*forced=*/false);
         } else {
             become_follower(gate_.term(), {});
         }

@@ -73,6 +73,8 @@ template <class Unused>
 inline void basic_consensus<Unused>::handle_request_vote(node_id from,
                                                          const vote_request& asked) noexcept {
     record_campaign(from);
+    if (!members_.latest().votes(from) && at_least_as_new(asked.last, unlisted_candidate_last_))
+        unlisted_candidate_last_ = asked.last;
     vote_reply reply;
     reply.round = asked.round;
     reply.pre = asked.pre;
@@ -109,11 +111,6 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
         }
         timer_.end_start();
         timer_.restart(now_, options_, random_);
-    } else if (!options_.prevote && campaigning() != nullptr && !members_.latest().votes(from) &&
-               !at_least_as_new(log_.last(), asked.last)) {
-        // This node has missed the sender's promotion, so it does not ask for the sender's vote. It
-        // could thus keep entering each term first, and never have a vote left for the sender.
-        timer_.put_off_if_later(now_ + options_.election_timeout_max);
     }
     send_when_durable(from, reply);
 }
