@@ -94,7 +94,8 @@ TEST_CASE("a wiped host that has founded a group alone still opens groups for it
 }
 
 TEST_CASE("a host that was wiped before it could vote becomes a founder once a leader names it") {
-    CHECK(host_runs::run_or_explain(draw_hosts_plan(92'004'830)).ok);
+    for (const u64 seed : {92'004'830U, 101'000'356U})
+        CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);
 }
 
 TEST_CASE("a restarted leader whose disk hangs is replaced before it has accepted a write") {

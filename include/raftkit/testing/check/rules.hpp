@@ -98,10 +98,9 @@ public:
                    same_directory(named->incarnation, incarnation);
         });
     }
-    /// Returns true if any committed configuration lists that data directory as the voter `who`.
+    /// Returns true if a configuration, committed or not, lists that directory as the voter `who`.
     bool was_named_as_voter(node_id who, u64 incarnation) const {
-        for (const index_t each : committed_membership_indexes_) {
-            const configuration& members = committed_members(each);
+        for (const auto& [position, members] : configurations_) {
             if (members.votes(who) && same_directory(members.find(who)->incarnation, incarnation))
                 return true;
         }
