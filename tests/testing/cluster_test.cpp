@@ -238,6 +238,10 @@ TEST_CASE("without PreVote, a candidate with an old configuration yields to a ne
     CHECK(run_or_tell(draw_swarm(100'004'952)).ok);
 }
 
+TEST_CASE("an abandoned replace_state does not interrupt the snapshots that the quorum needs") {
+    CHECK(run_or_tell(replaced_now_and_then(102'004'887)).ok);
+}
+
 TEST_CASE("earlier transfers for a backlog do not delay the transfer for a stuck apply") {
     CHECK(run_or_tell(replaced_now_and_then(92'003'039)).ok);
 }

@@ -323,6 +323,9 @@ inline void basic_consensus<Unused>::give_way() noexcept {
     if (office == nullptr || office->transfer || !running()) return;
     const progress* next = nullptr;
     for (const progress& each : office->peers) {
+        // A voter that lacks committed entries cannot win, and an election would interrupt its
+        // catching up.
+        if (each.is_snapshotting() || each.next() <= commit_) continue;
         const bool lives = each.heard_at + options_.election_timeout_min > now_;
         const bool fits = lives && members_.latest().votes(each.id) && each.match() <= commit_;
         if (fits && (next == nullptr || each.match() > next->match())) next = &each;
