@@ -160,6 +160,14 @@ inline bool damage_sector(sim_disk& disk, disk_fault what, const disk_place& her
                     as_text(disk.content(other.path)) != as_text(there));
 }
 
+/// Returns true if the places are in the first and the last page of one file. A spare that is about
+/// to become the newest segment has its placeholder and the placeholder's only copy there.
+inline bool are_at_both_ends(const sim_disk& disk, const disk_place& one, const disk_place& other) {
+    constexpr u64 page = 4096;
+    return one.path == other.path && std::min(one.at, other.at) < page &&
+           std::max(one.at, other.at) + page >= disk.content(one.path).size();
+}
+
 // Where nothing would change another place is tried: a write may have been the first one there, and
 // most of a log's file is empty. Says where it was; "" if there is no such place.
 inline std::string damage_some_sector(sim_disk& disk, const disk_action& action, bool as_before) {
@@ -175,7 +183,9 @@ inline std::string damage_some_sector(sim_disk& disk, const disk_action& action,
         if (!here) continue;
         const u64 detail = dice.next();
         const auto other = as_before ? beside(disk, *here) : draw_place(disk, files, dice);
-        if (other && damage_sector(disk, action.what, *here, *other, detail))
+        if (!other) continue;
+        if (strays && !destroys(action) && are_at_both_ends(disk, *here, *other)) continue;
+        if (damage_sector(disk, action.what, *here, *other, detail))
             return here->path + ", sector " + std::to_string(here->at / sector_bytes);
     }
     return {};
