@@ -89,8 +89,9 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
         return send_when_durable(from, reply);
     }
     if (asked.term < gate_.term() || kept_by_leader) return send_when_durable(from, reply);
-    // A removed node without PreVote would keep raising this node's term (thesis §4.2.3).
-    if (!members_.latest().votes(from) && !at_least_as_new(asked.last, log_.last()))
+    // A removed node without PreVote would keep raising this node's term (thesis §4.2.3). A demoted
+    // node must raise it, or its replies to AppendEntries would depose every leader.
+    if (members_.latest().find(from) == nullptr && !at_least_as_new(asked.last, log_.last()))
         return send_when_durable(from, reply);
     if (asked.term > gate_.term()) {
         if (leader_state* office = leading(); office != nullptr && office->transfer) {
