@@ -543,8 +543,8 @@ private:
     detail::bootstrap_handshake bootstrap_;
     election_timer timer_;
     u64 rounds_ = 0;  // Numbers the campaigns, so that a late vote is not counted.
-    // The newest entry of any candidate that was not a voter in this node's configuration.
-    log_id unlisted_candidate_last_;
+    // This node may be outdated, so it uses PreVote until it knows a leader, whatever its options.
+    bool needs_prevote_ = false;
     u64 uncommitted_bytes_ = 0;
     bool suspended_ = false;
     bool started_ = false;           // advance() has been called.

@@ -159,10 +159,7 @@ inline void basic_consensus<Unused>::end_leadership() noexcept {
 // Starts a PreVote (thesis §9.6) or an election (Raft §5.2). A `forced` election skips the PreVote.
 template <class Unused>
 inline void basic_consensus<Unused>::campaign(bool forced) noexcept {
-    // A node that has missed a voter's promotion does not ask that voter. Without a PreVote, it
-    // could keep entering each term first, and would never have a vote left for the new voter.
-    const bool missed_promotion = !at_least_as_new(log_.last(), unlisted_candidate_last_);
-    request_votes(!forced && (options_.prevote || missed_promotion), forced);
+    request_votes(!forced && (options_.prevote || needs_prevote_), forced);
 }
 
 template <class Unused>
@@ -233,6 +230,7 @@ template <class Unused>
 template <class Unused>
 inline void basic_consensus<Unused>::become_leader() noexcept {
     RAFTKIT_ASSERT(gate_.voted_for() == who_.self);
+    needs_prevote_ = false;
     RAFTKIT_ASSERT(!fence_.up());
     ++leaderships_;
     timer_.leader_found(now_, options_, random_);

@@ -73,8 +73,10 @@ template <class Unused>
 inline void basic_consensus<Unused>::handle_request_vote(node_id from,
                                                          const vote_request& asked) noexcept {
     record_campaign(from);
-    if (!members_.latest().votes(from) && at_least_as_new(asked.last, unlisted_candidate_last_))
-        unlisted_candidate_last_ = asked.last;
+    // This node has missed the sender's promotion, so it does not ask for the sender's vote. It
+    // could thus keep entering each term first, and never have a vote left for the sender.
+    if (!members_.latest().votes(from) && !at_least_as_new(log_.last(), asked.last))
+        needs_prevote_ = true;
     vote_reply reply;
     reply.round = asked.round;
     reply.pre = asked.pre;
@@ -89,10 +91,6 @@ inline void basic_consensus<Unused>::handle_request_vote(node_id from,
         return send_when_durable(from, reply);
     }
     if (asked.term < gate_.term() || kept_by_leader) return send_when_durable(from, reply);
-    // A removed node without PreVote would keep raising this node's term (thesis §4.2.3). A demoted
-    // node must raise it, or its replies to AppendEntries would depose every leader.
-    if (members_.latest().find(from) == nullptr && !at_least_as_new(asked.last, log_.last()))
-        return send_when_durable(from, reply);
     if (asked.term > gate_.term()) {
         if (leader_state* office = leading(); office != nullptr && office->transfer) {
             const bool handed_over = office->transfer->target == from;
@@ -132,6 +130,9 @@ inline void basic_consensus<Unused>::handle_request_vote_reply(node_id from,
     if (!members_.latest().votes(from)) return reject();
     const term_t asked = running_for->pre ? gate_.term().next() : gate_.term();
     if (answer.granted && answer.term != asked) return reject();
+    // This node may have missed its removal or demotion. The other voters do not ask for its vote,
+    // and could not keep up with its terms (thesis §4.2.3).
+    if (!answer.granted) needs_prevote_ = true;
     running_for->votes.cast(from, answer.granted);
     count_votes();
 }
@@ -165,6 +166,7 @@ template <class Unused>
         if (leader_state* office = leading(); office && office->transfer)
             if (office->transfer->target == from) end_transfer({});  // The transfer has succeeded.
         become_follower(term, from);
+        needs_prevote_ = false;
         timer_.leader_found(now_, options_, random_);
         record_campaign(from);
     }
