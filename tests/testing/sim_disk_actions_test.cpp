@@ -21,15 +21,20 @@ const std::array<std::string, 5> paths{"log/wal-0000000000000001.log",
 const std::string newest_segment = "log/wal-0000000000000003.log";
 
 // Every file in two versions, so that each sector has an old one.
-void fill(sim_disk& disk) {
+void fill(sim_disk& disk, const std::string& older = sectors("abcd"),
+          const std::string& newer = sectors("efgh")) {
     for (const std::string& path : paths) {
-        disk.plant(path, as_bytes(sectors("abcd")));
+        disk.plant(path, as_bytes(older));
         auto file = disk.files().open(path, {.write = true});
-        REQUIRE(put(disk.files(), *file, 0, sectors("efgh")));
+        REQUIRE(put(disk.files(), *file, 0, newer));
         REQUIRE(disk.files().sync_data(*file));
     }
     disk.plant("log/node.lock", as_bytes("x"));
 }
+
+// Two versions of a file that has several pages, as every real spare does.
+const std::string older_pages = sectors("abcdefghijklmnopqrstuvwx");
+const std::string newer_pages = sectors("ABCDEFGHIJKLMNOPQRSTUVWX");
 
 }  // namespace
 
@@ -48,7 +53,7 @@ TEST_CASE("damage at rest changes one file of its kind, and survives a power cut
             std::set<std::string> seen;
             for (u64 place = 0; place < 20; ++place) {
                 sim_disk disk(1);
-                fill(disk);
+                fill(disk, older_pages, newer_pages);
                 if (what == disk_fault::misdirected_write) disk.plant(newest_segment, {});
                 const std::string said = perform(disk, {what, all_kinds[kind], place});
                 CAPTURE(said);
@@ -56,12 +61,27 @@ TEST_CASE("damage at rest changes one file of its kind, and survives a power cut
                 CHECK(said.find(name_of(what)) == 0);
                 disk.power_cut(all_lost);
                 for (std::size_t other = 0; other < stored_files; ++other)
-                    CHECK((text_in(disk, paths[other]) == sectors("efgh")) == (other != kind));
+                    CHECK((text_in(disk, paths[other]) == newer_pages) == (other != kind));
                 seen.insert(text_in(disk, paths[kind]));
             }
             CHECK(seen.size() >= 4);  // its sectors, at least
         }
     }
+}
+
+TEST_CASE("a misdirected write never changes both the first and the last page of a spare") {
+    constexpr std::size_t page = 4096;
+    std::set<std::pair<bool, bool>> changed_ends;
+    for (u64 place = 0; place < 100; ++place) {
+        sim_disk disk(1);
+        fill(disk, older_pages, newer_pages);
+        perform(disk, {disk_fault::misdirected_write, stored_file::spare, place});
+        const std::string spare = text_in(disk, paths[1]);
+        changed_ends.emplace(!spare.starts_with(newer_pages.substr(0, page)),
+                             !spare.ends_with(newer_pages.substr(2 * page)));
+    }
+    CHECK(changed_ends ==
+          std::set<std::pair<bool, bool>>{{false, false}, {false, true}, {true, false}});
 }
 
 TEST_CASE("a lost write is the old version, a misdirected one stands elsewhere") {
