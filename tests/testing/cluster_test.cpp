@@ -108,6 +108,7 @@ u64 hits() {
 swarm sabotaged(u64 seed, sabotage defect) {
     swarm made = with_features_of_0_3(draw_swarm(seed));
     made.defect = defect;
+    made.numbers.prevote = true;  // Split votes would make a defect depend on more of the plan.
     return made;
 }
 // What a process says on stderr that an assertion ends.
