@@ -227,6 +227,10 @@ TEST_CASE("a quorum with a witness recovers once a slow leader has sent its snap
     CHECK(run_or_tell(with_snapshot_chains(94'002'405)).ok);
 }
 
+TEST_CASE("a voter that has caught up by snapshot ranks above one with a backlog") {
+    CHECK(run_or_tell(with_snapshot_chains(112'004'229)).ok);
+}
+
 TEST_CASE("a stalled leader times its slow disk although forwarded requests keep arriving") {
     CHECK(run_or_tell(asked_again(97'000'705)).ok);
 }

@@ -230,8 +230,8 @@ template <class Unused>
 template <class Unused>
 inline void basic_consensus<Unused>::become_leader() noexcept {
     RAFTKIT_ASSERT(gate_.voted_for() == who_.self);
-    needs_prevote_ = false;
     RAFTKIT_ASSERT(!fence_.up());
+    needs_prevote_ = false;
     ++leaderships_;
     timer_.leader_found(now_, options_, random_);
     leader_state& office = role_.template emplace<leader_state>();

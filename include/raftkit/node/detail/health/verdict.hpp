@@ -146,7 +146,7 @@ private:
 // ---- The verdict ----
 
 /// The troubles of a running replica. A timeout is the shortest election timeout. `stall` and
-/// `has_backlog` outlast their causes by two timeouts.
+/// `has_backlog` outlast their causes by up to two timeouts.
 struct replica_troubles {
     /// The log or the state machine has stood still for a timeout, or the log drops entries.
     node_health::obstacle stall = node_health::obstacle::none;

@@ -33,8 +33,7 @@ public:
             state_.troubles.stall = stall;
             stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
         }
-        if (monitor_.has_backlog())
-            backlog_until_ = state_.now + state_.options.election_timeout_min * 2;
+        if (monitor_.has_backlog()) extend_backlog();
         unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
         // A closing leader is watched too, because a stuck apply or disk also holds up its close.
         if (state_.leads()) watch_leader();
@@ -64,7 +63,7 @@ public:
         replica_troubles& troubles = state_.troubles;
         if (state_.now >= stalled_until_) troubles.stall = obstacle::none;
         troubles.stays_unhealthy = unhealthy_since_ < state_.now - node_readiness::lag_max;
-        troubles.has_backlog = state_.now < backlog_until_;
+        troubles.has_backlog = monitor_.has_backlog() || state_.now < backlog_until_;
         troubles.blocks_on_disk = monitor_.blocks_on_disk();
         troubles.awaits_space = state_.storage_open && !state_.space.may_lead(fits);
         troubles.recently_failed = state_.now < unfit_until_;
@@ -78,6 +77,15 @@ private:
     problem health() const noexcept {
         if (state_.troubles.is_corrupt()) return problem::corrupt_state;
         return state_.space.lacks_space() ? problem::no_space : monitor_.health();
+    }
+
+    // A backlog that lasts or recurs is announced without gaps. A short one ends soon, because it
+    // only shows that the entries or a snapshot arrived late, and that the node has caught up.
+    void extend_backlog() noexcept {
+        const duration gap_max = state_.options.election_timeout_min * 2;
+        if (backlog_seen_at_ < state_.now - gap_max) backlog_since_ = state_.now;
+        backlog_seen_at_ = state_.now;
+        backlog_until_ = state_.now + std::min((state_.now - backlog_since_) * 16, gap_max);
     }
 
     void watch_leader() noexcept {
@@ -266,7 +274,8 @@ private:
     progress_monitor monitor_;
     instant unhealthy_since_ = never, stalled_until_ = core::long_ago, unfit_until_;
     duration probation_;
-    instant backlog_until_ = core::long_ago, probed_at_ = core::long_ago;
+    instant backlog_since_, backlog_seen_at_ = core::long_ago, backlog_until_ = core::long_ago;
+    instant probed_at_ = core::long_ago;
 
     error reason_;                // The reason for the current or last leadership transfer.
     bool has_attempted_ = false;  // A transfer has begun for the current problem.
