@@ -497,6 +497,27 @@ TEST_CASE("a preferred member that returns with a backlog leads only after it ha
     }
 }
 
+TEST_CASE("the announcement of a backlog outlasts a slow command, but not a late entry") {
+    for (const bool applies_slowly : {true, false}) {
+        CAPTURE(applies_slowly);
+        watched_cluster c;
+        const duration timeout = c.at(c.second).options.election_timeout_min;
+        const auto has_backlog = [&] {
+            return c.status(c.second).leadership_obstacle == node_health::obstacle::backlog;
+        };
+        // An idle follower checks for a backlog once per heartbeat.
+        const duration delay = timeout / 2 + c.at(c.second).options.heartbeat_interval;
+        c.slow_down_apply(c.second, applies_slowly ? delay : milliseconds(20));
+        if (!applies_slowly) c.slow_down_disk(c.second, delay);
+        c.write();
+        REQUIRE(c.run_until(has_backlog));
+        c.run(timeout * 3 / 2);
+        CHECK(has_backlog() == applies_slowly);
+        c.run(timeout);
+        CHECK_FALSE(has_backlog());
+    }
+}
+
 TEST_CASE("members with equal backlogs keep their leader") {
     watched_cluster c([](node_options& each) { each.apply_bytes_max = 1; });
     for (u64 id = 1; id <= 3; ++id) c.slow_down_apply(id, milliseconds(id == c.first ? 400 : 300));

@@ -79,13 +79,15 @@ private:
         return state_.space.lacks_space() ? problem::no_space : monitor_.health();
     }
 
-    // A backlog that lasts or recurs is announced without gaps. A short one ends soon, because it
-    // only shows that the entries or a snapshot arrived late, and that the node has caught up.
+    // The announcement outlasts a backlog in proportion to its age. An eighth of a timeout earns
+    // the maximum, so one slow command does. A node that has only waited for entries or a snapshot,
+    // and has applied them quickly, is soon fit again.
     void extend_backlog() noexcept {
         const duration gap_max = state_.options.election_timeout_min * 2;
         if (backlog_seen_at_ < state_.now - gap_max) backlog_since_ = state_.now;
         backlog_seen_at_ = state_.now;
-        backlog_until_ = state_.now + std::min((state_.now - backlog_since_) * 16, gap_max);
+        const duration age = std::max(state_.now - backlog_since_, monitor_.apply_wait());
+        backlog_until_ = state_.now + std::min(age * 16, gap_max);
     }
 
     void watch_leader() noexcept {

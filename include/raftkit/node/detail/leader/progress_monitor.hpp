@@ -75,6 +75,8 @@ public:
     /// Returns true if committed entries take more than half a timeout to be applied. As a leader,
     /// this node would delay every write for that long.
     bool has_backlog() const noexcept { return unapplied_.is_late && apply_.pending; }
+    /// Returns how long the state machine has made no progress on entries that are ready for it.
+    duration apply_wait() const noexcept { return apply_.waited; }
     /// Returns true if one committed entry has waited so long that a fit voter should take over.
     bool has_long_backlog() const noexcept {
         return apply_.pending && unapplied_.waited >= std::max(timeout(), seconds(1)) * 3;
