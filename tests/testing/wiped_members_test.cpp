@@ -45,6 +45,12 @@ TEST_CASE("a replaced leader sends its old snapshot to a voter that its first co
     CHECK(run_or_tell(wiped_often(92'004'567)).ok);
 }
 
+TEST_CASE("a second cluster stops serving once the leader's wrong address has been corrected") {
+    const u64 before = RAFTKIT_MARK_HITS(sim_second_cluster_contacted);
+    CHECK(run_or_tell(wiped_often(114'002'308)).ok);
+    CHECK(RAFTKIT_MARK_HITS(sim_second_cluster_contacted) > before);
+}
+
 TEST_CASE("a voter can be retired after an offline voter has been removed") {
     for (const u64 seed : {41'050'401U, 41'057'841U})
         CHECK(run_or_tell(with_unlimited_links(seed)).ok);

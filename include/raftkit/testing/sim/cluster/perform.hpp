@@ -16,7 +16,7 @@ inline void cluster::under_faults() {
     for (const fault_action& each : faults_.actions) {
         if (each.at > end) break;
         run_until(each.at);
-        if (!runs()) return;
+        if (!runs()) break;  // check_second_cluster_stops() needs the correct addresses.
         if (world_.log.in_words()) world_.say({}, "nemesis: " + words(each.what));
         ++counted_.performed[each.what.index()];
         std::visit([this](const auto& what) { perform(what); }, each.what);
