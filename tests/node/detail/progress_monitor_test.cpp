@@ -518,6 +518,20 @@ TEST_CASE("the announcement of a backlog outlasts a slow command, but not a late
     }
 }
 
+TEST_CASE("the announcement of a backlog outlasts a burst of commands that are each quick") {
+    watched_cluster c([](node_options& each) { each.apply_bytes_max = 1; });
+    const duration timeout = c.at(c.second).options.election_timeout_min;
+    c.slow_down_apply(c.second, timeout / 50);
+    for (int command = 0; command < 28; ++command) c.write();
+    const auto has_backlog = [&] {
+        return c.status(c.second).leadership_obstacle == node_health::obstacle::backlog;
+    };
+    REQUIRE(c.run_until(has_backlog));
+    c.run(timeout * 3 / 2);
+    CHECK(c.status(c.second).applied == c.status(c.first).commit);
+    CHECK(has_backlog());
+}
+
 TEST_CASE("members with equal backlogs keep their leader") {
     watched_cluster c([](node_options& each) { each.apply_bytes_max = 1; });
     for (u64 id = 1; id <= 3; ++id) c.slow_down_apply(id, milliseconds(id == c.first ? 400 : 300));

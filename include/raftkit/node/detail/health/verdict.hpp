@@ -145,8 +145,8 @@ private:
 
 // ---- The verdict ----
 
-/// The troubles of a running replica. A timeout is the shortest election timeout. `stall` and
-/// `has_backlog` outlast their causes by up to two timeouts.
+/// The troubles of a running replica. A timeout is the shortest election timeout. `stall`
+/// outlasts its cause by two timeouts, and `has_backlog` by at most as long.
 struct replica_troubles {
     /// The log or the state machine has stood still for a timeout, or the log drops entries.
     node_health::obstacle stall = node_health::obstacle::none;

@@ -79,14 +79,14 @@ private:
         return state_.space.lacks_space() ? problem::no_space : monitor_.health();
     }
 
-    // The announcement outlasts a backlog in proportion to its age. An eighth of a timeout earns
-    // the maximum, so one slow command does. A node that has only waited for entries or a snapshot,
-    // and has applied them quickly, is soon fit again.
+    // The announcement outlasts a backlog by two timeouts if the backlog has been seen, or `apply`
+    // has been busy, for an eighth of a timeout. A node that has only waited for entries or a
+    // snapshot, and has applied them quickly, is fit again sooner.
     void extend_backlog() noexcept {
         const duration gap_max = state_.options.election_timeout_min * 2;
         if (backlog_seen_at_ < state_.now - gap_max) backlog_since_ = state_.now;
         backlog_seen_at_ = state_.now;
-        const duration age = std::max(state_.now - backlog_since_, monitor_.apply_wait());
+        const duration age = std::max(state_.now - backlog_since_, monitor_.apply_busy_for());
         backlog_until_ = state_.now + std::min(age * 16, gap_max);
     }
 

@@ -25,6 +25,7 @@ public:
         const duration step = std::min(elapsed, timeout() / 4);
         time_unapplied_entries(now, elapsed);
         log_.update(now.stable, now.last, step);
+        apply_busy_for_ = apply_.pending ? apply_busy_for_ + elapsed : duration{};
         apply_.update(now.applied, std::min(now.commit, now.stable), step);
         if (!state_.leads()) return;
         const bool has_committed = now.commit != commit_.position;
@@ -75,8 +76,8 @@ public:
     /// Returns true if committed entries take more than half a timeout to be applied. As a leader,
     /// this node would delay every write for that long.
     bool has_backlog() const noexcept { return unapplied_.is_late && apply_.pending; }
-    /// Returns how long the state machine has made no progress on entries that are ready for it.
-    duration apply_wait() const noexcept { return apply_.waited; }
+    /// Returns how long the state machine has had stored, committed entries to apply without a gap.
+    duration apply_busy_for() const noexcept { return apply_busy_for_; }
     /// Returns true if one committed entry has waited so long that a fit voter should take over.
     bool has_long_backlog() const noexcept {
         return apply_.pending && unapplied_.waited >= std::max(timeout(), seconds(1)) * 3;
@@ -266,6 +267,7 @@ private:
     node_state& state_;
     instant updated_at_;
     timed_entry unapplied_;
+    duration apply_busy_for_;
     stall_timer log_, apply_, commit_;
     stall_timer whole_stall_;  // Like commit_, but a busy link does not restart it.
     timed_read read_;
