@@ -260,6 +260,31 @@ TEST_CASE_FIXTURE(scripted_servers, "a retry waits for the later commands, and c
     CHECK((requests[3].asked.answered == 4 && requests[4].asked.number == 5));
 }
 
+TEST_CASE_FIXTURE(scripted_servers, "queries do not wait for a command that cannot commit") {
+    warm_up();
+    begin();  // The leader has appended this command, but the followers' disks are full.
+    begin(false, milliseconds(300));
+    run();
+    REQUIRE(requests.size() == 2);
+    SUBCASE("the next command is rejected") { reply(requests[1], {errc::busy}); }
+    SUBCASE("the next command expires") { run(milliseconds(400)); }
+    begin();
+    const call& query = begin(true);
+    run(milliseconds(200));
+    REQUIRE(requests.size() == 3);
+    CHECK(requests[2].asked.is_query);
+
+    reply(requests[2], {errc::busy});
+    run(milliseconds(200));
+    REQUIRE(requests.size() == 4);
+    reply(requests[3]);
+    CHECK(query.reply == "done");
+
+    reply(requests[0]);
+    REQUIRE(requests.size() == 5);
+    CHECK_FALSE(requests[4].asked.is_query);
+}
+
 TEST_CASE_FIXTURE(scripted_servers, "a busy leader is retried after pauses that a success resets") {
     warm_up();
     for (int round = 0; round < 2; ++round) {

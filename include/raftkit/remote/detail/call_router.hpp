@@ -128,6 +128,7 @@ private:
     struct route {
         pending_calls calls;
         u64 next_unsent = 1, in_flight = 0, numbered_in_flight = 0;  // Without waiting queries.
+        u64 next_query = 1;      // No unsent query has a lower tag.
         instant expiry = never;  // No call has an earlier deadline.
         // The table rejects the successors of a rejected request, so a retry waits for them.
         bool is_draining = false;
@@ -309,13 +310,21 @@ private:
     }
 
     instant send_calls(route& path) {
-        if (path.is_draining && path.numbered_in_flight != 0) return never;
-        if (std::exchange(path.is_draining, false)) path.calls.close_gaps();
+        if (path.numbered_in_flight == 0 && std::exchange(path.is_draining, false))
+            path.calls.close_gaps();
+        const instant due = path.is_draining ? never : send_from(path, path.next_unsent, false);
+        // Commands may be waiting for one that cannot commit, while the leader still serves reads.
+        path.next_query = std::max(path.next_query, path.next_unsent);
+        return earliest(due, send_from(path, path.next_query, true));
+    }
+    // Advances `tag` to the first call that cannot be sent yet.
+    instant send_from(route& path, u64& tag, bool only_queries) {
         known_server& server = servers_.at_or_after(path.target);
         auto& link = servers_.connect(server);
-        for (u64& tag = path.next_unsent; tag != path.calls.end(); ++tag) {
+        for (; tag != path.calls.end(); ++tag) {
             client_call* const call = path.calls.find(tag);
             if (call == nullptr || call->server != 0 || call->deadline <= now_) continue;
+            if (only_queries && !call->is_query) continue;
             if (path.in_flight >= in_flight_max || link.is_closed()) return never;
             if (path.has_overdue && call->number == 0 && !call->is_query) {
                 if (path.numbered_in_flight != 0) return never;
@@ -427,6 +436,7 @@ private:
         } else {
             call.may_have_executed |= is_unknown && !call.is_query;
             path.next_unsent = std::min(path.next_unsent, tag);
+            if (call.is_query) path.next_query = std::min(path.next_query, tag);
             path.is_draining |= call.number != 0;
         }
         return is_temporary;
