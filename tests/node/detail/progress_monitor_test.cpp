@@ -527,7 +527,26 @@ TEST_CASE("the announcement of a backlog outlasts a burst of commands that are e
         return c.status(c.second).leadership_obstacle == node_health::obstacle::backlog;
     };
     REQUIRE(c.run_until(has_backlog));
+    c.at(c.second).gate.open();  // The backlog ends as soon as it has been detected.
     c.run(timeout * 3 / 2);
+    CHECK(c.status(c.second).applied == c.status(c.first).commit);
+    CHECK(has_backlog());
+}
+
+TEST_CASE("the announcement of a backlog outlasts late entries that recur") {
+    watched_cluster c;
+    const node_options& options = c.at(c.second).options;
+    const auto has_backlog = [&] {
+        return c.status(c.second).leadership_obstacle == node_health::obstacle::backlog;
+    };
+    c.slow_down_apply(c.second, milliseconds(20));
+    c.slow_down_disk(c.second, options.election_timeout_min / 2 + options.heartbeat_interval);
+    c.write();
+    REQUIRE(c.run_until(has_backlog));
+    REQUIRE(c.run_until([&] { return !has_backlog(); }));
+    c.write();
+    REQUIRE(c.run_until(has_backlog));
+    c.run(options.election_timeout_min * 3 / 2);
     CHECK(c.status(c.second).applied == c.status(c.first).commit);
     CHECK(has_backlog());
 }
