@@ -13,6 +13,7 @@
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/core/status.hpp>
 #include <raftkit/node/health.hpp>
+#include <raftkit/node/load.hpp>
 #include <raftkit/node/readiness.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -110,6 +111,8 @@ struct node_status : core::status {
     u64 digest_kind = 0;
     /// The last index at which a majority of the voters had this node's digest, or 0.
     index_t digest_confirmed_at;
+    /// The delay of commands, its cause, and the commands that have failed because of it.
+    node_load::report load;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.
