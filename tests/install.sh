@@ -47,12 +47,13 @@ missing_packages() { # steps...
     done
 }
 
-# The extended tests also use Node.js libraries and, where micromamba can install them, Conan and vcpkg.
+# The extended tests also use Node.js libraries.
 runs_extended_tests() { [[ " $* " =~ \ (extended|release|asan_all)\  ]]; } # steps...
-needs_conan() {
-    ! command -v conan >/dev/null && [[ ! -x build/tools/bin/conan ]] && command -v micromamba >/dev/null
-}
-needs_vcpkg() { [[ -z ${VCPKG_ROOT:-} && ! -x build/vcpkg/bin/vcpkg ]] && command -v micromamba >/dev/null; }
+
+# The step `release` tests the packages for Conan and vcpkg, where micromamba can install these tools.
+tests_packages() { [[ " $* " == *" release "* ]] && command -v micromamba >/dev/null; } # steps...
+needs_conan() { tests_packages "$@" && ! command -v conan >/dev/null && [[ ! -x build/tools/bin/conan ]]; }
+needs_vcpkg() { tests_packages "$@" && [[ -z ${VCPKG_ROOT:-} && ! -x build/vcpkg/bin/vcpkg ]]; }
 
 needs_platform_tools() { # steps...
     [[ " $* " == *" platforms "* && ! -x build/platform-tools/bin/zig ]] && command -v micromamba >/dev/null
@@ -71,8 +72,8 @@ announce_installs() { # steps...
     fi
     runs_extended_tests "$@" || return 0
     say "npm will install the libraries of tests/e2e/clients/package-lock.json into that directory."
-    if needs_conan; then say "micromamba will install Conan from conda-forge into build/tools."; fi
-    if needs_vcpkg; then say "micromamba will install vcpkg from conda-forge into build/vcpkg."; fi
+    if needs_conan "$@"; then say "micromamba will install Conan from conda-forge into build/tools."; fi
+    if needs_vcpkg "$@"; then say "micromamba will install vcpkg from conda-forge into build/vcpkg."; fi
 }
 
 as_root() { if ((EUID == 0)); then "$@"; else sudo "$@"; fi; }
@@ -129,10 +130,10 @@ install_for() { # steps...
             clangxx=22 libcxx-devel=22 >>"$logs/install.log" 2>&1 || { tail -n 20 "$logs/install.log" && return 1; }
     fi
     runs_extended_tests "$@" || return 0
-    if needs_conan; then
+    if needs_conan "$@"; then
         micromamba create -y -q -p build/tools -c conda-forge conan >>"$logs/install.log" 2>&1
     fi
-    if needs_vcpkg; then
+    if needs_vcpkg "$@"; then
         micromamba create -y -q -p build/vcpkg -c conda-forge vcpkg=2023.04.15 >>"$logs/install.log" 2>&1
     fi
     # build/vcpkg/bin stays off PATH, where it would make CMake find that environment's libraries.

@@ -5,8 +5,10 @@
 #   tests/run.sh                  the library's unit tests, and a sample of the simulator, the crash points,
 #                                 the end-to-end tests and the stored data of earlier releases
 #   tests/run.sh --ci             also their exhaustive forms, the tests of the adapters and the examples,
-#                                 lint, sanitizers, fuzzing and packaging; this is what .ci/run runs
-#   tests/run.sh --long           everything
+#                                 lint, sanitizers, fuzzing and the upgrade from the previous release;
+#                                 this is what .ci/run runs
+#   tests/run.sh --long           everything, including the builds with g++, every way of packaging, and
+#                                 the upgrades from older releases
 #   tests/run.sh --layer NAME     rebuild and run the unit tests of one layer, such as core or node
 #   tests/run.sh STEP...          only these steps
 #   tests/run.sh --dry-run ...    print the steps and what would be installed, and change nothing
@@ -17,8 +19,8 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
 main_steps=(main)
-ci_steps=("${main_steps[@]}" extended portable headers sources fuzz asan tsan lint gcc)
-long_steps=("${ci_steps[@]}" release platforms seeds benches asan_all browser mutants)
+ci_steps=("${main_steps[@]}" extended portable headers sources fuzz asan tsan lint)
+long_steps=("${ci_steps[@]}" gcc release platforms seeds benches asan_all browser mutants)
 layers=(base core io port concepts policy storage snapshot transport session node typed testing paper
         compiled groups remote adapters compat kvd sqlited inspect backup fuzz models exhaustive header_only project)
 
@@ -202,7 +204,7 @@ step_asan_all() {
 # Under ThreadSanitizer the tests are limited by the CPU, so fewer of them run at a time.
 step_tsan() { build tsan raftkit_threaded_tests && run_ctest tsan -L '^threads$' -j $((jobs + 1)); }
 
-# Every test once more, built by g++ with -O2, with more seeds and all programs of earlier releases.
+# Every test once more, built by g++ with -O2, with more seeds and the tests of the configuration Long.
 step_release() {
     build release all all_verify_interface_header_sets && run_ctest release -C Long -LE '^browser$'
 }

@@ -14,7 +14,11 @@ mark_as_advanced(RAFTKIT_GCC RAFTKIT_CLANG)
 # faster. raftkit_compile_fail(test compiler-name compiler source [-DMODE=mode])
 function(raftkit_compile_fail test name compiler source)
     set(headers "${CMAKE_CURRENT_BINARY_DIR}/${name}/common.hpp")
-    add_test(NAME "${test}"
+    set(when "")
+    if(name STREQUAL "gcc" AND RAFTKIT_CLANG)  # Only `tests/run.sh --long` repeats the cases with g++.
+        set(when CONFIGURATIONS Long)
+    endif()
+    add_test(NAME "${test}" ${when}
         COMMAND "${CMAKE_COMMAND}" "-DCOMPILER=${compiler}" "-DSOURCE=${source}"
             "-DHEADERS=${headers}" "-DINCLUDE=${PROJECT_SOURCE_DIR}/include" ${ARGN}
             -P "${CMAKE_CURRENT_SOURCE_DIR}/check.cmake")
@@ -49,7 +53,7 @@ foreach(name IN ITEMS gcc clang)
 endforeach()
 
 # The check itself must be able to fail: each of these is a case that it has to refuse.
-if(RAFTKIT_GCC)
+if(RAFTKIT_CLANG)
     foreach(pair IN ITEMS "compiles=it compiles, but must not"
                           "other_text=the compiler does not say"
                           "another_first=another error comes before"
@@ -58,7 +62,7 @@ if(RAFTKIT_GCC)
         string(REGEX MATCH "^([^=]+)=(.*)$" _ "${pair}")
         set(mistake "${CMAKE_MATCH_1}")
         set(complaint "${CMAKE_MATCH_2}")
-        raftkit_compile_fail("compile_fail/harness/${mistake}" gcc "${RAFTKIT_GCC}"
+        raftkit_compile_fail("compile_fail/harness/${mistake}" clang "${RAFTKIT_CLANG}"
             "${CMAKE_CURRENT_SOURCE_DIR}/harness/${mistake}.cpp")
         set_tests_properties("compile_fail/harness/${mistake}" PROPERTIES
             PASS_REGULAR_EXPRESSION "${complaint}")

@@ -109,8 +109,13 @@ endif()
 if(TARGET kvd_judge)
     set(upgrade_suites upgrade upgrade_from_0_2 upgrade_from_0_3 upgrade_from_0_4)
     set(upgrade_commits ac834ba c5f929ca c94a52c6 f7617836)
+    list(GET upgrade_commits -1 previous_release)
     foreach(name commit IN ZIP_LISTS upgrade_suites upgrade_commits)
-        add_test(NAME e2e/${name}
+        set(when CONFIGURATIONS Long)
+        if(commit STREQUAL previous_release)  # CI upgrades only from this release.
+            set(when "")
+        endif()
+        add_test(NAME e2e/${name} ${when}
             COMMAND bash "${PROJECT_SOURCE_DIR}/tests/compat/upgrade.sh" ${name} "${CMAKE_CURRENT_BINARY_DIR}/${commit}"
                 "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
         set_tests_properties(e2e/${name} PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77 COST 100

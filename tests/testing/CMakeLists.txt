@@ -9,7 +9,7 @@ else()
     find_program(RAFTKIT_CLANG NAMES clang++-16 clang++)
     set(other "${RAFTKIT_CLANG}")
 endif()
-add_test(NAME testing/same_runs_elsewhere
+add_test(NAME testing/same_runs_elsewhere CONFIGURATIONS Long
     COMMAND "${CMAKE_COMMAND}" "-DOTHER=${other}" "-DLAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}"
         "-DPROGRAM=$<TARGET_FILE:raftkit_exhaustive_tests>" "-DSOURCE=${PROJECT_SOURCE_DIR}"
         "-DWORK=${CMAKE_CURRENT_BINARY_DIR}/same_runs"
