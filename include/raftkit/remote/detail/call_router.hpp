@@ -113,6 +113,16 @@ public:
         for (auto& each : routes_) fail_all(each.second, why);
     }
 
+    /// Calls `visit(group, link)` for each group in which a request id has been used, if a server
+    /// is connected. `link` leads to the last known leader, or else to another server.
+    void for_each_session(const auto& visit) {
+        for (auto& [group, path] : routes_) {
+            known_server* const server = servers_.ready_server(path.confirmed_target);
+            if (path.calls.first_unanswered() > 1 && server != nullptr)
+                visit(group, servers_.connect(*server));
+        }
+    }
+
 private:
     // By default, the deduplication table stores this many replies for a session.
     static constexpr u64 in_flight_max = 16'384;

@@ -66,6 +66,12 @@ public:
         const auto found = all_.lower_bound(id);
         return (found != all_.end() ? found : all_.begin())->second;
     }
+    /// Returns the server `id` if it is connected, or else another connected one, or null.
+    known_server* ready_server(u64 id) {
+        const auto is_usable = [](const auto& each) { return each.is_ready && !each.is_foreign; };
+        known_server& preferred = at_or_after(id);
+        return is_usable(preferred) ? &preferred : find_if(is_usable);
+    }
     /// Returns the most promising server that is known as the member `node`, or null.
     known_server* of_node(node_id node) {
         const auto rank = [](const known_server& each) { return each.is_ready + !each.failure; };
