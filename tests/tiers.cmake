@@ -10,6 +10,7 @@ endfunction()
 raftkit_test_patterns(optimized_tests
     "core/sim.*"
     "node/crash"
+    "session/client_churn"
     "storage/wal/(crash|space|fault)"
     "testing/(cluster|once_failed|same_runs|trace|wiped_members|check/liveness)"
     "testing/(finite_disks|forwarded_retries|overload|slow_links|succession)"

@@ -84,7 +84,7 @@ constexpr encoder_row encoder_rows[] = {
     {"remote/admin_protocol.hpp", 1, never_written, "only raftctl receives these lines"},
     {"remote/detail/client_calls.hpp", 1, application_data, "the id in the application's commands"},
     {"remote/detail/served_clients.hpp", 2, never_written, "the session in request ids"},
-    {"session/detail/table_records.hpp", 5, never_written, "the table needs a trait of level 2"},
+    {"session/detail/table_records.hpp", 6, never_written, "the table needs a trait of level 2"},
     {"session/table.hpp", 3, never_written, "declares that of the table of keys"},
     {"session/table_bytes.hpp", 15, never_written,
      "the table of keys is in snapshots behind such a list"},

@@ -183,7 +183,7 @@ TEST_CASE("portable replies are agreed after the last 0.2 node is upgraded, and 
         c.announce(3, with_traits(core::traits_of_exactly_once, 2));
         c.commands_after(seconds(11));
         CHECK(c.core->members().traits ==
-              (needed ? core::traits_of_exactly_once : core::trait_keyed));
+              (core::traits_of_exactly_once ^ (needed ? 0 : core::trait_portable_replies)));
 
         // A node stays compatible with the cluster if its reply type no longer needs conversion to
         // the portable form (the form without padding or pointers).
@@ -200,4 +200,25 @@ TEST_CASE("a new cluster with a 0.2 member still agrees on idempotent requests o
     CHECK(c.keeper.request_traits());
     c.keeper.on_announcement({2}, {});
     CHECK_FALSE(c.keeper.request_traits());
+}
+
+TEST_CASE("session release is enabled at once only in a cluster that has never run 0.5") {
+    leader_of_three c(0);
+    c.own.traits = core::trait_keyed | core::trait_session_release;
+    c.founded_here = true;
+    bool is_immediate = false;
+    SUBCASE("a new cluster") { is_immediate = true; }
+    SUBCASE("a member has run 0.5") {
+        c.keeper.on_announcement({2}, {.traits = core::trait_keyed});
+    }
+    SUBCASE("the leader was not there from the start") {
+        c.founded_here = false;
+        c.keeper.on_announcement({2}, {.traits = c.own.traits, .always_had_traits = true});
+    }
+    for (const u64 peer : {2U, 3U}) c.announce(peer, c.own);
+    CHECK(c.keeper.request_traits());
+    c.commands_after(seconds(9));
+    CHECK(c.agreed_traits == (is_immediate ? c.own.traits : core::trait_keyed));
+    c.commands_after(seconds(2));
+    CHECK(c.agreed_traits == c.own.traits);
 }

@@ -129,6 +129,28 @@ TEST_CASE("a client reaches the groups of hosts, including one that its own host
     CHECK(must(caller.group(6).execute(push{2}, hang_timeout)) == 2);
 }
 
+TEST_CASE("a destroyed client releases its session in each group") {
+    group_tests::hosts hosts(1);
+    hosts.start_all();
+    auto first = hosts.create<exactly_once<ledger>>(5, {1});
+    auto second = hosts.create<exactly_once<ledger>>(6, {1});
+    const auto server = must(remote::serve_commands<ledger_service>(first[1], "127.0.0.1:0"));
+    server.add(second[1]);
+    const auto sessions_of = [](auto& group) {
+        const auto count = [](const exactly_once<ledger>& all) {
+            return all.requests().sessions();
+        };
+        return must(group[1].read(count, hang_timeout));
+    };
+    {
+        const auto caller = must(remote::connect<ledger_service>(
+            server.listening_at(), {.silence_timeout = hang_timeout}));
+        for (const u64 group : {5U, 6U}) must(caller.group(group).execute(push{1}, hang_timeout));
+        CHECK(sessions_of(first) + sessions_of(second) == 2);
+    }
+    CHECK(eventually([&] { return sessions_of(first) + sessions_of(second) == 0; }));
+}
+
 TEST_CASE("a client of another application or version is told so") {
     served_ledgers cluster;
     check_error(cluster.connect<other_application>().execute(push{1}, minutes(60)).why(),

@@ -359,3 +359,55 @@ TEST_CASE("a log with portable replies can be replayed offline, but only with ex
     CHECK(detail::check_commands<exactly_once<word_list>>(agreed).code == errc::ok);
     CHECK(detail::check_commands<simple_adapter<word_list>>(agreed).code == errc::incompatible);
 }
+
+TEST_CASE_TEMPLATE("a released session is rejected until its requests have expired", Machine,
+                   word_list, batched_word_list) {
+    machine_with_log<exactly_once<Machine, once::bounds{.window = seconds(3)}>> one;
+    configuration members = config_with_request_ids();
+    members.traits |= core::trait_session_release;
+    one.machine.on_membership({{++one.last}, {1}}, members);
+    one.execute_request({}, "");
+    const request_key key{"a remote session", 1, 0, one.machine.latest_until()};
+    const auto reload = [&] {
+        const conform::image_bytes saved = one.save();
+        one.machine = {};
+        REQUIRE_FALSE(one.restore(saved, members));
+    };
+    reload();
+    one.execute_request(key, "a");
+    auto image = one.machine.capture();
+    const conform::image_bytes expected = one.save();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        one.add(detail::release_key(key.session), "");
+        one.add(key, "a");
+    }
+    CHECK(one.apply().back() == detail::request_errors.forgotten.where);
+    CHECK((*conform::read_image(*image, 4096) == expected));
+    CHECK(one.machine.requests().sessions() == 0);
+    CHECK(one.machine.requests().bytes() == detail::released_session::bytes);
+    for (int step = 0; step < 10; ++step) {
+        reload();
+        one.execute_request(key, "a");
+        one.stamp += milliseconds(400).ns;
+    }
+    CHECK(one.machine->all == "a");
+    CHECK(one.machine.requests().bytes() == 0);
+}
+
+TEST_CASE("a release frees no session until the cluster has agreed, and never adds one") {
+    exactly_once_word_list one;
+    one.enable_request_ids();
+    const request_key key{"a remote session", 1, 0, one.machine.latest_until()};
+    one.execute_request(key, "a");
+    const u64 bytes = one.machine.requests().bytes();
+    one.execute_request(detail::release_key(key.session), "");
+    CHECK(one.execute_request(key, "a") == detail::request_errors.forgotten.where);
+    CHECK(one.machine.requests().bytes() == bytes);
+
+    configuration members = config_with_request_ids();
+    members.traits |= core::trait_session_release;
+    one.machine.on_membership({{++one.last}, {1}}, members);
+    one.execute_request(detail::release_key("an unused client"), "");
+    CHECK(one.machine.requests().bytes() == bytes);
+    CHECK(one.machine->all == "a");
+}

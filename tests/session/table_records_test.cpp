@@ -67,7 +67,7 @@ struct stored_table {
     }
 };
 
-TEST_CASE("the records rebuild the table after any requests, expiries and restarts") {
+TEST_CASE("the records rebuild the table after any requests, releases, expiries and restarts") {
     for (u64 seed = 1; seed <= 32; ++seed) {
         CAPTURE(seed);
         prng random(seed);
@@ -79,7 +79,7 @@ TEST_CASE("the records rebuild the table after any requests, expiries and restar
         // The page numbers carry into each byte of their keys, and cross the sign of a byte.
         const u64 first = seed % 4 == 0 ? 1 : (u64{8} << (seed / 4 * 8 - seed % 2) % 60) - 7;
         const std::string sessions[] = {
-            "h", std::string("h\0\0\0\0\0\0\0\1", 9),
+            "h", "a remote session", std::string("h\0\0\0\0\0\0\0\1", 9),
             std::string(std::array{2U, 127U, 128U, 255U}[seed % 4], 'h')};
         const std::size_t reply_bytes = std::array{0U, 0U, 15U, 299U, 300U}[seed % 5];
         const auto in_both = [&](auto change) { change(stored), change(in_one_batch); };
@@ -91,13 +91,15 @@ TEST_CASE("the records rebuild the table after any requests, expiries and restar
             }
             const u64 number = first + step % 400 / 5 + random.below(1 + seed % 20);
             const any_member::request_key key{
-                .session = sessions[random.below(3)],
+                .session = sessions[random.below(4)],
                 .number = number,
                 .answered = random.below(8) == 0 ? random.between(first - 1, number) : 0,
                 .settles = random.below(20) == 0};
             const u64 kind = random.below(1 + seed % 3);
             const std::string reply(reply_bytes + kind, static_cast<char>('0' + kind));
             in_both([&](stored_table& each) { each.request(key, reply); });
+            if (random.below(40) == 0)
+                in_both([&](stored_table& each) { each.live.release(key.session); });
             if (random.below(50) == 0) (void)stored.live.freeze();
             if (random.below(200) == 0) {
                 in_both([](stored_table& each) {
@@ -157,6 +159,8 @@ TEST_CASE("a missing or truncated record is detected") {
     CHECK(stored.load().why().code == errc::corrupt);
     stored.fill("a", 30);
     stored.fill("b", 3);
+    stored.fill("a remote session", 1);
+    stored.live.release("a remote session");
     stored.commit();
     const auto intact = stored.records;
     for (const auto& [key, value] : intact) {
@@ -206,6 +210,8 @@ TEST_CASE("records of a newer version or of a larger table are incompatible, not
 TEST_CASE("a cluster that starts from a backup erases the backup's sessions") {
     stored_table stored;
     stored.fill("a", 30);
+    stored.fill("a remote session", 1);
+    stored.live.release("a remote session");
     stored.commit();
     stored.live = stored.load(false).value();
     CHECK(stored.live.sessions() == 0);
@@ -217,7 +223,7 @@ TEST_CASE("a cluster that starts from a backup erases the backup's sessions") {
 // A transactional state machine inside both wrappers that store records, driven as a node does it.
 struct wrapped_leases {
     using machine_type = exactly_once<stored_tests::stored_leases, bounds{.window = seconds(2)}>;
-    static constexpr u32 traits = core::trait_keyed | core::trait_timers;
+    static constexpr u32 traits = core::traits_of_exactly_once | core::trait_timers;
 
     wrapped_leases() {
         REQUIRE_FALSE(machine.reload_wrappers(0));
@@ -304,6 +310,21 @@ TEST_CASE("the wrappers report a corrupt record, and erase the sessions of a bac
     CHECK(leases.commit() == 2);
     CHECK(leases.machine->now.records.size() == 2);
     CHECK(leases.commit() == 0);
+}
+
+TEST_CASE("a state machine that restarts from its records releases and remembers sessions") {
+    wrapped_leases leases;
+    const any_member::request_key key{"a remote session", 1, 0, leases.machine.latest_until()};
+    const auto restart = [&] {
+        leases.commit();
+        REQUIRE_FALSE(leases.restart(leases.machine.machine()));
+    };
+    leases.grant(key, 1, 1);
+    restart();
+    leases.grant(detail::release_key(key.session), 1, 1);
+    restart();
+    CHECK(leases.machine.requests().sessions() == 0);
+    CHECK(leases.grant(key, 1, 1) == detail::request_errors.forgotten.where);
 }
 
 TEST_CASE("a batch remembers each of its duplicates until the next batch is committed") {

@@ -349,3 +349,23 @@ TEST_CASE("the fast path for a session's next request leaves the same table as t
     }
     CHECK(fast_requests > 2000);
 }
+
+TEST_CASE("a table with a malformed or repeated tombstone is corrupt") {
+    any_member::once::table one;
+    one.executed({"a remote session", 1, 0, one.latest_until()}, {});
+    one.release("a remote session");
+    std::vector<std::byte> bytes = one.encode();
+    REQUIRE(any_member::once::table::decode(bytes, {}));
+    constexpr std::ptrdiff_t count_at = 20, tombstone_at = 40;
+    SUBCASE("it has runs") { bytes[bytes.size() - 4] = std::byte{1}; }
+    SUBCASE("its session is too short") {
+        bytes[tombstone_at] = std::byte{15};
+        bytes.erase(bytes.begin() + tombstone_at + 1);
+    }
+    SUBCASE("it is repeated") {
+        const std::vector<std::byte> tombstone(bytes.begin() + tombstone_at, bytes.end());
+        bytes.insert(bytes.end(), tombstone.begin(), tombstone.end());
+        bytes[count_at] = std::byte{2};
+    }
+    CHECK(any_member::once::table::decode(bytes, {}).why().code == errc::corrupt);
+}

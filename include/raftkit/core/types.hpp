@@ -112,12 +112,16 @@ inline constexpr u16 trait_timers = 4;
 /// From the first configuration that has this trait, snapshots may contain the deltas of a typed
 /// state (docs/reference/containers.md). Every node since version 0.4 supports it.
 inline constexpr u16 trait_typed_deltas = 8;
+/// From the first configuration that has this trait, the session table replaces a released session
+/// with a tombstone (session/detail/released_session.hpp).
+inline constexpr u16 trait_session_release = 16;
 /// The name of a section that holds the delta of a typed state, and needs core::trait_typed_deltas.
 inline constexpr const char* typed_delta_section_name = "raftkit-changes";
 /// The name of the snapshot section that holds the replicated clock.
 inline constexpr const char* clock_section_name = "raftkit-clock";
 /// The traits that a state machine wrapped in `exactly_once` supports.
-inline constexpr u16 traits_of_exactly_once = trait_keyed | trait_portable_replies;
+inline constexpr u16 traits_of_exactly_once =
+    trait_keyed | trait_portable_replies | trait_session_release;
 }  // namespace core
 
 struct snapshot_id {  // the same position from two leaders is not the same bytes

@@ -162,6 +162,7 @@ public:
         // `has_request_ids_` is never cleared here. After replace_state(), this function may
         // receive an older configuration, from before the cluster enabled request ids.
         has_request_ids_ |= (now.traits & core::trait_keyed) != 0;
+        releases_sessions_ |= (now.traits & core::trait_session_release) != 0;
         if (!portable_replies_ && (now.traits & core::trait_portable_replies) != 0) {
             portable_replies_ = true;
             if constexpr (converts_replies) table_.rewrite_replies(&conversions::sanitize);
@@ -186,6 +187,7 @@ public:
         if (const error why = detail::reload_records(inner_, traits)) return why;
         has_request_ids_ = (traits & core::trait_keyed) != 0;
         portable_replies_ = (traits & core::trait_portable_replies) != 0;
+        releases_sessions_ = (traits & core::trait_session_release) != 0;
         transactional::record_sink records;
         if (const error why = inner_.load_records(records).why()) return why;
         result<once::table> loaded = detail::table_records::load(records, Bounds, has_request_ids_);
@@ -289,6 +291,8 @@ private:
     // True once the cluster has enabled core::trait_portable_replies. The table then stores replies
     // without padding or pointers.
     bool portable_replies_ = false;
+    // True once the cluster has enabled core::trait_session_release.
+    bool releases_sessions_ = false;
     // A scratch buffer that is reused for the conversion of each reply.
     std::string converted_;
     index_t last_skipped_;
@@ -311,6 +315,7 @@ public:
           is_replacement_(of.through_log),
           has_request_ids_((of.members.traits & core::trait_keyed) != 0),
           portable_replies_((of.members.traits & core::trait_portable_replies) != 0),
+          releases_sessions_((of.members.traits & core::trait_session_release) != 0),
           splitter_(of) {}
 
     result<void> on_manifest(const snapshot_manifest& snapshot)
@@ -341,13 +346,14 @@ public:
         std::swap(target_->table_, *splitter_.found());
         target_->has_request_ids_ = has_request_ids_;
         target_->portable_replies_ = portable_replies_;
+        target_->releases_sessions_ = releases_sessions_;
         target_->latest_expiry_.set(target_->table_.latest_until());
     }
 
 private:
     exactly_once* target_;
     restore_writer_of<inner> inner_writer_;
-    bool is_replacement_, has_request_ids_, portable_replies_;
+    bool is_replacement_, has_request_ids_, portable_replies_, releases_sessions_;
     detail::section_splitter<detail::table_section<Bounds>> splitter_;
 };
 
@@ -368,6 +374,7 @@ error exactly_once<Machine, Bounds>::apply_one(const command& entry, reply_sink&
     if (key.session.empty()) return execute(plain);
     const bool is_next = table_.is_next(key);
     if (!is_next) {
+        if (releases_sessions_ && detail::is_release(key)) table_.release(key.session);
         const once::decision decision = table_.judge(key);
         if (decision.what != once::verdict::execute) {
             skip(entry.at.index, decision, replies);

@@ -59,6 +59,20 @@ constexpr bool is_valid_request_key(const any_member::request_key& key) noexcept
            key.number != 0 && key.until.ns >= 0;
 }
 
+// A remote client, whose session has 16 bytes, releases it with an attempt that settles the last
+// possible request and has expired. Every version can store and forward that attempt. Without
+// core::trait_session_release, it only frees the session's replies and ends its other requests.
+inline constexpr std::size_t releasable_session_bytes = 16;
+inline constexpr u64 release_number = ~u64{0};
+
+constexpr any_member::request_key release_key(std::string_view session) noexcept {
+    return {session, release_number, release_number, {}, false, true};
+}
+constexpr bool is_release(const any_member::request_key& key) noexcept {
+    return key.settles && key.number == release_number && key.answered == release_number &&
+           key.until.ns == 0 && key.session.size() == releasable_session_bytes;
+}
+
 class command_frame {
 public:
     // Encodes the request id `key` as the header that precedes a command in the log. `key` must

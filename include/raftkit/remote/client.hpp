@@ -73,7 +73,8 @@ private:
 
 /// Owns a thread and the connections to a cluster. Its own calls go to group 1, which is the group
 /// of a node that open() started. The destructor completes the pending calls with `stopped` or
-/// `outcome_unknown`. It may run in a callback, but must not overlap with another thread's call.
+/// `outcome_unknown`, and waits up to 200 ms to release the client's sessions. It may run in a
+/// callback, but must not overlap with another thread's call.
 template <class Service>
 class client : public group_client<Service> {
 public:

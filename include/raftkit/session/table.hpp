@@ -8,6 +8,7 @@
 // shares the root and starts a new generation. A tree node of an earlier generation is copied
 // before it is modified.
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
@@ -15,12 +16,14 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <raftkit/base/checksum.hpp>
 #include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/port/request_key.hpp>
 #include <raftkit/session/detail/record.hpp>
+#include <raftkit/session/detail/released_session.hpp>
 #include <raftkit/session/detail/table_changes.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -104,9 +107,11 @@ struct log_clock {
 /// The deduplication table. It is not thread-safe, but freeze() returns a view that is.
 class table {
     using record = raftkit::detail::session_record;
+    using tombstone = raftkit::detail::released_session;
     struct bucket {
         u64 generation = 0;
         std::map<std::string, std::shared_ptr<record>, std::less<>> records;
+        std::vector<tombstone> released;  // Sorted by name.
     };
     struct root {
         u64 generation = 0;
@@ -125,7 +130,7 @@ public:
     instant log_time() const noexcept { return clock_.now; }
     /// Returns the latest deadline (request_key::until) that the table currently accepts.
     instant latest_until() const noexcept { return clock_.now + bounds_.window; }
-    /// Returns the number of sessions.
+    /// Returns the number of sessions that have neither expired nor been released.
     u64 sessions() const noexcept { return expiries_.size(); }
     /// Returns the size that counts towards bounds::table_bytes.
     u64 bytes() const noexcept { return bytes_; }
@@ -135,6 +140,7 @@ public:
     void pass_time(i64 stamp) {
         clock_.pass(stamp);
         if (!expiries_.empty() && expiries_.begin()->first < clock_.now) drop_expired();
+        if (has_expired_tombstone()) drop_expired_tombstones();
     }
     /// Decides whether this attempt of the request `key` is executed, answered from the table, or
     /// rejected. This may modify the table, so every member must call it for the same entries.
@@ -147,6 +153,10 @@ public:
     void executed_without_reply(const request_key& key) {
         record_outcome(key, raftkit::detail::request_outcome::reply_lost, {});
     }
+    /// Frees the record of `session`, whose client will send nothing more. judge() then returns
+    /// `forgotten` for its attempts, until all deadlines up to latest_until() have passed. Does
+    /// nothing if the session is unknown or does not have 16 bytes, as that of a remote client has.
+    void release(std::string_view session);
     /// Returns true if `key` follows the highest request of the most recently used session, and no
     /// limit is near. judge() would then return `execute`, so the caller may skip it.
     [[gnu::always_inline]] bool is_next(const request_key& key) const noexcept {
@@ -245,7 +255,14 @@ private:
     bool make_space_for_run(record& in, bool settles);
     void record_outcome(const request_key& key, raftkit::detail::request_outcome end,
                         byte_span reply);
+    void erase_record(const std::string& session);
     void drop_expired();
+    bool is_released(std::string_view session) const noexcept;
+    void add_tombstone(const tombstone& added);
+    bool has_expired_tombstone() const noexcept {
+        return !released_.empty() && released_.front().expires < clock_.now;
+    }
+    void drop_expired_tombstones();
     static std::vector<std::byte> encode(const root* all, log_clock clock);
     bool decode_record(byte_reader& from);
 
@@ -254,6 +271,7 @@ private:
     std::shared_ptr<root> root_;
     u64 generation_ = 1, bytes_ = 0;
     std::set<std::pair<instant, std::string>> expiries_;
+    std::vector<tombstone> released_;  // A heap, whose front expires first.
     // Caches the most recently used record, because consecutive requests usually share a session.
     record* last_ = nullptr;
     std::string last_session_;
@@ -333,6 +351,7 @@ inline auto table::mutable_record(std::string_view session, record* found) -> re
 inline decision table::judge(const request_key& key) {
     using raftkit::detail::request_outcome;
     record* known = find(key.session);
+    if (known == nullptr && is_released(key.session)) return {verdict::forgotten};
     if (known != nullptr) known = &mutable_record(key.session, known);
     u64 answered = std::max<u64>(key.answered, 1);
     if (known != nullptr) {
@@ -406,24 +425,70 @@ inline bool table::make_space_for_run(record& in, bool settles) {
     expiries_.insert({one.expires, last_session_});
 }
 
+// The caller must remove the session from `expiries_`.
+inline void table::erase_record(const std::string& session) {
+    last_ = nullptr;
+    if (changes_) changes_->erase(session, *find(session));
+    auto& records = make_writable(make_writable(root_).buckets[bucket_of(session)]).records;
+    bytes_ -= records.extract(session).mapped()->bytes();
+}
+
 // Removes a few expired sessions for each log entry. Sessions are ordered by expiry and then by
 // name, so a member that was restored from a snapshot removes the same ones as the other members.
 inline void table::drop_expired() {
-    last_ = nullptr;
     for (u32 left = expirations_per_entry; left > 0 && !expiries_.empty(); --left) {
         const auto& [expires, session] = *expiries_.begin();
         if (expires >= clock_.now) return;
-        if (changes_) changes_->erase(session, *find(session));
-        auto& records = make_writable(make_writable(root_).buckets[bucket_of(session)]).records;
-        bytes_ -= records.extract(session).mapped()->bytes();
+        erase_record(session);
         expiries_.erase(expiries_.begin());
+    }
+}
+
+inline void table::release(std::string_view session) {
+    const record* const known = find(session);
+    if (known == nullptr || session.size() != raftkit::detail::releasable_session_bytes) return;
+    const std::pair<instant, std::string> expiry(known->expires, session);
+    erase_record(expiry.second);
+    expiries_.erase(expiry);
+    add_tombstone({session, latest_until()});
+}
+
+inline bool table::is_released(std::string_view session) const noexcept {
+    const bucket* in = released_.empty() ? nullptr : root_->buckets[bucket_of(session)].get();
+    if (in == nullptr) return false;
+    const auto found =
+        std::lower_bound(in->released.begin(), in->released.end(), session, tombstone::precedes);
+    return found != in->released.end() && found->name() == session;
+}
+
+inline void table::add_tombstone(const tombstone& added) {
+    auto& all = make_writable(make_writable(root_).buckets[bucket_of(added.name())]).released;
+    all.insert(std::lower_bound(all.begin(), all.end(), added.name(), tombstone::precedes), added);
+    released_.push_back(added);
+    std::push_heap(released_.begin(), released_.end(), tombstone::expires_later);
+    bytes_ += tombstone::bytes;
+    if (changes_) changes_->set_tombstone(added.name(), added.expires);
+}
+
+// Removes all expired tombstones, so the result does not depend on their order in the heap.
+[[gnu::noinline]] inline void table::drop_expired_tombstones() {
+    for (; has_expired_tombstone(); released_.pop_back()) {
+        std::pop_heap(released_.begin(), released_.end(), tombstone::expires_later);
+        const std::string_view name = released_.back().name();
+        auto& all = make_writable(make_writable(root_).buckets[bucket_of(name)]).released;
+        all.erase(std::lower_bound(all.begin(), all.end(), name, tombstone::precedes));
+        bytes_ -= tombstone::bytes;
+        if (changes_) changes_->set_tombstone(name, never);
     }
 }
 
 [[gnu::noinline]] inline auto table::forecast::session_of(std::string_view name) -> session& {
     const auto [place, fresh] = sessions_.try_emplace(name);
-    if (const record* known = fresh ? of_->find(name) : nullptr)
+    if (const record* known = fresh ? of_->find(name) : nullptr) {
         place->second = {known->highest(), known->runs().size(), known->expires};
+    } else if (fresh && of_->is_released(name)) {
+        place->second.expires = {-1};  // As for an expired session, only judge() can decide.
+    }
     last_ = &*place;
     return place->second;
 }

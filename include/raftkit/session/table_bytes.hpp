@@ -5,6 +5,8 @@
 //   16 bytes of magic | u32 version | u32 sessions | i64 log time | i64 last stamp
 //   a session:  u8 key_bytes | key | u64 answered | i64 expires | u32 runs
 //   a run:      u64 first | u64 last | u8 end | u32 reply_bytes | reply
+//
+// The tombstone of a released session is a session in which `answered` and `runs` are 0.
 
 #include <raftkit/session/table.hpp>
 
@@ -37,6 +39,10 @@ inline std::vector<std::byte> table::encode(const root* all, log_clock clock) {
         size += 21 + session.size();
         for (const auto& run : one.runs()) size += 21 + run.reply.size();
     });
+    for (const bucket* each : used) {
+        sessions += static_cast<u32>(each->released.size());
+        size += (21 + raftkit::detail::releasable_session_bytes) * each->released.size();
+    }
     std::vector<std::byte> bytes(size);
     byte_writer out(bytes);
     out.put_bytes(as_bytes(table_magic));
@@ -44,12 +50,15 @@ inline std::vector<std::byte> table::encode(const root* all, log_clock clock) {
     out.put_u32(sessions);
     out.put(clock.now.ns);
     out.put(clock.last_stamp);
+    const auto put_session = [&](std::string_view name, u64 answered, instant expires, u64 runs) {
+        out.put_u8(static_cast<u8>(name.size()));
+        out.put_bytes(as_bytes(name));
+        out.put_u64(answered);
+        out.put(expires.ns);
+        out.put_u32(static_cast<u32>(runs));
+    };
     each_record([&](const std::string& session, const record& one) {
-        out.put_u8(static_cast<u8>(session.size()));
-        out.put_bytes(as_bytes(session));
-        out.put_u64(one.answered());
-        out.put(one.expires.ns);
-        out.put_u32(static_cast<u32>(one.runs().size()));
+        put_session(session, one.answered(), one.expires, one.runs().size());
         for (const auto& run : one.runs()) {
             out.put_u64(run.first);
             out.put_u64(run.last);
@@ -58,6 +67,9 @@ inline std::vector<std::byte> table::encode(const root* all, log_clock clock) {
             out.put_bytes(as_bytes(run.reply.text()));
         }
     });
+    for (const bucket* each : used) {
+        for (const tombstone& one : each->released) put_session(one.name(), 0, one.expires, 0);
+    }
     return bytes;
 }
 
@@ -65,7 +77,12 @@ inline bool table::decode_record(byte_reader& from) {
     using raftkit::detail::request_outcome;
     const std::string_view session = as_text(from.take_bytes(from.take_u8()));
     const u64 answered = from.take_u64();
-    if (!from.ok() || answered == 0 || find(session) != nullptr) return false;
+    if (!from.ok() || find(session) != nullptr || is_released(session)) return false;
+    if (answered == 0) {
+        if (session.size() != raftkit::detail::releasable_session_bytes) return false;
+        add_tombstone({session, {from.take<i64>()}});
+        return from.take_u32() == 0 && from.ok();
+    }
     record& one = mutable_record(session);
     one.expires = {from.take<i64>()};
     expiries_.insert({one.expires, last_session_});

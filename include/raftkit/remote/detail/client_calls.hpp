@@ -13,6 +13,7 @@
 #include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/remote/detail/call_router.hpp>
 #include <raftkit/remote/detail/handoff_queue.hpp>
+#include <raftkit/remote/detail/session_release.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail::command_protocol {
@@ -53,6 +54,11 @@ public:
     void finish() {
         for (client_call* each : submitted_.take(true)) router_.submit(*each);
         router_.fail_all(destroyed);
+        session_release release(router_);
+        const instant deadline = monotonic_now() + session_release::wait_max;
+        while (!release.is_finished() && monotonic_now() < deadline) {
+            for (connection* each : sockets_.wait(deadline)) release.on_change(*each);
+        }
     }
 
 private:

@@ -153,6 +153,7 @@ private:
         call->counted_bytes = 0;
         call->may_wait = false;
         call->failure = {};
+        if (call->task == purpose::command && asked.number == release_number) begin_release(*call);
         if (const error why = reject_after_gap(*call, admit(*call))) {
             call->fail(why);
             respond(std::move(call));
@@ -161,14 +162,22 @@ private:
         }
         return true;
     }
+    // The client waits only for a receipt. A follower accepts a release too, and forwards it.
+    void begin_release(served_call& call) {
+        call.task = purpose::release;
+        call.key = release_key(call.key.session);
+        call.command = {};
+        append(network_.find(call.sender->connection_id)->output(), reply{call.group_id, call.tag});
+    }
     error admit(served_call& call) {
         const auto found = groups_.find(call.group_id);
         if (found == groups_.end()) return not_served;
         served_group& group = *(call.group = found->second);
         if (const error why = clients_.reserve_bytes(call)) return why;
-        if (call.task != purpose::command) return {};
+        if (!call.is_write()) return {};
         if (call.key.number != 0 && group.calls.request_window.ns == 0)
             return {errc::incompatible, 0, remote_errors.no_request_ids};
+        if (call.task == purpose::release) return {};
         // With exactly_once, a follower would forward the command, and the client would stay here.
         update_status(group);
         if (group.leader && group.leader != self_)
@@ -232,7 +241,7 @@ private:
                     served_call& call = *next->release();
                     const kind write = call.key.number != 0 ? kind::propose_keyed : kind::propose;
                     const kind read = call.turn != 0 ? kind::read_stale : kind::read;
-                    node.submit(call, call.task == purpose::command ? write : read);
+                    node.submit(call, call.is_write() ? write : read);
                 }
             });
             if (!is_running) reject(std::move(*next++), not_served);
@@ -288,6 +297,7 @@ private:
             spare_.push_back(std::move(call));
     }
     static void append_response(std::string& output, const served_call& call) {
+        if (call.task == purpose::release) return;
         if (const error& why = call.failure) {
             std::string text = why.where;
             if (call.sender->accepts_extensions && !call.bytes.empty()) text += '\0' + call.bytes;

@@ -86,7 +86,7 @@ struct served_client {
     };
     std::map<u64, last_command> last_commands;  // By group.
     // A node's own sessions have 8 bytes, so a client cannot use one of them.
-    std::byte session[16]{};
+    std::byte session[releasable_session_bytes]{};
     // The replies that the connection has not sent, and the large ones that are still in calls.
     std::atomic<u64> reply_bytes{0};
     std::atomic<i64> query_ns{0}, all_queries_ns{0};  // The durations of the last and all queries.
@@ -94,7 +94,7 @@ struct served_client {
 };
 
 struct served_call : any_member::write {
-    enum class purpose : u8 { command, query, locate, refresh };
+    enum class purpose : u8 { command, query, locate, refresh, release };
     // Smaller buffers are reused, and are bounded by the number of calls.
     static constexpr std::size_t small_bytes_max = 512;
     static constexpr u64 backlog_for_queries_max = 8U << 20, backlog_max = 64U << 20;
@@ -113,6 +113,7 @@ struct served_call : any_member::write {
     error failure;
     instant received_at{}, until{};
 
+    bool is_write() const noexcept { return task == purpose::command || task == purpose::release; }
     void fail(error why) {
         failure = why;
         is_postponed = false;

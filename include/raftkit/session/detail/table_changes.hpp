@@ -27,7 +27,8 @@ public:
     struct session_changes {
         u64 stored_last_page = 0;
         std::vector<u64> pages;  // The other changed pages, possibly with repetitions.
-        const session_record* record = nullptr;  // Null if the session has expired.
+        const session_record* record = nullptr;  // Null if the session has expired or is released.
+        instant tombstone_expires = never;       // `never` if the session has no tombstone.
     };
     std::map<std::string, session_changes, std::less<>> sessions;
 
@@ -57,6 +58,10 @@ public:
         touch(name, session);
         change_all_runs(session);
         current_->record = nullptr;
+    }
+    /// Adds a tombstone, or removes it if `expires` is `never`. It does not select the session.
+    void set_tombstone(std::string_view name, instant expires) {
+        sessions[std::string(name)].tombstone_expires = expires;
     }
 
 private:

@@ -8,6 +8,8 @@
 //   's' | u8 size | session                  u64 answered | i64 expires | u32 runs | its last page
 //   's' | u8 size | session | u64 page (BE)  the runs of an earlier page, if it has any
 //
+// A tombstone is a session's record with 0 in `answered` and `runs`.
+//
 // Invariant: equal tables have equal records, regardless of how the entries were batched.
 
 #include <algorithm>
@@ -54,6 +56,8 @@ public:
         }
         for (const auto& [expires, name] : loaded->expiries_)
             cleared.changes_->erase(name, *loaded->find(name));
+        for (const released_session& each : loaded->released_)
+            cleared.changes_->set_tombstone(each.name(), never);
         return cleared;
     }
 
@@ -64,8 +68,9 @@ public:
     /// Adds the header and the records that have changed since the previous call to `batch`.
     static void take_changes(table& from, transactional::batch& batch) {
         table_records writer(batch);
-        writer.put(any_member::once::table_version, static_cast<u32>(from.sessions()),
-                   from.clock_.now.ns, from.clock_.last_stamp);
+        const auto count = static_cast<u32>(from.sessions() + from.released_.size());
+        writer.put(any_member::once::table_version, count, from.clock_.now.ns,
+                   from.clock_.last_stamp);
         batch.add(header_key, writer.value_);
         for (auto& [name, changes] : from.changes_->sessions) writer.write_session(name, changes);
         from.changes_->sessions.clear();
@@ -94,13 +99,9 @@ private:
     static bool matches_records(const table& loaded,
                                 std::span<const transactional::record> sorted) {
         std::ptrdiff_t count = 1;  // The header is the only record that belongs to no session.
-        for (const auto& [expires, name] : loaded.expiries_) {
-            const session_record& session = *loaded.find(name);
-            table_changes all;
-            all.touch(name, session);
-            all.change_all_runs(session);
+        const auto is_stored = [&](std::string_view name, table_changes::session_changes& all) {
             transactional::batch expected({});
-            table_records(expected).write_session(name, all.sessions.begin()->second);
+            table_records(expected).write_session(name, all);
             for (const transactional::record each : expected) {
                 const auto found =
                     std::partition_point(sorted.begin(), sorted.end(),
@@ -109,6 +110,18 @@ private:
                     return false;
                 ++count;
             }
+            return true;
+        };
+        for (const auto& [expires, name] : loaded.expiries_) {
+            const session_record& session = *loaded.find(name);
+            table_changes all;
+            all.touch(name, session);
+            all.change_all_runs(session);
+            if (!is_stored(name, all.sessions.begin()->second)) return false;
+        }
+        for (const released_session& each : loaded.released_) {
+            table_changes::session_changes all{0, {}, nullptr, each.expires};
+            if (!is_stored(each.name(), all)) return false;
         }
         return count == std::count_if(sorted.begin(), sorted.end(),
                                       [](auto& each) { return !each.erased(); });
@@ -142,6 +155,8 @@ private:
         if (session != nullptr) {
             put(session->answered(), session->expires.ns, static_cast<u32>(session->runs().size()));
             put_page(session->runs(), last_page);
+        } else if (changes.tombstone_expires != never) {
+            put(u64{0}, changes.tombstone_expires.ns, u32{0});
         }
         batch_.add(key_, value_);
 

@@ -9,6 +9,7 @@
 //   Commands or `care.takes_back` in a new cluster        At once, as no downgrade can be wanted.
 //   Traits, if no member has ever lacked them             With the first request that needs them.
 //   Timers or typed deltas that no member has lacked      At once.
+//   Session release, if a founder met no member without   Together with request ids.
 //
 // Invariant: the leader raises nothing unless it is connected to every member.
 
@@ -39,6 +40,7 @@ public:
         const u32 missing = own_.traits & ~u32{announced.traits};
         const u32 required = core::trait_keyed | traits_needed_at_start();
         met_older_version_ |= (missing & required) != 0;
+        met_peer_without_release_ |= (missing & core::trait_session_release) != 0;
         peer_wants_traits_ |= announced.wants_traits;
         knows_founding_ |= announced.always_had_traits;
         find_unknown_commands();
@@ -250,7 +252,12 @@ private:
         if (!for_autopilot && own_.commands_max <= now.commands &&
             (own_traits() & ~now.traits) == 0)
             return;
-        const member_support all = survey_members();
+        member_support all = survey_members();
+        const bool has_waited = state_.now - all.since >= state_.options.level_after;
+        // Version 0.5 has request ids but no session release. A cluster that may have run it must
+        // be able to return to it, even after a request has enabled the ids.
+        if (!has_waited && (!state_.founded_here || met_peer_without_release_))
+            all.common.traits &= now.traits | ~u32{core::trait_session_release};
         const bool needed =
             all.common.commands > now.commands || (for_autopilot && all.common.level > 1);
         const bool new_traits = (all.common.traits & ~now.traits) != 0;
@@ -260,8 +267,7 @@ private:
         const bool at_once = (needed && is_new_cluster() && state_.now < new_cluster_until_) ||
                              (new_traits && traits_wanted && raises_on_demand());
         // The call fails harmlessly if another change is in progress.
-        if (at_once || state_.now - all.since >= state_.options.level_after)
-            (void)state_.core->raise_level(all.common);
+        if (at_once || has_waited) (void)state_.core->raise_level(all.common);
     }
 
     // A member may be downgraded after it has announced its capabilities, and then cannot store the
@@ -290,6 +296,7 @@ private:
     const core::peer_programs& peers_;
     Notify notify_;
     bool met_older_version_ = false, wants_traits_ = false, peer_wants_traits_ = false;
+    bool met_peer_without_release_ = false;
     bool knows_founding_ = false;  // This process or a peer led the new cluster, with these traits.
     instant started_at_ = never, new_cluster_until_ = never, next_check_{}, stuck_since_ = never;
     instant imminent_until_;  // A new leader holds requests for an agreement until this time.
