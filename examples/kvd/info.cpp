@@ -238,6 +238,15 @@ std::string wire_1_members(const node_status& now) {
     return ids;
 }
 
+void load_lines(const raftkit::node_load::report& load, lines& out) {
+    out.add("overloaded", load.overloaded ? 1 : 0);
+    out.add("predicted_delay_ms", load.predicted_delay.ns / 1'000'000);
+    out.add("bottleneck", name_of(load.limited_by));
+    out.add("rejected_commands", load.rejected_commands);
+    out.add("expired_commands", load.expired_commands);
+    out.add("session_table_rejections", load.session_table_rejections);
+}
+
 void raft_lines(server& of, lines& out) {
     const raft_group& group = out.reader.group();
     const node_status now = group.status();
@@ -271,6 +280,7 @@ void raft_lines(server& of, lines& out) {
     out.add("wire", unsigned{now.speaks});
     out.add("wire_1_members", wire_1_members(now));
     out.add("history_id", raftkit::remote::identity_text(now.history));
+    load_lines(now.load, out);
     if (now.role == raftkit::role_kind::leader) {
         out.add("silent_members", silent_members(group));
         out.add("spare_voters", now.spare_voters);  // how many more may fail
@@ -293,6 +303,9 @@ void groups_summary(server& of, lines& out) {
     out.add("wal_bytes", serving::log_file_bytes(of.values().log_directory()));
     out.add("snapshot_bytes",
             total(of, [](const raft_group& group) { return group.status().snapshot_bytes; }));
+    raftkit::node_load::report load;
+    for (const raft_group* each : of.groups()) accumulate(load, each->status().load);
+    load_lines(load, out);
 }
 
 void raft_info_section(server& of, lines& out) {

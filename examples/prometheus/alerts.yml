@@ -134,6 +134,21 @@ groups:
         annotations:
           summary: "The state machine of node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} took more than a second to apply a batch of commands"
 
+      # The node has rejected commands in most scrapes of the last 5 minutes, so a short burst does not alert.
+      # raftkit_bottleneck names the cause.
+      - alert: RaftOverloaded
+        expr: avg_over_time(raftkit_overloaded[5m]) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} keeps rejecting commands for overload. Its status page names the bottleneck and the remedy"
+
+      - alert: RaftSessionTableFull
+        expr: increase(raftkit_session_table_rejections_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} rejects new clients because its session table is full. Make clients reuse their sessions"
+
       # Autopilot needs help: it may not add a wiped node back (2, 3), or a voter has failed and there is no
       # standby learner (7).
       - alert: RaftMemberNeedsOperator

@@ -50,7 +50,13 @@ group_view parse_group(const record& line) {
             .foreign_peer = line.number("foreign_peer"),
             .digest_at = line.number("digest_at"),
             .digest = line.number("digest"),
-            .digest_kind = line.number("digest_kind")};
+            .digest_kind = line.number("digest_kind"),
+            .overloaded = line.number("overloaded") != 0,
+            .bottleneck = line.text("bottleneck"),
+            .delay_ms = line.number("predicted_delay_ms"),
+            .rejected = line.number("rejected_commands"),
+            .expired = line.number("expired_commands"),
+            .table_full = line.number("session_table_rejections")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {

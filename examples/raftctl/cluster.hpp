@@ -39,6 +39,9 @@ struct group_view {
     std::string leadership_obstacle{}, snapshot_obstacle{};
     u64 rival = 0, rival_cluster = 0, foreign_peer = 0;  ///< As in node_status.
     u64 digest_at = 0, digest = 0, digest_kind = 0;
+    bool overloaded = false;
+    std::string bottleneck{};  ///< Empty for a closed replica, and for a server before version 0.6.
+    u64 delay_ms = 0, rejected = 0, expired = 0, table_full = 0;
 
     const member_view* find(u64 id) const {
         const auto found = std::ranges::find(members, id, &member_view::id);

@@ -25,6 +25,12 @@ json describe_replica(const group_view& view) {
         object.set("digest_at", view.digest_at).set("digest", hexadecimal(view.digest));
     if (view.rival != 0) object.set("rival", view.rival);
     if (view.rival_cluster != 0) object.set("rival_cluster", hexadecimal(view.rival_cluster));
+    if (!view.bottleneck.empty()) {
+        object.set("overloaded", view.overloaded).set("bottleneck", view.bottleneck);
+        object.set("predicted_delay_ms", view.delay_ms).set("rejected_commands", view.rejected);
+        object.set("expired_commands", view.expired)
+            .set("session_table_rejections", view.table_full);
+    }
     return object.set("snapshot_obstacle", view.snapshot_obstacle);
 }
 
@@ -35,6 +41,18 @@ std::string replica_state(const group_view& view) {
     const std::string& obstacle = view.leadership_obstacle;
     const bool is_usual = obstacle == "none" || obstacle == "unknown" || obstacle == "witness";
     return view.readiness + (!view.ready || is_usual ? "" : ", should not lead: " + obstacle);
+}
+
+// Returns the text that follows the state of a replica which has rejected commands, or "".
+std::string load_suffix(const group_view& view) {
+    std::string text;
+    if (view.overloaded) {
+        text = ", overloaded (delay " + to_string(view.delay_ms) + " ms, bottleneck " +
+               view.bottleneck + ", " + to_string(view.rejected) + " rejected)";
+    }
+    if (view.table_full != 0)
+        text += ", session table was full (" + to_string(view.table_full) + " rejected)";
+    return text;
 }
 
 std::string advice_about_rival(const node_view& node, const group_view& view) {
@@ -154,12 +172,12 @@ exit_status run_status(const arguments& args) {
             ready += u64{view.ready};
             // A single node, a request for one group and a 0.4 host report no `unready`.
             healthy &= view.ready || (summarize && !view.is_open());
-            if (summarize && replica_state(view) == "ready") continue;
+            const std::string state = replica_state(view) + load_suffix(view);
+            if (summarize && state == "ready") continue;
             replicas.push_back({node.endpoint, to_string(node.id), to_string(id),
                                 hexadecimal(view.cluster), view.role, to_string(view.term),
                                 view.leader != 0 ? to_string(view.leader) : "none",
-                                to_string(view.applied), identity_text(view.history),
-                                replica_state(view)});
+                                to_string(view.applied), identity_text(view.history), state});
         }
         object.set("id", node.id)
             .set("groups", groups)

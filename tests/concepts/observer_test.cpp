@@ -97,5 +97,7 @@ TEST_CASE("an observer that takes any event gets none that came after the first 
     };
     static_assert(hears<asks_for_it, core::level_changed>);
     static_assert(hears<takes_anything, stopped> && !hears<takes_anything, core::level_changed>);
+    static_assert(!hears<takes_anything, node_load::overload_changed>);
+    static_assert(!hears<takes_anything, node_load::commands_failed>);
     CHECK(event_observer<takes_anything>);
 }

@@ -9,6 +9,7 @@ import socket
 import ssl
 import stat
 import subprocess
+import threading
 from pathlib import Path
 
 import transient
@@ -69,6 +70,44 @@ def test_arguments():
     manual = (ROOT / "include/raftkit/docs/operations/raftctl.md").read_text()
     for name in re.findall(r"^  (?:-\w, )?([-a-z]+)", execute("--help").stdout, re.M):
         assert "`" + name in manual, name
+
+
+def status_of_reply(body, *words):
+    """Runs `raftctl status` against a scripted server that replies with `body`, and returns the output."""
+    place = folder()
+
+    def serve():
+        with listener.accept()[0] as client, client.makefile("rb") as requests:
+            for _ in requests:
+                client.sendall(b"ok bytes=%d\n%s" % (len(body), body.encode()))
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(os.path.join(place, "node.sock"))
+        listener.listen()
+        threading.Thread(target=serve, daemon=True).start()
+        done = execute("-e", place, *words, "status")
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def test_overload():
+    """status shows overload without failing, and accepts the replies of servers that report no load"""
+    group = "group id=%d cluster=1 role=leader leader=1 readiness=ready"
+    load = (" overloaded=%d bottleneck=%s predicted_delay_ms=%d rejected_commands=1200 expired_commands=7"
+            " session_table_rejections=%d\n")
+    old, overloaded = group % 1 + "\n", group % 2 + load % (1, "apply", 130, 0)
+    recovered, full = group % 3 + load % (0, "none", 0, 0), group % 4 + load % (0, "none", 0, 9)
+    state = "ready, overloaded (delay 130 ms, bottleneck apply, 1200 rejected)"
+    assert status_of_reply("node id=1\n" + old).endswith(" ready\n")
+    assert status_of_reply("node id=1\n" + overloaded).endswith(state + "\n")
+
+    host = "host id=1\n" + old + overloaded + recovered + full
+    rows = status_of_reply(host).split("STATE\n")[1].splitlines()
+    assert len(rows) == 2 and rows[0].endswith(state), rows
+    assert rows[1].endswith("ready, session table was full (9 rejected)"), rows
+    groups = json.loads(status_of_reply(host, "--json"))["nodes"][0]["groups"]
+    assert "overloaded" not in groups[0]
+    assert groups[1].items() >= dict(overloaded=True, bottleneck="apply", predicted_delay_ms=130, expired_commands=7,
+                                     rejected_commands=1200, session_table_rejections=0).items(), groups
 
 
 def test_manual():

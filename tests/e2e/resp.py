@@ -91,7 +91,8 @@ def test_protocol_three():
 FIELDS = ("role term leader_id commit_index applied_index last_log_index first_log_index snapshot_index "
           "snapshot_term members wal_bytes snapshot_bytes snapshots_saved snapshots_installed "
           "level once_agreed once_sessions once_bytes voters_away care_waits_for first_release_fits wire wire_1_members "
-          "history_id").split()
+          "history_id overloaded predicted_delay_ms bottleneck rejected_commands expired_commands "
+          "session_table_rejections").split()
 OF_A_LEADER = ["silent_members", "spare_voters", "level_next", "level_waits_for"]
 
 

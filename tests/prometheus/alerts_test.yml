@@ -450,3 +450,44 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
             exp_annotations: {summary: "Node 1 of group 1 rejects node 3, which belongs to an unrelated cluster. Check that node's address and data directory"}
+
+  # Node 1 is always overloaded, and host 2 in two scrapes of three. Node 3 has a burst every five minutes.
+  - name: lasting overload alerts even if it flaps, but bursts do not
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_overloaded{group="1",node="1"}', values: '1x14 0x15'}
+      - {series: 'raftkit_overloaded{group="0",node="2"}', values: '1 1 0 1 1 0 1 1 0 1 1 0 1 1 0x15'}
+      - {series: 'raftkit_overloaded{group="1",node="3"}', values: '0 1 0x3 1 0x3 1 0x15'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RaftOverloaded
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: RaftOverloaded
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 of group 1 keeps rejecting commands for overload. Its status page names the bottleneck and the remedy"}
+          - exp_labels: {severity: warning, group: "0", node: "2"}
+            exp_annotations: {summary: "Node 2 keeps rejecting commands for overload. Its status page names the bottleneck and the remedy"}
+      - eval_time: 20m
+        alertname: RaftOverloaded
+        exp_alerts: []
+
+  # The table of node 3 was full long ago.
+  - name: a session table alerts while it rejects clients
+    interval: 1m
+    input_series:
+      - {series: 'raftkit_session_table_rejections_total{group="1",node="1"}', values: '0x4 5x30'}
+      - {series: 'raftkit_session_table_rejections_total{group="0",node="2"}', values: '0x4 5x30'}
+      - {series: 'raftkit_session_table_rejections_total{group="1",node="3"}', values: '80x35'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RaftSessionTableFull
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "1", node: "1"}
+            exp_annotations: {summary: "Node 1 of group 1 rejects new clients because its session table is full. Make clients reuse their sessions"}
+          - exp_labels: {severity: critical, group: "0", node: "2"}
+            exp_annotations: {summary: "Node 2 rejects new clients because its session table is full. Make clients reuse their sessions"}
+      - eval_time: 20m
+        alertname: RaftSessionTableFull
+        exp_alerts: []

@@ -320,3 +320,15 @@ TEST_CASE("raftctl writes no backup of hosts that could lack a whole group") {
     CHECK(open_backup(backup + "/7"));
 }
 #endif
+
+TEST_CASE("the status reply has the load as further fields of the line `group`") {
+    node_status now;
+    now.load = {milliseconds(130), node_load::bottleneck::apply, true, 1200, 7, 3};
+    std::string body;
+    raftkit::detail::describe_replica(now, nullptr, body);
+    CHECK(
+        body.ends_with(" overloaded=1 bottleneck=apply predicted_delay_ms=130 "
+                       "rejected_commands=1200 expired_commands=7 session_table_rejections=3\n"));
+    body.pop_back();
+    CHECK(request::parse(body).value().name == "group");
+}

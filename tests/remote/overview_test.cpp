@@ -308,6 +308,51 @@ TEST_CASE(
     CHECK(has(assess_health(view).text, "no leader of groups 3, 4, 5, 6, 7, 8, 9, 10 and 2 more,"));
 }
 
+TEST_CASE("an overloaded node stays ready, and shows its delay, its bottleneck and a remedy") {
+    overview view = healthy_overview();
+    view.status.load = {
+        raftkit::milliseconds(130), raftkit::node_load::bottleneck::disk, false, 1200, 7, 3};
+    CHECK(assess_health(view).severity == health::ok);
+    view.status.load.overloaded = true;
+    CHECK(assess_health(view).severity == health::warning);
+    CHECK(assess_health(view).text ==
+          "This node is overloaded, and rejects commands that would miss their timeouts. The delay "
+          "is 130 ms (bottleneck: disk). Send fewer or smaller commands, or give the log a faster "
+          "disk.");
+    const std::string json = overview_json(view), page = overview_page(view, "n");
+    CHECK(has(json, R"("ready":true,"readiness":"ready")"));
+    CHECK(has(json,
+              R"("load":{"overloaded":true,"predicted_delay_ms":130,"bottleneck":"disk",)"
+              R"("rejected_commands":1200,"expired_commands":7,"session_table_rejections":3})"));
+    for (const char* item : {"Predicted delay</dt><dd>130 ms<", "Bottleneck</dt><dd>disk<",
+                             "Rejected commands</dt><dd>1200<", "Expired commands</dt><dd>7<",
+                             "Session rejections</dt><dd>3<"})
+        CHECK(has(page, item));
+}
+
+TEST_CASE("a host names its overloaded groups, lists them first, and adds up their failures") {
+    overview view = healthy_overview();
+    raftkit::node_status each = view.status;
+    view.is_host = true;
+    view.rows_max = 20;
+    for (each.group = 1; each.group <= 1000; ++each.group) {
+        each.load = {{}, {}, false, 2, 1, 3};
+        if (each.group == 700)
+            each.load = {
+                raftkit::milliseconds(90), raftkit::node_load::bottleneck::apply, true, 2, 1, 3};
+        view.add_group(each, {});
+    }
+    CHECK(assess_health(view).text.starts_with("This node is overloaded in group 700, and"));
+    CHECK(has(overview_page(view, "n"),
+              "<tbody>\n<tr><td>700</td><td>node 1</td><td><b>overloaded</b>"));
+    const std::string json = overview_json(view);
+    const std::string slowest =
+        R"("load":{"overloaded":true,"predicted_delay_ms":90,"bottleneck":"apply",)";
+    CHECK(has(json, slowest + R"("rejected_commands":2000,"expired_commands":1000,)"
+                              R"("session_table_rejections":3000})"));
+    CHECK(has(json, slowest + R"("rejected_commands":2,)"));
+}
+
 TEST_CASE("a history id has twelve hexadecimal digits, and 0 is shown as none") {
     CHECK(raftkit::remote::identity_text(0xabc) == "000000000abc");
     CHECK(raftkit::remote::identity_text(0) == "none");

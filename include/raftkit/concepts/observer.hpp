@@ -198,6 +198,46 @@ struct transfer_begun {
     node_id to{};  ///< 0 for `stuck_entries`.
 };
 }  // namespace core
+
+namespace node_load {
+/// The resource that limits the rate of commands.
+enum class bottleneck : u8 {
+    none,     ///< Commands are not queueing.
+    apply,    ///< Committed commands wait for this node's state machine.
+    disk,     ///< Commands wait for this node's log.
+    network,  ///< Commands wait for the other members: for the links to them, or for their disks.
+};
+
+/// Returns the name of the enumerator, as the status page and the metrics show it.
+constexpr const char* name_of(bottleneck resource) noexcept {
+    switch (resource) {
+        case bottleneck::none: return "none";
+        case bottleneck::apply: return "apply";
+        case bottleneck::disk: return "disk";
+        case bottleneck::network: return "network";
+    }
+    return "?";
+}
+
+/// This node has begun to reject commands for overload, or has rejected none for ten seconds. The
+/// figures cover the overload up to this event.
+struct overload_changed {
+    bool overloaded = false;
+    duration predicted_delay{};  ///< The longest delay that was predicted for a new command.
+    bottleneck limited_by{};     ///< The cause of that delay.
+    u64 rejected = 0;            ///< The number of commands that were rejected.
+    duration lasted{};
+};
+
+/// Counts the commands that have failed since the previous event of this type. A running node
+/// reports it at most once per second.
+struct commands_failed {
+    u64 rejected = 0;    ///< Commands that got `busy` because they would miss their timeouts.
+    u64 expired = 0;     ///< Commands that timed out with `outcome_unknown`.
+    u64 table_full = 0;  ///< Commands that got `busy` because the table of `exactly_once` was full.
+};
+}  // namespace node_load
+
 struct stopped {  // the last event
     error why{};  // ok: it was asked to
 };
@@ -214,7 +254,8 @@ concept takes_event = requires(Observer& observer, const Event& event) { observe
 template <class Event>
 concept later_event =
     std::same_as<Event, core::level_changed> || std::same_as<Event, core::member_cared> ||
-    std::same_as<Event, core::transfer_begun> || std::same_as<Event, future_event>;
+    std::same_as<Event, core::transfer_begun> || std::same_as<Event, node_load::overload_changed> ||
+    std::same_as<Event, node_load::commands_failed> || std::same_as<Event, future_event>;
 // An observer that forwards every event must use this constraint, or it misses the later events.
 template <class Event>
 concept known_event = !std::same_as<Event, future_event>;
@@ -244,7 +285,7 @@ using observed_events =
                snapshot_restored, snapshot_removed, compacted, rejected, peer_changed,
                phase_changed, recovery_progress, disk_measured, log_archived, damage_found,
                divergence_found, stopped, core::level_changed, core::member_cared,
-               core::transfer_begun>;
+               core::transfer_begun, node_load::overload_changed, node_load::commands_failed>;
 
 // A hook with a misspelt name or a wrong parameter is silence: hence an observer must hear
 // something.

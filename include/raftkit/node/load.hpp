@@ -3,29 +3,11 @@
 // have failed because of it.
 
 #include <raftkit/base/instant.hpp>
+#include <raftkit/concepts/observer.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace node_load {
-
-/// The resource that limits the rate of commands.
-enum class bottleneck : u8 {
-    none,     ///< Commands are not queueing.
-    apply,    ///< Committed commands wait for this node's state machine.
-    disk,     ///< Commands wait for this node's log.
-    network,  ///< Commands wait for the other members: for the links to them, or for their disks.
-};
-
-/// Returns the name of the enumerator, as the status page and the metrics show it.
-constexpr const char* name_of(bottleneck resource) noexcept {
-    switch (resource) {
-        case bottleneck::none: return "none";
-        case bottleneck::apply: return "apply";
-        case bottleneck::disk: return "disk";
-        case bottleneck::network: return "network";
-    }
-    return "?";
-}
 
 /// The load of one node. The counters start at 0 when the node is opened.
 struct report {
@@ -42,6 +24,19 @@ struct report {
     /// The number of commands that were rejected because the table of `exactly_once` was full.
     u64 session_table_rejections = 0;
 };
+
+/// Adds the load of a group to the `total` of its host. The counters are summed. The other fields
+/// are those of the group with the longest delay, and overloaded groups take precedence.
+constexpr void accumulate(report& total, const report& group) noexcept {
+    total.rejected_commands += group.rejected_commands;
+    total.expired_commands += group.expired_commands;
+    total.session_table_rejections += group.session_table_rejections;
+    const bool is_slower = group.predicted_delay > total.predicted_delay;
+    if (!(group.overloaded == total.overloaded ? is_slower : group.overloaded)) return;
+    total.predicted_delay = group.predicted_delay;
+    total.limited_by = group.limited_by;
+    total.overloaded = group.overloaded;
+}
 
 }  // namespace node_load
 

@@ -64,4 +64,25 @@ TEST_CASE("a pending voter is counted, and needs an operator only if autopilot c
     CHECK(group.totals().needing_operator == 1);
 }
 
+TEST_CASE("a host has the load of its slowest group, and overloaded groups take precedence") {
+    surveyed_group group;
+    raftkit::detail::group_totals totals;
+    const auto add = [&](const node_load::report& load) {
+        group.status.load = load;
+        group.survey.count(group.status, group.now, totals);
+    };
+    using enum node_load::bottleneck;
+    add({seconds(3), network});
+    add({seconds(1), disk});
+    CHECK(totals.load.limited_by == network);
+    CHECK_FALSE(totals.load.overloaded);
+    add({milliseconds(100), disk, true});
+    add({milliseconds(200), apply, true});
+    add({seconds(5), network});
+    CHECK(totals.overloaded == 2);
+    CHECK(totals.load.overloaded);
+    CHECK(totals.load.limited_by == apply);
+    CHECK(totals.load.predicted_delay == milliseconds(200));
+}
+
 }  // namespace group_survey_tests

@@ -413,4 +413,37 @@ TEST_CASE("a host limits the lines about transfers, and reports how many it has 
     CHECK(lines_at(seconds(30)).empty());
 }
 
+TEST_CASE("a host merges the overload of 1,000 groups into a few lines and one set of metrics") {
+    const testing_support::stderr_capture log;
+    hosting::monitor monitor(host_options().self(1), []() noexcept { return instant{}; });
+    for (const bool overloaded : {true, false}) {
+        for (u64 group = 1; group <= 1000; ++group) {
+            hosting::group_observer observer(monitor, group);
+            tell(observer, node_load::overload_changed{.overloaded = overloaded});
+            tell(observer, node_load::commands_failed{5, 2, 1});
+        }
+    }
+    const std::string lines = testing_support::new_log_lines(log);
+    CHECK(std::count(lines.begin(), lines.end(), '\n') <= 12);  // Two, unless the test stalls.
+    CHECK(lines.starts_with("raftkit[1] group=1 overload began"));
+    CHECK(lines.find("group=1 the session table") != std::string::npos);
+
+    hosting::host_readings readings;
+    readings.totals.overloaded = 1000;
+    readings.totals.load = {milliseconds(250), node_load::bottleneck::disk, true};
+    std::string text;
+    monitor.write_metrics(text, readings);
+    const auto has = [&](const std::string& name, const char* value) {
+        return text.find("raftkit_" + name + R"({group="0",node="1"} )" + value + "\n") !=
+               text.npos;
+    };
+    CHECK(has("host_overloaded_groups", "1000"));
+    CHECK(has("overloaded", "1"));
+    CHECK(has("predicted_delay_seconds", "0.25"));
+    CHECK(has("bottleneck", "2"));
+    CHECK(has("rejected_commands_total", "10000"));
+    CHECK(has("expired_commands_total", "4000"));
+    CHECK(has("session_table_rejections_total", "2000"));
+}
+
 }  // namespace hosting_scheduler_tests

@@ -2,6 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <string>
+
 #include <raftkit/policy/observe/log_lines.hpp>
 
 #include <support/manual_clock.hpp>
@@ -117,6 +120,43 @@ TEST_CASE("a corruption line shows an offset only if one is known") {
     CHECK(new_log_lines(errors) ==
           "words[1] corruption found file=a: the log is missing\nwords[1] corruption found file=a "
           "offset=4096: a damaged frame\n");
+}
+
+TEST_CASE("overload and a full session table are logged as problems, with figures and a remedy") {
+    const manual_clock clock;
+    const stderr_capture errors;
+    log_lines log = make_logger(1, log_lines::level::problems);
+    using node_load::bottleneck;
+    tell(log, node_load::overload_changed{true, milliseconds(760), bottleneck::apply, 3});
+    tell(log, node_load::commands_failed{.rejected = 500, .expired = 2});
+    clock.advance(seconds(45));
+    tell(log, node_load::overload_changed{false, seconds(2), bottleneck::disk, 9000, seconds(35)});
+    tell(log, node_load::commands_failed{.table_full = 12});
+    CHECK(new_log_lines(errors) ==
+          "words[1] overload began delay_ms=760 bottleneck=apply rejected=3: commands that would "
+          "miss their timeouts fail with busy. Send fewer commands, make apply faster, or shard "
+          "the state\n"
+          "words[1] overload ended seconds=35 delay_ms=2000 bottleneck=disk rejected=9000: "
+          "commands that would miss their timeouts failed with busy. Send fewer or smaller "
+          "commands, or give the log a faster disk\n"
+          "words[1] the session table of exactly_once is full, rejected=12: new clients get busy "
+          "until sessions expire. Reuse clients and their sessions instead of creating one for "
+          "each command\n");
+}
+
+TEST_CASE("an hour of recurring overload takes few lines, and the last one reports its end") {
+    const manual_clock clock;
+    const stderr_capture errors;
+    log_lines log = make_logger(1);
+    for (int change = 0; change < 300; ++change) {
+        tell(log, node_load::overload_changed{.overloaded = change % 2 == 0});
+        clock.advance(seconds(12));
+    }
+    clock.advance(minutes(10));
+    tell(log, disk_measured{});
+    const std::string text = new_log_lines(errors);
+    CHECK(std::count(text.begin(), text.end(), '\n') <= 20);
+    CHECK(text.substr(text.rfind("words[1]")).starts_with("words[1] overload ended"));
 }
 
 TEST_CASE("a repeated line is written once and later summarized with its count") {

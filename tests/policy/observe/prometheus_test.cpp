@@ -146,6 +146,25 @@ TEST_CASE("a full disk has no bytes left, which is another thing than an unknown
     CHECK(has_line(text_of(one), name + " 0"));
 }
 
+TEST_CASE("the metrics show the delay, the bottleneck and the commands that have failed") {
+    prometheus one;
+    tell(one, node_load::commands_failed{100, 20, 3});
+    tell(one, node_load::commands_failed{100, 20, 3});
+    node_status now;
+    now.load = {milliseconds(125), node_load::bottleneck::network, true};
+    std::string text;
+    one.write(text, now);
+    const auto has = [&](const std::string& name, const char* value) {
+        return has_line(text, "raftkit_" + name + R"({group="1",node="0"} )" + value);
+    };
+    CHECK(has("predicted_delay_seconds", "0.125"));
+    CHECK(has("overloaded", "1"));
+    CHECK(has("bottleneck", "3"));
+    CHECK(has("rejected_commands_total", "200"));
+    CHECK(has("expired_commands_total", "40"));
+    CHECK(has("session_table_rejections_total", "6"));
+}
+
 TEST_CASE("an archive that fails is seen, and a node without one says nothing of it") {
     prometheus one;
     CHECK(text_of(one).find("raftkit_archive") == std::string::npos);

@@ -56,6 +56,9 @@ inline constexpr host_metric host_metrics[] = {
      RAFTKIT_VALUE(totals.unhealthy)},
     {"host_unfit_groups", exposition::gauge, "Open groups that this host should not lead.",
      RAFTKIT_VALUE(totals.unfit_to_lead)},
+    {"host_overloaded_groups", exposition::gauge,
+     "Open groups that rejected a command for overload on this host in the last second.",
+     RAFTKIT_VALUE(totals.overloaded)},
     {"host_unstable_groups", exposition::gauge,
      "Open groups that recently had more than 10 new terms within 10 minutes.",
      RAFTKIT_VALUE(totals.unstable)},
@@ -125,6 +128,12 @@ inline constexpr std::string_view summed_metrics[] = {"role_changes_total",
                                                       "log_compactions_total",
                                                       "applied_entries_total",
                                                       "apply_duration_seconds",
+                                                      "predicted_delay_seconds",
+                                                      "overloaded",
+                                                      "bottleneck",
+                                                      "rejected_commands_total",
+                                                      "expired_commands_total",
+                                                      "session_table_rejections_total",
                                                       "snapshot_saves_total",
                                                       "snapshot_save_duration_seconds",
                                                       "snapshot_capture_duration_seconds",
@@ -150,12 +159,17 @@ inline std::size_t write_host_metrics(std::span<char> into, node_id self, const 
         series.add(each.value(readings));
     }
     const core::status unused{};
+    const node_load::report& load = readings.totals.load;
+    const exposition::node_condition slowest{.known = true,
+                                             .overloaded = load.overloaded,
+                                             .predicted_delay = load.predicted_delay,
+                                             .limited_by = load.limited_by};
     for (const exposition::metric& each : exposition::metrics) {
         if (std::count(std::begin(summed_metrics), std::end(summed_metrics), each.name) == 0)
             continue;
         exposition::samples series(
             out, {"", "raftkit_", each.name, each.help, each.type, each.in, labels});
-        each.write({summed, unused}, series);
+        each.write({summed, unused, slowest}, series);
     }
     return out.size();
 }

@@ -63,6 +63,8 @@ public:
     void on(const divergence_found& event) noexcept;
     void on(const core::member_cared& event) noexcept;
     void on(const core::transfer_begun& event) noexcept;
+    void on(const node_load::overload_changed& event) noexcept;
+    void on(const node_load::commands_failed& event) noexcept;
     void on(const stopped& event) noexcept;
     /// Writes `text` to the host's log as a problem of this group. Thread-safe.
     void warn(const char* text) noexcept;

@@ -13,6 +13,7 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/policy/detail/overload_advice.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -225,6 +226,28 @@ RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
                 "asks to be taken back. If the original data directory still exists but is "
                 "not mounted, stop this node now");
     }
+}
+// Both lines have one key, so that a suppressed beginning is never written after its end.
+RAFTKIT_INLINE void log_lines::on(const node_load::overload_changed& now) noexcept {
+    char what[64] = "overload began";
+    if (!now.overloaded)
+        std::snprintf(what, sizeof what, "overload ended seconds=%.0f",
+                      log_text::in_seconds(now.lasted));
+    log_line(
+        level::problems, log_text::key_of('o'),
+        "%s delay_ms=%.0f bottleneck=%s rejected=%llu: commands that would miss their timeouts "
+        "%s with busy. %s",
+        what, log_text::in_seconds(now.predicted_delay) * 1000, name_of(now.limited_by),
+        log_text::n(now.rejected), now.overloaded ? "fail" : "failed",
+        raftkit::detail::overload_advice(now.limited_by));
+}
+RAFTKIT_INLINE void log_lines::on(const node_load::commands_failed& now) noexcept {
+    if (now.table_full == 0) return;
+    log_line(level::problems, log_text::key_of('t'),
+             "the session table of exactly_once is full, rejected=%llu: new clients get busy until "
+             "sessions expire. Reuse clients and their sessions instead of creating one for each "
+             "command",
+             log_text::n(now.table_full));
 }
 RAFTKIT_INLINE void log_lines::on(const stopped& now) noexcept {
     if (now.why) {

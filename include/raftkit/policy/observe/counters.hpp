@@ -40,6 +40,7 @@ struct counters {
     shown<u64> free_bytes{unmeasured};  // on the snapshots' disk
     shown<u64> archived{unmeasured};    // the last entry that the archive has
     tally archive_errors{};
+    tally rejected_commands{}, expired_commands{}, session_table_rejections{};
 
     void on(const role_changed&) noexcept { role_changes.add(); }
     void on(const phase_changed& now) noexcept {
@@ -128,6 +129,11 @@ struct counters {
         if (part < damages.size()) damages[part].add();
     }
     void on(const divergence_found&) noexcept { divergences.add(); }
+    void on(const node_load::commands_failed& seen) noexcept {
+        rejected_commands.add(seen.rejected);
+        expired_commands.add(seen.expired);
+        session_table_rejections.add(seen.table_full);
+    }
 
 private:
     save_counts& saves_of(const char* cause) noexcept {

@@ -16,6 +16,9 @@ struct node_condition {
     bool known = false, ready = false;
     u64 health = 0, foreign_peer = 0;
     bool should_lead = false, can_supply_snapshot = false;
+    bool overloaded = false;
+    duration predicted_delay{};
+    node_load::bottleneck limited_by{};
 };
 
 struct reading {
@@ -180,6 +183,25 @@ inline constexpr metric metrics[] = {
      RAFTKIT_SAMPLES(out.add(of.counted.applied_entries))},
     {"apply_duration_seconds", "Time that the state machine took to apply one batch of entries.",
      buckets, unit::seconds, RAFTKIT_SAMPLES(out.add(of.counted.apply))},
+
+    // Overload.
+    {"predicted_delay_seconds",
+     "Time that a new command is predicted to wait until it has been applied.", gauge,
+     unit::seconds,
+     RAFTKIT_SAMPLES(if (of.node.known) out.add(static_cast<u64>(of.node.predicted_delay.ns)))},
+    {"overloaded",
+     "1 if the node has rejected a command for overload in the last second, otherwise 0.", gauge,
+     unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.overloaded}))},
+    {"bottleneck", "Resource for which commands wait longest: 0 none, 1 apply, 2 disk, 3 network.",
+     gauge, unit::number,
+     RAFTKIT_SAMPLES(if (of.node.known) out.add(static_cast<u64>(of.node.limited_by)))},
+    {"rejected_commands_total", "Commands rejected because they would have missed their timeouts.",
+     counter, unit::number, RAFTKIT_SAMPLES(out.add(of.counted.rejected_commands))},
+    {"expired_commands_total", "Commands that timed out with an unknown outcome.", counter,
+     unit::number, RAFTKIT_SAMPLES(out.add(of.counted.expired_commands))},
+    {"session_table_rejections_total",
+     "Commands rejected because the session table of exactly_once was full.", counter, unit::number,
+     RAFTKIT_SAMPLES(out.add(of.counted.session_table_rejections))},
 
     // Snapshots that are made here.
     {"snapshot_saves_total",

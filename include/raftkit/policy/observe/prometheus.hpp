@@ -64,7 +64,10 @@ private:
                     static_cast<u64>(now.health),
                     now.foreign_peer.value,
                     now.leadership_obstacle == none,
-                    now.snapshot_obstacle == none};
+                    now.snapshot_obstacle == none,
+                    now.load.overloaded,
+                    now.load.predicted_delay,
+                    now.load.limited_by};
         }
         return {};
     }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/policy/detail/overload_advice.hpp>
 #include <raftkit/remote/monitoring/overview.hpp>
 #include <raftkit/remote/monitoring/readiness.hpp>
 #include <raftkit/remote/text.hpp>
@@ -167,7 +168,21 @@ inline std::string unfit_text(node_health::obstacle what, const std::string& of_
     }
 }
 
+inline std::string overload_text(const overview& view) {
+    const node_load::report& load = view.status.load;
+    std::vector<u64> groups;
+    for (const overview::group& each : view.groups) {
+        if (each.load.overloaded) groups.push_back(each.number);
+    }
+    return "This node is overloaded" +
+           (groups.empty() ? "" : " in " + list_text("group", groups, 8)) +
+           ", and rejects commands that would miss their timeouts. The delay is " +
+           std::to_string(delay_ms(load)) + " ms (bottleneck: " + name_of(load.limited_by) + "). " +
+           raftkit::detail::overload_advice(load.limited_by) + ". ";
+}
+
 inline void add_host_warnings(const overview& view, health_report& report) {
+    if (view.status.load.overloaded) report.add(health::warning, overload_text(view));
     if (view.members.empty() && view.status.ready())
         report.add(health::warning, "The event loop has not reported the members yet. ");
     if (disk_is_nearly_full(view)) {

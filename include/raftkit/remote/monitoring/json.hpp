@@ -50,6 +50,15 @@ inline void write_node(json_writer& out, const overview& view) {
     out.close();
 }
 
+inline void write_load(json_writer& out, const node_load::report& load) {
+    out.open("load").add("overloaded", json_bool(load.overloaded));
+    out.add("predicted_delay_ms", json_number(delay_ms(load)));
+    out.add_string("bottleneck", name_of(load.limited_by));
+    out.add("rejected_commands", json_number(load.rejected_commands));
+    out.add("expired_commands", json_number(load.expired_commands));
+    out.add("session_table_rejections", json_number(load.session_table_rejections)).close();
+}
+
 inline void write_members(json_writer& out, const overview& view) {
     out.open("members", '[');
     for (const overview::member& each : view.members) {
@@ -80,6 +89,7 @@ inline void write_groups(json_writer& out, const overview& view) {
         out.add("commit_index", json_number(each.commit));
         out.add("applied_index", json_number(each.applied));
         if (view.has_slots) out.add("keys", json_number(each.keys));
+        write_load(out, each.load);
         out.add("voters", json_ids(each.voters)).add("learners", json_ids(each.learners));
         out.add_string("readiness", name_of(each.readiness));
         out.add_string("history", identity_text(each.history)).close();
@@ -132,6 +142,7 @@ inline std::string overview_json(const overview& view) {
     if (!view.is_host) out.add_string("history", identity_text(now.history));
     out.close();
     detail::write_node(out, view);
+    detail::write_load(out, now.load);
     detail::write_members(out, view);
     if (view.is_host) detail::write_groups(out, view);
     detail::write_snapshots(out, view);

@@ -27,6 +27,11 @@ inline bool has_disputed_state(const node_status& now) noexcept {
            (!now.digest_confirmed_at || now.digest_confirmed_at < now.diverged_at);
 }
 
+/// Returns the predicted delay in whole milliseconds.
+inline u64 delay_ms(const node_load::report& load) noexcept {
+    return static_cast<u64>(load.predicted_delay.ns) / 1'000'000;
+}
+
 struct overview {
     struct member {
         node_id id;
@@ -57,11 +62,12 @@ struct overview {
         bool diverged = false;  ///< Whether this replica's state differs from the leader's.
         node_health::obstacle leadership_obstacle = node_health::obstacle::none;
         u64 history = 0;
+        node_load::report load{};
     };
 
     std::string program, cluster_name, directory;
     /// With several groups, this is the status of the first group that is not ready, if there is
-    /// one. Its sizes of the log and of the snapshots are then the totals of all groups.
+    /// one. Its load and its sizes of the log and of the snapshots then cover all groups.
     node_status status;
     std::vector<member> members;
     std::vector<transfer> transfers;
@@ -161,9 +167,12 @@ inline void overview::add_progress(const snapshot_sends& sends) {
 inline overview::group& overview::add_group(const node_status& now, const snapshot_sends& sends) {
     const u64 bytes = status.snapshot_bytes + now.snapshot_bytes;
     const u64 kept = status.snapshots_kept + now.snapshots_kept;
+    node_load::report load = status.load;
+    node_load::accumulate(load, now.load);
     if (groups.empty() || (status.ready() && !now.ready())) status = now;
     status.snapshot_bytes = bytes;
     status.snapshots_kept = kept;
+    status.load = load;
     overview one;
     one.status = now;
     one.add_progress(sends);
@@ -177,6 +186,7 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     row.readiness = now.readiness;
     row.leadership_obstacle = now.leadership_obstacle;
     row.history = now.history;
+    row.load = now.load;
     row.diverged = has_disputed_state(now);
     return row;
 }

@@ -142,14 +142,14 @@ inline std::string nodes_section(const overview& view) {
 inline std::string group_row(const overview& view, const overview::group& row) {
     std::string state = name_of(row.readiness), members;
     std::ranges::replace(state, '_', ' ');
+    if (row.load.overloaded && state == "ready") state = "overloaded";
     if (row.leadership_obstacle == node_health::obstacle::diverged) state = "diverged";
     for (const node_id id : row.voters) members += ", " + number(id.value);
     for (const node_id id : row.learners) members += ", " + number(id.value) + " (learner)";
-    const bool ready = row.readiness == node_readiness::state::ready;
     std::string text = "<tr><td>" + number(row.number) + "</td>";
     if (view.has_slots) text += "<td>" + escape_html(row.slot_range) + "</td>";
     text += "<td>" + (row.leader ? "node " + number(row.leader.value) : "<b>none</b>") + "</td>";
-    text += "<td>" + (ready ? state : "<b>" + state + "</b>") + "</td>";
+    text += "<td>" + (state == "ready" ? state : "<b>" + state + "</b>") + "</td>";
     // A narrow screen has four columns.
     text += view.has_slots ? number_cell("Keys", row.keys) + number_cell("Term", row.term)
                            : "<td class=\"number\">" + number(row.term) + "</td>";
@@ -167,8 +167,8 @@ inline std::string groups_section(const overview& view) {
     std::size_t shown = 0;
     for (const bool first_pass : {true, false}) {
         for (const overview::group& each : view.groups) {
-            const bool has_problem =
-                each.readiness != node_readiness::state::ready || !each.leader || each.diverged;
+            const bool has_problem = each.readiness != node_readiness::state::ready ||
+                                     !each.leader || each.diverged || each.load.overloaded;
             if ((fits || has_problem) == first_pass && shown++ < view.rows_max)
                 text += group_row(view, each);
         }
@@ -199,6 +199,15 @@ inline std::string node_section(const overview& view) {
                "Feature level",
                number(now.level) + (now.level == 1 && now.last ? " (compatible with 0.1)" : "")) +
            cluster + definition_item("History id", identity_text(now.history)) + "</dl>\n";
+}
+
+inline std::string load_section(const node_load::report& load) {
+    return "<h2>Load</h2>\n<dl>\n" +
+           definition_item("Predicted delay", number(delay_ms(load)) + " ms") +
+           definition_item("Bottleneck", name_of(load.limited_by)) +
+           definition_item("Rejected commands", number(load.rejected_commands)) +
+           definition_item("Expired commands", number(load.expired_commands)) +
+           definition_item("Session rejections", number(load.session_table_rejections)) + "</dl>\n";
 }
 
 inline std::string activity_text(const overview::transfer& transfer) {
@@ -321,8 +330,9 @@ inline std::string overview_page(const overview& view, const std::string& nonce)
         text += !view.is_host ? detail::members_section(view)
                               : detail::nodes_section(view) + detail::groups_section(view);
     text += detail::snapshots_section(view) + detail::node_section(view) +
-            detail::clients_section(view.clients) + detail::disk_section(view) +
-            detail::security_section(view) + detail::warnings_section(view);
+            detail::load_section(view.status.load) + detail::clients_section(view.clients) +
+            detail::disk_section(view) + detail::security_section(view) +
+            detail::warnings_section(view);
     text += "</main>\n<footer>";
     text +=
         "<label hidden><input type=\"checkbox\" id=\"goes\" checked> Refresh "

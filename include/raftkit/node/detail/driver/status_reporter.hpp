@@ -9,6 +9,7 @@
 #include <atomic>
 #include <vector>
 
+#include <raftkit/node/detail/driver/load_events.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/node/status.hpp>
@@ -58,6 +59,8 @@ public:
         RAFTKIT_ASSERT(status.applied <= status.commit);
         published_.publish(status);
         published_at_ = state_.now;
+        if (status.phase != node_phase::stopped)  // `stopped` must be the last event.
+            load_events_.update(status.load, state_.now, status.closing, notify_);
         const node_id outdated = status.needs_upgrade;
         if (std::exchange(reported_outdated_member_, outdated) != outdated && outdated) {
             const error why{errc::incompatible, 0, membership_errors.must_upgrade, outdated.value};
@@ -192,6 +195,7 @@ private:
     index_t reported_commit_;
     node_id reported_outdated_member_;
     u64 reported_drops_ = 0;
+    load_events load_events_;
     mutable readiness_tracker readiness_;
     mutable instant leader_heard_at_ = never;
     index_t recovered_last_;

@@ -17,7 +17,8 @@ struct group_totals {
     u64 failed = 0, unready = 0, unhealthy = 0, unstable = 0;
     u64 needing_operator = 0, with_pending_voters = 0, with_foreign_peer = 0;
     u64 snapshot_bytes = 0, snapshot_age_seconds = 0;
-    u64 unfit_to_lead = 0;
+    u64 unfit_to_lead = 0, overloaded = 0;
+    node_load::report load{};
 };
 
 // Keeps the facts about each group that its status lacks. Not thread-safe.
@@ -72,6 +73,8 @@ public:
         if (status.voters_away != 0) ++totals.with_pending_voters;
         if (status.foreign_peer) ++totals.with_foreign_peer;
         totals.snapshot_bytes += status.snapshot_bytes;
+        if (status.load.overloaded) ++totals.overloaded;
+        node_load::accumulate(totals.load, status.load);
 
         const auto found = open_.find(status.group);
         if (found == open_.end()) return;

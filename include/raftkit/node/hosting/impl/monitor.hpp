@@ -182,6 +182,12 @@ RAFTKIT_INLINE void group_observer::on(const core::member_cared& event) noexcept
 RAFTKIT_INLINE void group_observer::on(const core::transfer_begun& event) noexcept {
     host_->log_transfer(group_, event);
 }
+RAFTKIT_INLINE void group_observer::on(const node_load::overload_changed& event) noexcept {
+    host_->on_group_event(group_, event);
+}
+RAFTKIT_INLINE void group_observer::on(const node_load::commands_failed& event) noexcept {
+    host_->on_group_event(group_, event);
+}
 RAFTKIT_INLINE void group_observer::on(const stopped& event) noexcept {
     host_->on_group_event(group_, event);
 }

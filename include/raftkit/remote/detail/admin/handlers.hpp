@@ -32,6 +32,12 @@ inline void describe_replica(const node_status& now, const configuration* member
     group.set("digest_at", now.digest_at.value).set("digest", now.digest);
     group.set("digest_kind", now.digest_kind);
     if (now.foreign_peer) group.set("foreign_peer", now.foreign_peer.value);
+    group.set("overloaded", u64{now.load.overloaded})
+        .set("bottleneck", name_of(now.load.limited_by));
+    group.set("predicted_delay_ms", static_cast<u64>(now.load.predicted_delay.ns) / 1'000'000);
+    group.set("rejected_commands", now.load.rejected_commands);
+    group.set("expired_commands", now.load.expired_commands);
+    group.set("session_table_rejections", now.load.session_table_rejections);
     if (members == nullptr) return void(body += group.encode());
     group.set("configuration", members->index.value);
     body += group.set("changing", u64{members->joint || members->index > now.commit}).encode();
