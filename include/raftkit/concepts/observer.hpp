@@ -219,7 +219,7 @@ constexpr const char* name_of(bottleneck resource) noexcept {
     return "?";
 }
 
-/// This node has begun to reject commands for overload, or has rejected none for ten seconds. The
+/// This node has become overloaded, or has not been overloaded for ten seconds. The event's
 /// figures cover the overload up to this event.
 struct overload_changed {
     bool overloaded = false;

@@ -89,12 +89,15 @@ TEST_CASE("an overload that keeps returning is reported once") {
     CHECK(node.changes.size() == 1);
 }
 
-TEST_CASE("rejections are reported even if no published status has the flag `overloaded`") {
+TEST_CASE("commands that are rejected only for their short timeouts begin no overload") {
     reporting_node node;
     node.status.load.rejected_commands = 5;
-    node.run(milliseconds(100));
+    node.run(seconds(1));
+    CHECK(node.changes.empty());
+    CHECK(node.failures.size() == 1);
+    node.run(milliseconds(100), 2);
     REQUIRE(node.changes.size() == 1);
-    CHECK(node.changes[0].rejected == 5);
+    CHECK(node.changes[0].rejected == 2);
 }
 
 TEST_CASE("failed commands are reported once per second, and each of them is counted once") {

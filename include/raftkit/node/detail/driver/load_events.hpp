@@ -28,21 +28,19 @@ public:
 
 private:
     void track_overload(const node_load::report& load, instant now, const auto& notify) {
-        // The flag alone is not enough, because it can clear again while the event loop is blocked.
-        const u64 rejected = load.rejected_commands - rejected_;
-        if (!load.overloaded && rejected == 0) {
-            if (!overload_.overloaded || now - (began_at_ + overload_.lasted) < overload_ends_after)
-                return;
-            overload_.overloaded = false;
-            return notify(overload_);
-        }
-        const bool begins = !overload_.overloaded;
+        const bool begins = load.overloaded && !overload_.overloaded;
         if (begins) {
             overload_ = {.overloaded = true};
             began_at_ = now;
         }
+        overload_.rejected += load.rejected_commands - rejected_;
         rejected_ = load.rejected_commands;
-        overload_.rejected += rejected;
+        if (!overload_.overloaded) return;
+        if (!load.overloaded) {
+            if (now - (began_at_ + overload_.lasted) < overload_ends_after) return;
+            overload_.overloaded = false;
+            return notify(overload_);
+        }
         overload_.lasted = now - began_at_;
         if (load.predicted_delay >= overload_.predicted_delay) {
             overload_.predicted_delay = load.predicted_delay;
