@@ -237,7 +237,7 @@ TEST_CASE_FIXTURE(served_script,
     CHECK(as_text(failure.body.bytes()) == "lost");
 
     query(client, "3");
-    CHECK((oldest_call().what == kind::read && oldest_call().received_at == now));
+    CHECK(oldest_call().what == kind::read);
     CHECK(clients_of_process.waiting_queries == 0);
     complete();
     const protocol::reply found = only_reply(client);
@@ -679,12 +679,11 @@ struct lane_client {
 };
 struct lane_call {
     std::shared_ptr<lane_client> sender;
-    instant received_at;
-    u64 turn = 0;
+    u64 place = 0, turn = 0;
 };
 struct scripted_lane : raftkit::detail::query_lane<lane_call, lane_client> {
-    void add(const std::shared_ptr<lane_client>& sender, i64 received_ns = 0) {
-        enqueue(std::make_unique<lane_call>(lane_call{sender, {received_ns}}));
+    void add(const std::shared_ptr<lane_client>& sender, u64 place = 0) {
+        enqueue(std::make_unique<lane_call>(lane_call{sender, place}));
     }
     // Runs a turn, and returns the digit of each query's client.
     std::string run_turn() {
@@ -706,9 +705,9 @@ struct scripted_lane : raftkit::detail::query_lane<lane_call, lane_client> {
 
 TEST_CASE_FIXTURE(scripted_lane, "a turn favours the client that has used less time") {
     quick->all_queries_ns = seconds(100).ns;  // The time before its first turn does not count.
-    for (const i64 received : {3, 1, 2}) add(slow, received), add(quick, received);
+    for (const u64 place : {3U, 1U, 2U}) add(slow, place), add(quick, place);
     CHECK(run_turn() == "122211");
-    CHECK((calls[1]->received_at.ns == 1 && calls[3]->received_at.ns == 3));
+    CHECK((calls[1]->place == 1 && calls[3]->place == 3));
     for (int each = 0; each < 6; ++each) add(quick);
     add(slow);
     CHECK(run_turn() == "2222212");

@@ -46,6 +46,34 @@ TEST_CASE("a burst of queries runs in slices, and another client overtakes it") 
     CHECK(site.run_until([&] { return answered() == 1004; }));
 }
 
+TEST_CASE("old waiting queries on a busy key do not starve the newer queries of their client") {
+    simulated_service site;
+    auto &reader = site.add_user(), &writer = site.add_user();
+    site.write(writer);
+    for (int each = 0; each < 600; ++each) site.ask(reader, position_of{7777}, minutes(1));
+    site.run(milliseconds(50));
+    const auto& newer = site.ask(reader, position_of{8888});
+    site.run(milliseconds(50));
+    protocol::dispatcher<memory_network>& server = *site.servers[site.leader()].dispatcher;
+    server.port().clock = []() noexcept {
+        static instant time{};
+        return time = time + microseconds(250);  // A slice has time for 16 queries.
+    };
+    const auto run_busy_key = [&] {
+        for (int tick = 0; tick < 100; ++tick) {
+            server.port().waiting.release_if([](const auto&) { return true; });
+            site.run(site.tick_length);
+        }
+    };
+    run_busy_key();
+    site.send(writer, push{8888});
+    std::vector<const simulated_service::call*> ordinary(20);
+    for (auto& each : ordinary) each = &site.begin(reader, true);
+    run_busy_key();
+    CHECK(newer.reply == 2);
+    for (const auto* each : ordinary) CHECK(each->reply != 0);
+}
+
 TEST_CASE("clients that send one slow query at a time take turns") {
     simulated_service site;
     site.servers[site.leader()].dispatcher->port().clock = []() noexcept {

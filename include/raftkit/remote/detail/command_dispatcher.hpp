@@ -142,7 +142,7 @@ private:
         call->sender = sender;
         call->group_id = locates ? search.group : asked.group;
         call->tag = asked.tag;
-        call->received_at = now_;
+        call->place = 0;
         call->unreachable = search.unreachable;
         call->bytes = as_text(asked.body.bytes());
         call->command = as_bytes(call->bytes);

@@ -105,13 +105,14 @@ struct served_call : any_member::write {
     std::shared_ptr<served_client> sender;
     purpose task{};
     u64 group_id = 0, tag = 0, counted_bytes = 0;
-    u64 turn = 0;  // The turn in which a postponed query was submitted again, or 0.
+    u64 turn = 0;   // The turn in which a postponed query was submitted again, or 0.
+    u64 place = 0;  // The position of a query in its lane, or 0 if it has run since it was queued.
     bool may_wait = false;
     bool is_postponed = false;  // The query is confirmed, and must run later.
     node_id unreachable;
     std::string bytes;  // The request, and later its reply or the subject of its error.
     error failure;
-    instant received_at{}, until{};
+    instant until{};
 
     bool is_write() const noexcept { return task == purpose::command || task == purpose::release; }
     void fail(error why) {
@@ -154,6 +155,7 @@ private:
         served_lane& lane = group->lane();
         is_postponed = !lane.may_run(turn);
         if (is_postponed) return {};
+        place = 0;
         const instant began = port.clock != nullptr ? port.clock() : instant{};
         lane.running.store(this, std::memory_order_release);
         const error why = group->calls.answer(group->replica.machine, bytes, wait_key);

@@ -60,8 +60,10 @@ public:
             own.offset_ns = least_used_ns_ + std::clamp<i64>(debt, 0, seconds(1).ns) -
                             own.sender->all_queries_ns;
         }
-        const instant received_at = call->received_at;
-        own.calls.emplace(received_at, std::move(call));
+        // A query that missed its turn keeps its place. One that has run goes to the back.
+        if (call->place == 0) call->place = ++last_place_;
+        const u64 place = call->place;
+        own.calls.emplace(place, std::move(call));
         ++queued_;
     }
     /// Appends the next turn's queries to `calls`, unless the node has not finished the last turn.
@@ -95,7 +97,7 @@ private:
     struct client_queue {
         i64 used_ns() const noexcept { return sender->all_queries_ns + offset_ns; }
         std::shared_ptr<const Client> sender;
-        std::multimap<instant, std::unique_ptr<Call>> calls;  // Oldest first.
+        std::map<u64, std::unique_ptr<Call>> calls;  // By Call::place.
         i64 offset_ns = 0;  // Makes the total time of the client's queries comparable.
     };
 
@@ -105,7 +107,7 @@ private:
     std::map<u64, client_queue> clients_;
     const Call* was_running_ = nullptr;
     i64 least_used_ns_ = 0;
-    u64 queued_ = 0, last_turn_ = 0;
+    u64 queued_ = 0, last_turn_ = 0, last_place_ = 0;
 };
 
 }  // namespace detail
