@@ -418,7 +418,7 @@ TEST_CASE_FIXTURE(served_script, "a server stops reading from a client that has 
     CHECK((take<protocol::reply>(client).size() == 40 && !client.is_paused));
 
     client.unsent.assign(1U << 20, '\0');
-    command(client, "");
+    query(client, "1");
     CHECK((node.pending.empty() && client.is_paused));
     client.unsent.pop_back();
     step();
@@ -439,21 +439,50 @@ TEST_CASE_FIXTURE(served_script, "a server whose budget is used up still admits 
     CHECK(node.pending.size() == 1);
 }
 
+TEST_CASE_FIXTURE(served_script, "commands wait while their expected replies exceed the budget") {
+    link& first = connect();
+    command(first, "a");
+    complete({}, std::string(20'000, 'x'));
+    first.unsent.clear();
+    link* client = &first;
+    SUBCASE("the client has received such a reply") {}
+    SUBCASE("the client is new") { client = &connect(); }
+    for (int each = 0; each < 30; ++each) command(*client, "a");
+    CHECK((node.pending.size() == 4 && client->is_paused));
+    for (int delivered = 0; delivered < 30;) {
+        REQUIRE(!node.pending.empty());
+        while (!node.pending.empty()) complete({}, std::string(20'000, 'x'));
+        for (const auto& each : take<protocol::reply>(*client)) {
+            REQUIRE(each.code == errc::ok);
+            ++delivered;
+        }
+        step();
+    }
+    CHECK((!client->is_paused && dispatcher->port().replies.used == 0));
+
+    for (int each = 0; each < 120; ++each) command(*client, "a"), complete();
+    client->unsent.clear();
+    for (int each = 0; each < 30; ++each) command(*client, "a");
+    CHECK(node.pending.size() == 30);
+}
+
 TEST_CASE_FIXTURE(served_script,
-                  "a large reply to a command is dropped only far beyond the budget") {
+                  "the reply to a command is dropped only beyond buffered_bytes_max") {
     link &slow = connect(), &other = connect();
-    const auto outcome = [&](link& client, std::size_t bytes) {
-        command(client, "a");
+    for (link* each : {&slow, &slow, &slow, &slow, &slow, &other}) command(*each, "a");
+    const auto outcome = [&](const link& client, std::size_t bytes) {
         complete({}, std::string(bytes, 'x'));
         link copy = client;
         return take<protocol::reply>(copy).back().code;
     };
     const u64 rejected = clients_of_process.rejected_calls;
     CHECK((outcome(slow, 100'000) == errc::ok && outcome(slow, 110'000) == errc::ok));
-    CHECK((outcome(slow, 513) == errc::reply_lost && outcome(slow, 512) == errc::ok));
+    CHECK(outcome(slow, 50'000) == errc::ok);
+    CHECK((outcome(slow, 5000) == errc::reply_lost && outcome(slow, 512) == errc::ok));
     CHECK(outcome(other, 100'000) == errc::ok);
     CHECK(clients_of_process.rejected_calls == rejected + 1);
     other.unsent.clear();
+    slow.unsent.clear();
     command(slow, "a");
     slow.close({errc::io});
     step();
@@ -493,6 +522,16 @@ TEST_CASE("one client's backlog of replies is limited even if the budget is larg
             CHECK((only_reply(client).code == errc::ok) == (excess == 0));
         }
     }
+}
+
+TEST_CASE("commands wait well before one client's backlog would cost it a reply") {
+    served_script served({.buffered_bytes_max = u64{1} << 40});
+    link& client = served.connect();
+    served.command(client, "a");
+    served.complete({}, std::string(1U << 20, 'x'));
+    client.unsent.clear();
+    for (int each = 0; each < 100; ++each) served.command(client, "a");
+    CHECK(served.node.pending.size() == 33);
 }
 
 TEST_CASE_FIXTURE(served_script, "a waiting query runs again only for its own group and key") {

@@ -55,14 +55,17 @@ public:
             return clients_.is_full(*sender) || link.unsent_bytes() >= unsent_bytes_max;
         };
         std::string_view rest = link.input();
+        bool is_delayed = false;
         while (!is_full()) {
             const result<frame> next = first_frame(rest, options_.request_bytes_max);
             if (next && next->start == nullptr) break;
+            is_delayed = next && clients_.must_delay_commands(*sender) && is_command(*next);
+            if (is_delayed) break;
             if (!next || !accept(*next, sender)) return link.close(malformed);
             rest.remove_prefix(next->head.frame_bytes());
         }
         link.consume(link.input().size() - rest.size());
-        link.pause_reading(is_full());
+        link.pause_reading(is_delayed || is_full());
     }
 
     /// Submits the accepted calls and answers the completed ones. Returns when to call it again.
@@ -125,6 +128,10 @@ private:
         append(marker, extension_marker);
         return input.starts_with(marker);
     }
+    static bool is_command(const frame& received) noexcept {
+        request asked;
+        return received.read(asked) && !asked.is_query && asked.number != release_number;
+    }
     // Returns false if the frame is invalid.
     bool accept(const frame& received, const std::shared_ptr<served_client>& sender) {
         request asked;
@@ -150,7 +157,7 @@ private:
         call->deadline =
             now_ +
             (locates ? locate_hold_max : milliseconds(std::min(asked.timeout_ms, timeout_ms_max)));
-        call->counted_bytes = 0;
+        call->counted_bytes = call->expected_bytes = 0;
         call->may_wait = false;
         call->failure = {};
         if (call->task == purpose::command && asked.number == release_number) begin_release(*call);
@@ -280,11 +287,11 @@ private:
 
     void respond(call_ptr call) {
         served_client& sender = *call->sender;
+        clients_.release_bytes(*call);
         if (auto* const link = network_.find(sender.connection_id); link && !link->is_closed()) {
             append_response(link->output(), *call);
             clients_.count_unsent(sender, link->unsent_bytes());
         }
-        clients_.release_bytes(*call);
         if (!call->failure &&
             call->task == purpose::command) {  // reconfigure() can raise the limit.
             u64& limit = call->group->command_bytes_max;

@@ -79,6 +79,8 @@ struct served_group {
 
 struct served_client {
     u64 connection_id = 0, call_bytes = 0, waiting_bytes = 0, unsent_bytes = 0;
+    // The expected size of the reply to a command, and the sum for the commands in progress.
+    u64 reply_estimate = 0, expected_bytes = 0;
     bool accepts_extensions = false;
     struct last_command {
         u64 number = 0;
@@ -104,7 +106,7 @@ struct served_call : any_member::write {
     std::shared_ptr<served_group> group;
     std::shared_ptr<served_client> sender;
     purpose task{};
-    u64 group_id = 0, tag = 0, counted_bytes = 0;
+    u64 group_id = 0, tag = 0, counted_bytes = 0, expected_bytes = 0;
     u64 turn = 0;   // The turn in which a postponed query was submitted again, or 0.
     u64 place = 0;  // The position of a query in its lane, or 0 if it has run since it was queued.
     bool may_wait = false;
@@ -173,14 +175,17 @@ private:
         return {};
     }
 
-    // A command has been executed, so its reply may exceed the budget by half before it is dropped.
+    // The server delays commands to keep replies within their budget. This command has been
+    // executed, so its reply is dropped only if it would exceed all of `buffered_bytes_max`, which
+    // is twice that budget, and would thus close a connection.
     error store_reply(byte_span reply) {
         const byte_budget& all = group->port->replies;
         if (reply.size() > small_bytes_max) {
             const u64 backlog = sender->reply_bytes;
             if (reply.size() > command_protocol::reply_bytes_max || backlog > backlog_max ||
                 sender->is_gone ||
-                (backlog * group->port->clients > all.limit / 2 && all.used > all.limit / 2 * 3))
+                (backlog * group->port->clients > all.limit / 2 &&
+                 all.used + reply.size() > 2 * all.limit))
                 return {errc::reply_lost, 0, remote_errors.reply_dropped};
         }
         bytes = as_text(reply);

@@ -3,6 +3,7 @@
 //
 // Invariant: every call that is answered passes through release_bytes() exactly once.
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -34,6 +35,7 @@ public:
     void add(u64 id, const command_protocol::hello& greeting) {
         served_client& added = *(clients_[id] = std::make_shared<served_client>());
         added.connection_id = id;
+        added.reply_estimate = latest_estimate_;
         store_le(added.session, greeting.session_low);
         store_le(added.session + 8, greeting.session_high);
         ++port_.clients;
@@ -60,6 +62,12 @@ public:
     bool is_full(const served_client& sender) const noexcept {
         return sender.call_bytes != 0 && !requests_.admits(sender.call_bytes, clients_.size());
     }
+    /// Returns whether the client's next command must wait until the client has received a reply.
+    bool must_delay_commands(const served_client& sender) const noexcept {
+        const u64 own = sender.reply_bytes + sender.expected_bytes;
+        return own != 0 && (own > served_call::backlog_max / 2 ||
+                            !port_.replies.admits(own, clients_.size(), expected_bytes_));
+    }
     error reserve_bytes(served_call& call) {
         const bool waits =
             call.task == served_call::purpose::query && call.group->calls.may_wait(call.command);
@@ -75,6 +83,12 @@ public:
         call.counted_bytes = call_overhead_bytes + call.bytes.size();
         own += call.counted_bytes;
         budget.used += call.counted_bytes;
+        if (call.task == served_call::purpose::command &&
+            call.sender->reply_estimate > served_call::small_bytes_max) {
+            call.expected_bytes = call.sender->reply_estimate;
+            call.sender->expected_bytes += call.expected_bytes;
+            expected_bytes_ += call.expected_bytes;
+        }
         waiting_count_ += u64{waits};
         if (waits) ++clients_of_process.waiting_queries;
         return {};
@@ -83,6 +97,13 @@ public:
         served_client& sender = *call.sender;
         (call.may_wait ? sender.waiting_bytes : sender.call_bytes) -= call.counted_bytes;
         (call.may_wait ? waits_ : requests_).used -= call.counted_bytes;
+        sender.expected_bytes -= call.expected_bytes;
+        expected_bytes_ -= call.expected_bytes;
+        if (call.task == served_call::purpose::command && !call.failure) {
+            // The estimate follows a larger reply at once, and halves with every 22 smaller ones.
+            latest_estimate_ = sender.reply_estimate =
+                std::max<u64>(call.bytes.size(), sender.reply_estimate / 32 * 31);
+        }
         waiting_count_ -= u64{call.may_wait};
         if (call.may_wait) --clients_of_process.waiting_queries;
         if (is_caused_by(call.failure, remote_errors.overloaded) ||
@@ -100,7 +121,8 @@ private:
     served_port& port_;
     std::map<u64, std::shared_ptr<served_client>> clients_;
     byte_budget requests_, waits_;
-    u64 waiting_count_ = 0;
+    u64 waiting_count_ = 0, expected_bytes_ = 0;
+    u64 latest_estimate_ = 0;  // A new client starts with this estimate of its replies.
 };
 
 }  // namespace detail

@@ -17,8 +17,9 @@ namespace detail {
 
 /// The first half is open to every client, and the second is divided evenly. Thread-safe.
 struct byte_budget {
-    bool admits(u64 of_client, u64 clients) const noexcept {
-        const u64 now = used.load(std::memory_order_relaxed);
+    /// `reserved` counts in addition to `used`.
+    bool admits(u64 of_client, u64 clients, u64 reserved = 0) const noexcept {
+        const u64 now = used.load(std::memory_order_relaxed) + reserved;
         return now < limit / 2 || (now < limit && of_client * clients < limit / 2);
     }
     u64 limit = 0;
