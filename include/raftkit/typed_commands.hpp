@@ -145,10 +145,13 @@ public:
             if constexpr (std::is_void_v<reply>) {
                 detail::apply_typed(this->mutable_machine(), typed, entry);
             } else {
-                const encoded_form<reply> encoded(
-                    std::type_identity<serializer_of<Machine>>(),
-                    detail::apply_typed(this->mutable_machine(), typed, entry), 0);
-                replies.reply(entry.at.index, encoded.bytes);
+                const auto& value = detail::apply_typed(this->mutable_machine(), typed, entry);
+                const error why = call_checked_on_every_member([&] {
+                    const encoded_form<reply> encoded(std::type_identity<serializer_of<Machine>>(),
+                                                      value, 0);
+                    replies.reply(entry.at.index, encoded.bytes);
+                });
+                if (why) replies.refuse(entry.at.index, reply_lost_to(why));
             }
         };
         if (decode_command<Machine>(entry.body, execute)) return {};
@@ -179,8 +182,9 @@ public:
         } else {
             if (failure) return failure;
             reply value{};
-            const error why = serializer::decode(bytes, value).why();
+            const error why = call_checked([&] { return serializer::decode(bytes, value).why(); });
             if (!why) return value;
+            if (is_caused_by(why, service_errors.threw)) return reply_lost_to(why);
             if (is_caused_by(why, serialization_errors.too_deep))
                 return error{errc::reply_lost, 0, service_errors.reply_too_deep};
             return error{errc::reply_lost, 0, service_errors.undecodable_reply};

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <coroutine>
 #include <optional>
+#include <stdexcept>
 #include <string>
 
 #include <raftkit/transport/wire/notes.hpp>
@@ -51,7 +52,70 @@ struct mismatched_service {
     using query_set = remote::queries<typed::id<1, mistyped_length>, typed::id<9, length>>;
 };
 
+// A value for which the serializer throws in one step of a call.
+enum class fragile : u8 { never, encode_request, decode_request, encode_reply, decode_reply };
+struct echo {
+    using reply = fragile;
+    fragile step;
+};
+struct fragile_service {
+    static constexpr std::string_view service_name = "fragile";
+    using command_set = typed::commands<typed::id<1, echo>>;
+    struct peek : echo {};
+    using query_set = remote::queries<typed::id<1, peek>>;
+    struct serializer {
+        template <class T>
+        static void check_step(const T& value, fragile of_request, fragile of_reply) {
+            if constexpr (std::is_base_of_v<echo, T>) {
+                if (value.step == of_request) throw std::runtime_error("shattered");
+            } else if constexpr (std::is_same_v<T, fragile>) {
+                if (value == of_reply) throw std::runtime_error("shattered");
+            }
+        }
+        static std::size_t size(const auto& value) { return sizeof value; }
+        static void encode(const auto& value, mutable_byte_span into) {
+            check_step(value, fragile::encode_request, fragile::encode_reply);
+            std::memcpy(into.data(), &value, sizeof value);
+        }
+        static result<void> decode(byte_span from, auto& value) {
+            if (from.size() != sizeof value) return error{errc::incompatible};
+            std::memcpy(&value, from.data(), sizeof value);
+            check_step(value, fragile::decode_request, fragile::decode_reply);
+            return {};
+        }
+    };
+};
+struct fragile_counter : fragile_service {
+    fragile apply(const echo& request) { return ++count, request.step; }
+    static fragile answer(const peek& query) { return query.step; }
+    u64 snapshot() const { return count; }
+    void restore(u64&& saved) { count = saved; }
+    u64 count = 0;
+};
+
 }  // namespace
+
+TEST_CASE_TEMPLATE("an exception from a serializer fails only its call, with the true outcome",
+                   Machine, fragile_counter, exactly_once<fragile_counter>) {
+    group_tests::hosts hosts(1);
+    hosts.start_all();
+    auto group = hosts.create<Machine>(1, {1});
+    const auto server = must(remote::serve_commands<fragile_service>(group[1], "127.0.0.1:0"));
+    const auto caller = must(
+        remote::connect<fragile_service>(server.listening_at(), {.silence_timeout = hang_timeout}));
+    must(caller.execute(echo{fragile::never}, hang_timeout));
+    for (const fragile step : {fragile::encode_request, fragile::decode_request,
+                               fragile::encode_reply, fragile::decode_reply}) {
+        const errc code = step >= fragile::encode_reply ? errc::reply_lost : errc::invalid_option;
+        check_error(caller.execute(echo{step}, hang_timeout).why(), code, "shattered");
+        check_error(caller.execute(fragile_service::peek{{step}}, hang_timeout).why(),
+                    errc::invalid_option, "shattered");
+        if (step != fragile::encode_request)
+            check_error(group[1].execute(echo{step}, hang_timeout).why(), code, "shattered");
+    }
+    const auto count = [](const fragile_counter& state) { return state.count; };
+    CHECK(must(group[1].read(count, hang_timeout)) == 5);
+}
 
 TEST_CASE_TEMPLATE("a client calls a node in all three forms", Machine, ledger,
                    exactly_once<ledger>) {

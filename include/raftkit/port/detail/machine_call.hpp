@@ -184,8 +184,27 @@ auto call_checked(const Call& call) noexcept -> decltype(call()) {
     }
 }
 
+// Runs `call()` on behalf of a log entry, and returns the message of its exception. A lack of memory
+// is rethrown, because the other members would reach another result.
+template <class Call>
+[[gnu::always_inline]] inline error call_checked_on_every_member(const Call& call) {
+    try {
+        call();
+        return {};
+    } catch (const std::bad_alloc&) {
+        throw;
+    } catch (...) {
+        return call_checked([]() -> error { throw; });
+    }
+}
+
 #else
 
+template <class Call>
+[[gnu::always_inline]] inline error call_checked_on_every_member(const Call& call) {
+    call();
+    return {};
+}
 template <class Call>
 auto call_checked(const Call& call) noexcept -> decltype(call()) {
     return call();
@@ -202,6 +221,11 @@ template <class Call, class RecordFailure>
 }
 
 #endif
+
+// Converts the result of call_checked() for a command that has been executed.
+constexpr error reply_lost_to(error exception) noexcept {
+    return {errc::reply_lost, 0, service_errors.reply_threw, exception.detail};
+}
 
 }  // namespace detail
 

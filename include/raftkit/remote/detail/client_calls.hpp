@@ -86,12 +86,14 @@ struct typed_call : client_call {
 
     typed_call(u64 receiver, const Request& typed) {
         using list = typename std::conditional_t<reads, queries_of<Service>, Service>::command_set;
-        store_le(serialize_into<Service>(body, typed, command_id_bytes).data(),
-                 detail::id_in<Request>(list{}));
         group = receiver;
         is_query = reads;
         may_wait = reads && waiting_query<Request>;
-        invalid = validate_request<Service>(typed);
+        invalid = call_checked([&] {
+            store_le(serialize_into<Service>(body, typed, command_id_bytes).data(),
+                     detail::id_in<Request>(list{}));
+            return validate_request<Service>(typed);
+        });
         finish = [](client_call& self, error why, byte_span bytes) noexcept {
             static_cast<Derived&>(self).deliver(result_of(why, bytes));
         };
@@ -104,7 +106,9 @@ struct typed_call : client_call {
         } else {
             if (why) return why;
             value_type value{};
-            if (serializer_of<Service>::decode(bytes, value)) return value;
+            why = call_checked([&] { return serializer_of<Service>::decode(bytes, value).why(); });
+            if (!why) return value;
+            if (is_caused_by(why, service_errors.threw)) return reads ? why : reply_lost_to(why);
             if (reads) return error{errc::incompatible, 0, remote_errors.undecodable_answer};
             return error{errc::reply_lost, 0, service_errors.undecodable_reply};
         }

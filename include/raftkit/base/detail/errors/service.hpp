@@ -23,7 +23,7 @@ inline constexpr struct service_error_group : error_group {
         "another member does not know the command with the id #, and nothing was executed",
         "Upgrade all members first, and give each new command a version in typed::id"};
     message threw{"application: exception",
-        "the application's query or validation threw an exception[: @]",
+        "the application's query, validation or serializer threw an exception[: @]",
         "Nothing was changed. Correct the request or the application"};
     message agreement_pending{"typed: agreement pending",
         "the cluster is still agreeing on its command version, and nothing was executed",
@@ -37,6 +37,9 @@ inline constexpr struct service_error_group : error_group {
     message undecodable_reply{"typed: the reply cannot be decoded",
         "the command was executed, but this version of the application cannot decode its reply",
         "Do not send the command again. Check that all members use the same reply type"};
+    message reply_threw{"typed: exception in the reply's serializer",
+        "the command was executed, but the serializer threw an exception for its reply[: @]",
+        "Do not send the command again. Correct the application's serializer"};
     message schema_not_given{"typed: restore() was given no schema",
         "the state machine has snapshot_schemas, but restore() was not told the snapshot's schema",
         "Pass manifest.meta_for_restore() instead of manifest.meta"};
