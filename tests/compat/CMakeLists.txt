@@ -20,7 +20,7 @@ if(TARGET kvd)
     if(TARGET raftkit_layer_compat)
         add_dependencies(raftkit_layer_compat kvd kvload inspect)
     endif()
-    raftkit_stored_data_test(servers "compat;extended" 60)
+    raftkit_stored_data_test(servers "compat;extended" 60 "RAFTCTL=$<TARGET_FILE:raftctl>")
     foreach(program IN ITEMS sqlited backup)
         if(TARGET ${program})
             string(TOUPPER ${program} variable)
@@ -93,21 +93,35 @@ set(release_0_4 "${CMAKE_CURRENT_SOURCE_DIR}/programs/0.4")
 foreach(name IN ITEMS containers handle)
     raftkit_kept_program(0.4/${name} "${release_0_4}/${name}.cpp")
 endforeach()
+set(release_0_5 "${CMAKE_CURRENT_SOURCE_DIR}/programs/0.5")
+foreach(name IN ITEMS clients engine recovery stores)
+    raftkit_kept_program(0.5/${name} "${release_0_5}/${name}.cpp")
+endforeach()
 if(NOT TARGET kvd)
     return()
 endif()
 
 include("${PROJECT_SOURCE_DIR}/examples/queue/rocksdb.cmake")
-add_executable(compat_queues "${release_0_4}/queues/main.cpp")
-target_link_libraries(compat_queues PRIVATE raftkit::compiled $<TARGET_NAME_IF_EXISTS:raftkit_rocksdb>)
-target_compile_options(compat_queues PRIVATE -w)  # The source never changes, so a warning could not be fixed.
-raftkit_stored_data_test(queues "compat;extended" 20
-    "QUEUES=$<TARGET_FILE:compat_queues>" "QUEUES_HAVE_ROCKSDB=$<TARGET_EXISTS:raftkit_rocksdb>")
+# Builds the program that wrote some stored data, and runs NAME.py with it.
+function(raftkit_stored_program_test name release)
+    add_executable(compat_${name} "${release}/${name}/main.cpp")
+    target_link_libraries(compat_${name} PRIVATE raftkit::compiled $<TARGET_NAME_IF_EXISTS:raftkit_rocksdb>)
+    target_compile_options(compat_${name} PRIVATE -w)  # The source never changes, so a warning could not be fixed.
+    string(TOUPPER ${name} variable)
+    raftkit_stored_data_test(${name} "compat;extended" 20 "${variable}=$<TARGET_FILE:compat_${name}>"
+        "${variable}_HAVE_ROCKSDB=$<TARGET_EXISTS:raftkit_rocksdb>")
+endfunction()
+raftkit_stored_program_test(queues "${release_0_4}")
+raftkit_stored_program_test(ledgers "${release_0_5}")
 
 add_test(NAME compat/0.4/raftctl CONFIGURATIONS Long
     COMMAND python3 -B "${release_0_4}/raftctl.py" "$<TARGET_FILE:raftctl>" "$<TARGET_FILE:kvd>")
-set_tests_properties(compat/0.4/raftctl PROPERTIES LABELS "compat;extended" COST 30)
-raftkit_use_e2e_helpers(compat/0.4/raftctl)
+add_test(NAME compat/0.5/raftctl CONFIGURATIONS Long COMMAND python3 -B "${release_0_5}/raftctl.py"
+    "$<TARGET_FILE:raftctl>" "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvd>")
+foreach(test IN ITEMS compat/0.4/raftctl compat/0.5/raftctl)
+    set_tests_properties(${test} PROPERTIES LABELS "compat;extended" COST 30)
+    raftkit_use_e2e_helpers(${test})
+endforeach()
 
 find_package(OpenSSL 3.0 QUIET)
 if(OPENSSL_FOUND)
@@ -118,4 +132,12 @@ if(OPENSSL_FOUND)
     set_tests_properties(compat/0.4/shards_client PROPERTIES FIXTURES_SETUP shards_client_0_4)
     set_tests_properties(compat/0.4/shards PROPERTIES FIXTURES_REQUIRED shards_client_0_4)
     raftkit_use_e2e_helpers(compat/0.4/shards)
+
+    raftkit_kept_program(0.5/locks_client "${release_0_5}/examples/locks/client.cpp" -- "echo built" "built")
+    raftkit_kept_program(0.5/locks "${release_0_5}/examples/locks/main.cpp" --
+        "python3 -B '${CMAKE_CURRENT_SOURCE_DIR}/locks.py' ../program ../../locks_client/program >&2 && echo passed"
+        "passed")
+    set_tests_properties(compat/0.5/locks_client PROPERTIES FIXTURES_SETUP locks_client_0_5)
+    set_tests_properties(compat/0.5/locks PROPERTIES FIXTURES_REQUIRED locks_client_0_5)
+    raftkit_use_e2e_helpers(compat/0.5/locks PRECOMPILED=yes)
 endif()

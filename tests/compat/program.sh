@@ -2,6 +2,7 @@
 # Compiles a user's program against today's headers and runs it in an empty folder:
 #   program.sh SOURCE FOLDER COMPILER... [-- COMMAND EXPECTED]
 # It must say what stands in its `// expect:` lines, or EXPECTED. Exit code 77: a library is missing.
+# Precompiled mode is used if the program defines RAFTKIT_COMPILED, or if PRECOMPILED is set.
 set -u
 source=$1 place=$2
 shift 2
@@ -26,6 +27,14 @@ if grep -q tls_directory.hpp "$source"; then
 fi
 rm -rf "$place"
 mkdir -p "$place/run"
+if [[ ${PRECOMPILED:-} ]] || grep -q '^#define RAFTKIT_COMPILED' "$source"; then
+    definitions+=(-DRAFTKIT_COMPILED=)
+    for name in impl impl_groups; do
+        "${compiler[@]}" -std=c++20 -DRAFTKIT_COMPILED -I "$include" -c "$include/raftkit/$name.cpp" \
+            -o "$place/$name.o" || exit 1
+        libraries=("$place/$name.o" "${libraries[@]}")
+    done
+fi
 "${compiler[@]}" -std=c++20 "${definitions[@]}" -I "$include" -c "$source" -o "$place/program.o" &&
     "${compiler[-1]}" "$place/program.o" -o "$place/program" -pthread "${libraries[@]}" || exit 1
 # Some programs have fixed ports, so only one of them runs on a host at a time. The lock is on a

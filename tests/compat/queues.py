@@ -1,4 +1,4 @@
-"""Opens the job queues of 0.4 with the program that wrote them, compiled against the current library."""
+"""Opens the job queues of 0.4 and 0.5 with the program that wrote them, compiled against the current library."""
 
 import os
 import shutil
@@ -58,20 +58,23 @@ def check_queue(name):
 
 
 def test_deltas():
-    """queue 0.4: deltas of copy-on-write containers, and their backup"""
+    """queue 0.4 and 0.5: deltas of copy-on-write containers, and their backup"""
     check_queue("0.4-queue-deltas")
+    check_queue("0.5-queue-deltas")
 
 
 def test_files():
-    """queue 0.4: a transactional state machine with directory snapshots, and its backup"""
+    """queue 0.4 and 0.5: a transactional state machine with directory snapshots, and its backup"""
     check_queue("0.4-queue-files")
+    check_queue("0.5-queue-files")
 
 
 def test_rocksdb():
-    """queue 0.4: a state machine in RocksDB, and its backup"""
+    """queue 0.4 and 0.5: a state machine in RocksDB, and its backup"""
     if os.environ["QUEUES_HAVE_ROCKSDB"] != "1":
         raise NotRun("RocksDB was not found (apt install librocksdb-dev)")
     check_queue("0.4-queue-rocksdb")
+    check_queue("0.5-queue-rocksdb")
 
 
 if __name__ == "__main__":

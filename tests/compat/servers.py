@@ -176,6 +176,11 @@ def compare_node(node, expected):
     for group, history in enumerate(expected.get("histories", []), 1):
         status = node.ask("RAFT", *([group] if expected["groups"] else []), "STATUS").decode().split()
         assert "history_id:" + history in status, (history, status)
+    if "identity" in expected:
+        status = json.loads(subprocess.run([os.environ["RAFTCTL"], "--json", "-e", node.data, "status"],
+                                           capture_output=True, timeout=DEADLINE).stdout)["nodes"][0]
+        clusters = {"cluster %d" % each["group"]: each["cluster"] for each in status["groups"]}
+        assert {"deployment": status["deployment"], **clusters} == expected["identity"], status
 
 
 def check_kvd_contents(name):
@@ -240,6 +245,75 @@ def test_kvd_0_4_node_backup():
 def test_kvd_0_4_host_backup():
     """kvd 0.4: a new host begins with raftctl's backup of three groups"""
     check_kvd_contents("0.4-backup-host")
+
+
+def test_kvd_0_5_history():
+    """kvd 0.5: three killed nodes that have replaced a member keep their history id"""
+    check_kvd_contents("0.5-kvd-history")
+
+
+def test_kvd_0_5_direct():
+    """kvd 0.5: a node that was killed in a log segment that it wrote with direct I/O"""
+    check_kvd_contents("0.5-kvd-direct")
+
+
+def test_kvd_0_5_disputed():
+    """kvd 0.5: a wiped founder that has stored the claim of its first cluster"""
+    check_kvd_contents("0.5-kvd-disputed")
+
+
+def test_kvd_0_5_host():
+    """kvd 0.5: three killed hosts with a recovered group and a restored group keep their history ids"""
+    check_kvd_contents("0.5-kvd-host")
+
+
+def test_kvd_0_5_lineage():
+    """kvd 0.5: three hosts with a recovered group keep their deployment id and their cluster ids"""
+    check_kvd_contents("0.5-kvd-lineage")
+
+
+def test_kvd_0_5_recovered():
+    """kvd 0.5: a host starts for the first time on the output of inspect recover"""
+    check_kvd_contents("0.5-kvd-recovered")
+
+
+def test_kvd_0_5_node_backup():
+    """kvd 0.5: a new cluster begins with raftctl's backup of a chain of snapshots"""
+    check_kvd_contents("0.5-backup-node")
+
+
+def test_kvd_0_5_host_backup():
+    """kvd 0.5: a new host begins with raftctl's backup of three groups"""
+    check_kvd_contents("0.5-backup-host")
+
+
+def test_kvd_0_5_outdated():
+    """kvd 0.5: the old replicas of a recovered group know or learn that they are outdated, and can be resumed"""
+    expected = expected_contents("0.5-kvd-outdated")
+    with RoutedCluster(3, expected["options"], SHORT, start=False) as cluster:
+        unpack("0.5-kvd-outdated", cluster.folder)
+        for node in cluster.nodes:
+            node.data = os.path.join(cluster.folder, str(node.id))
+            output_of("INSPECT", "verify", node.data, cwd=cluster.folder)
+        recovered, informed, uninformed = cluster.nodes
+
+        def check_outdated(node):
+            node.start(wait=False)
+            wait_until(lambda: re.search("outdated.*" + expected["cluster"], node.log_text()), "an outdated replica")
+            node.kill()
+
+        def compare_keys(keys):
+            for key, value in keys.items():
+                found = retry(transient.IDEMPOTENT, cluster.ask, "GET", key.encode("latin-1"))
+                assert is_expected_value(found or b"", value), (key, found)
+        check_outdated(informed)
+        recovered.start()
+        check_outdated(uninformed)
+        compare_keys(expected["keys"])
+        assert recovered.stop() == 0
+        for node in informed, uninformed:
+            node.start("--resume-superseded", "yes")
+        compare_keys(expected["keys before"])
 
 
 EXPORTED_KEYS = 434, "c6c6d85a4c96aed0566a04848b10d87f22dd12575da6e0f0389d123f6794341a"
@@ -375,8 +449,19 @@ def test_sqlited_0_4():
     check_sqlited_contents("0.4-sqlited-settings")
 
 
+def test_sqlited_0_5():
+    """sqlited 0.5: replicated settings, FTS5, an R-tree and a JSON index, with command version 3"""
+    check_sqlited_contents("0.5-sqlited-settings")
+
+
+def test_sqlited_0_5_loads():
+    """sqlited 0.5: the log loads a file or a dump with a row that fails a CHECK"""
+    check_sqlited_contents("0.5-sqlited-file")
+    check_sqlited_contents("0.5-sqlited-dump")
+
+
 # servers_sample.py runs these tests, and this file runs all others.
-SAMPLE = (test_kvd, test_kvd_0_2_rotating, test_kvd_0_3_incremental, test_kvd_0_4_history)
+SAMPLE = (test_kvd, test_kvd_0_2_rotating, test_kvd_0_3_incremental, test_kvd_0_4_history, test_kvd_0_5_history)
 
 if __name__ == "__main__":
     run([test for test in tests_of(globals()) if test not in SAMPLE])

@@ -6,9 +6,11 @@
 
 #include <algorithm>
 #include <fstream>
+#include <span>
 #include <utility>
 
 #include "wire/frames_0_4.hpp"
+#include "wire/frames_0_5.hpp"
 #include "wire/frames_v2.hpp"
 #include "wire/frames_v3.hpp"
 
@@ -60,6 +62,23 @@ std::string decode_and_describe_v2(const buffer& frame) {
     return compat::v2::describe(std::get<envelope>(decoded.value()));
 }
 
+// Checks that the recording of `release` holds the frames of `previous`, followed by `added`.
+void check_added_frames(const std::string& previous, const std::string& release,
+                        std::span<const buffer> added, std::string (*describe)(const buffer&)) {
+    const std::vector<recorded_frame> inherited = load_recorded_frames(previous);
+    const std::vector<recorded_frame> recorded = load_recorded_frames(release);
+    REQUIRE(recorded.size() == inherited.size() + added.size());
+    for (std::size_t k = 0; k < recorded.size(); ++k) {
+        CAPTURE(recorded[k].words);
+        if (k < inherited.size()) {
+            CHECK(recorded[k].bytes == inherited[k].bytes);
+            continue;
+        }
+        CHECK(compat::hex(added[k - inherited.size()].bytes()) == compat::hex(recorded[k].bytes));
+        CHECK(describe(buffer::copy_of(recorded[k].bytes)) == recorded[k].words);
+    }
+}
+
 }  // namespace
 
 TEST_CASE("nodes encode and decode the frames of 0.1 unchanged") {
@@ -96,36 +115,18 @@ TEST_CASE("nodes send and understand the frames of 0.2, including its extension 
 }
 
 TEST_CASE("nodes and hosts send and understand the frames of 0.3, including protocol version 3") {
-    const std::vector<recorded_frame> of_0_2 = load_recorded_frames("c5f929ca");
-    const std::vector<recorded_frame> before = load_recorded_frames("c94a52c6");
-    const compat::v3::known_frames added;
-    REQUIRE(before.size() == of_0_2.size() + added.all().size());
-    for (std::size_t k = 0; k < before.size(); ++k) {
-        CAPTURE(before[k].words);
-        if (k < of_0_2.size()) {
-            CHECK(before[k].bytes == of_0_2[k].bytes);
-            continue;
-        }
-        CHECK(compat::hex(added.all()[k - of_0_2.size()].bytes()) == compat::hex(before[k].bytes));
-        CHECK(compat::v3::decode_and_describe(buffer::copy_of(before[k].bytes)) == before[k].words);
-    }
+    check_added_frames("c5f929ca", "c94a52c6", compat::v3::known_frames().all(),
+                       &compat::v3::decode_and_describe);
 }
 
 TEST_CASE("nodes and remote clients send and understand the frames of 0.4") {
-    const std::vector<recorded_frame> of_0_3 = load_recorded_frames("c94a52c6");
-    const std::vector<recorded_frame> before = load_recorded_frames("f7617836");
-    const auto added = compat::of_0_4::known_frames();
-    REQUIRE(before.size() == of_0_3.size() + added.size());
-    for (std::size_t k = 0; k < before.size(); ++k) {
-        CAPTURE(before[k].words);
-        if (k < of_0_3.size()) {
-            CHECK(before[k].bytes == of_0_3[k].bytes);
-            continue;
-        }
-        CHECK(compat::hex(added[k - of_0_3.size()].bytes()) == compat::hex(before[k].bytes));
-        CHECK(compat::of_0_4::decode_and_describe(buffer::copy_of(before[k].bytes)) ==
-              before[k].words);
-    }
+    check_added_frames("c94a52c6", "f7617836", compat::of_0_4::known_frames(),
+                       &compat::of_0_4::decode_and_describe);
+}
+
+TEST_CASE("nodes, hosts and remote clients send and understand the frames of 0.5") {
+    check_added_frames("f7617836", "26c4e376", compat::of_0_5::known_frames(),
+                       &compat::of_0_5::decode_and_describe);
 }
 
 TEST_CASE("the recording contains a frame of every kind") {

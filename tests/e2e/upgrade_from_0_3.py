@@ -1,4 +1,4 @@
-"""Rolling upgrades from the kvd of 0.3, with one group and with many. upgrade_from_0_4.py reuses them."""
+"""Rolling upgrades from the kvd of 0.3, with one group and with many. The later suites reuse them."""
 
 import transient
 from exports import inspect, keys_of

@@ -7,7 +7,7 @@ from upgrade_from_0_3 import recover_beside_old_quorum, start_old, test_many_gro
 
 
 def test_old_quorum():
-    """a host of 0.4 stops when it reaches a recovered group, and can rejoin that group"""
+    """an old host stops when it reaches a recovered group, and can rejoin that group"""
     def check_stopped(old):
         wait_until(old.dead, "the outdated host to exit")
         assert "this replica is outdated" in old.log_text()
@@ -16,12 +16,16 @@ def test_old_quorum():
 
 def test_tools_and_history():
     """inspect and raftctl work with a node of 0.4, and the node keeps its history id when it is upgraded"""
+    check_tools_and_history("0.4.0")
+
+
+def check_tools_and_history(old_version):
     with Cluster(1, start=False) as cluster:
         start_old(cluster)
         cluster.wait_for_agreement()
         cluster.write(10)
         node, exported, backup = cluster.leader(), cluster.folder + "/export", cluster.folder + "/backup"
-        assert info(node)["kvd_version"] == "0.4.0"
+        assert info(node)["kvd_version"] == old_version
         assert inspect("export", node.data, exported)[0] == 0 and keys_of(exported, node) == 10
         assert roles([node]) == {1: "voter"}
         raftctl([node], "backup", backup)

@@ -1,6 +1,8 @@
-"""The helpers that programs/0.4/raftctl.py imports. That script never changes, so it fixes their path and names."""
+"""The helpers that programs/*/raftctl.py import. Those scripts never change, so they fix this path and these names."""
 
 import itertools
+import os
+import re
 
 import support
 import transient
@@ -25,7 +27,9 @@ class Kvd:
                         "--client-peers", ",".join(f"{each}={clients[each]}" for each in peers), *options]
 
     def start(self):
-        self.child = support.spawn(list(map(str, self.command)))
+        self.log = os.path.abspath(self.directory + ".log")
+        with open(self.log, "ab") as log:
+            self.child = support.spawn(list(map(str, self.command)), stdout=log, stderr=log)
         return self
 
     def stop(self, signal):
@@ -46,7 +50,14 @@ class Kvd:
             return connection.ask(*arguments)
 
     def info(self):
-        return support.info(self)
+        return support.info(self) | support.info(self, "raft")
+
+
+def outdated_by(_raftctl, node, _group):
+    """Returns the cluster id that has made a replica of `node` outdated, or None."""
+    with open(node.log, errors="replace") as log:
+        found = re.search(r"outdated.*?\b([0-9a-f]{16})\b", log.read())
+    return found and found[1]
 
 
 class KvdCluster:
@@ -56,6 +67,13 @@ class KvdCluster:
     def tag(self, group):
         """Returns a key that belongs to `group`."""
         return next(key for key in map(str, itertools.count()) if slot_of(key) * len(self.groups) // 16384 + 1 == group)
+
+    def settle(self):
+        """Waits until all nodes have applied the whole log of every group."""
+        def has_settled(group):
+            statuses = b"".join(node.ask("RAFT", group, "STATUS") for node in self.nodes)
+            return len(set(re.findall(rb"(?:applied|last_log)_index:(\d+)", statuses))) == 1
+        support.wait_until(lambda: all(map(has_settled, self.groups)), "every node to apply the whole log")
 
     def ask(self, *arguments):
         """Sends an idempotent command to each running node in turn until one executes it."""

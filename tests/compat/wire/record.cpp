@@ -12,6 +12,9 @@
 #if __has_include(<raftkit/remote/detail/command_protocol.hpp>)
 #include "frames_0_4.hpp"
 #endif
+#if RAFTKIT_VERSION >= 500
+#include "frames_0_5.hpp"
+#endif
 
 int main() {
     const compat::known_frames known;
@@ -32,6 +35,11 @@ int main() {
 #if __has_include(<raftkit/remote/detail/command_protocol.hpp>)
     for (const raftkit::buffer& each : compat::of_0_4::known_frames())
         std::printf("%s\n  %s\n", compat::of_0_4::decode_and_describe(each).c_str(),
+                    compat::hex(each.bytes()).c_str());
+#endif
+#if RAFTKIT_VERSION >= 500
+    for (const raftkit::buffer& each : compat::of_0_5::known_frames())
+        std::printf("%s\n  %s\n", compat::of_0_5::decode_and_describe(each).c_str(),
                     compat::hex(each.bytes()).c_str());
 #endif
 }
