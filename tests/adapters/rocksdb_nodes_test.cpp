@@ -1,7 +1,9 @@
 // The job queue on RocksDB in combination with hosts, other snapshot stores and the log archive.
 
 #include <doctest/doctest.h>
+#include <rocksdb/statistics.h>
 
+#include <atomic>
 #include <fstream>
 
 #include <raftkit/adapters/zstd_codec.hpp>
@@ -12,6 +14,7 @@
 #include <raftkit/snapshot/store/coded.hpp>
 #include <raftkit/snapshot/store/object.hpp>
 #include <raftkit/testing/sim/bucket.hpp>
+#include <raftkit/watch.hpp>
 
 #include "groups/support/hosts.hpp"
 #include "queue/job_queue.hpp"
@@ -172,6 +175,37 @@ TEST_CASE("a lost database is restored from a compressed bucket, also to an earl
     service earlier = open_state(options.directory + "/earlier");
     must(restore_to(earlier, archive, {.index = before_d}));
     CHECK(waiting_jobs(earlier.machine()) == "abc");
+}
+
+TEST_CASE("a backlog is written in bounded transactions, and a watch omits its duplicates") {
+    constexpr u64 count = 200, job_bytes = 2000;
+    const hosts places(1);
+    std::atomic<u64> watched = 0, replies = 0;
+    open_options options;
+    options.self(1).member(1, places.address(1)).data_in(places.directory(1));
+    options.storage = &places.disk;
+    options.log = false;
+    options.watch<service>([&](const watch::batched_event<stored_queue>& event) {
+        if (event.why == watch::cause::command) ++watched;
+    });
+    rocksdb::Options database;
+    database.write_buffer_size = 64 << 10;
+    database.statistics = rocksdb::CreateDBStatistics();
+    service state(must(stored_queue::open(options.directory + "/state", database)));
+    replicated<service> node = must(open<service>(options, std::move(state)));
+    push(node, 'a');
+
+    const instant until = node.latest_until();
+    const jobs::push job{std::string(job_bytes, 'b')};
+    for (u64 attempt = 0; attempt < 2 * count; ++attempt) {
+        node.execute_once({"client", 1 + attempt / 2, 0, until}, job, hang_timeout,
+                          [&](const result<void>& reply) { replies += reply ? 1 : 0; });
+    }
+    REQUIRE(eventually([&] { return replies == 2 * count; }));
+    CHECK(watched == 1 + count);
+    rocksdb::HistogramData writes;
+    database.statistics->histogramData(rocksdb::BYTES_PER_WRITE, &writes);
+    CHECK(static_cast<u64>(writes.max) < database.write_buffer_size / 2);
 }
 
 TEST_CASE("a replica rejects the database of another group, unless its record is missing") {

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/memtablerep.h>
+#include <rocksdb/statistics.h>
 #include <sys/resource.h>
 
 #include <csignal>
@@ -13,6 +14,7 @@
 #include <variant>
 
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/snapshot/log_feed.hpp>
 #include <raftkit/testing/conform/state_machine.hpp>
 #include <raftkit/testing/simulation.hpp>
 
@@ -197,6 +199,44 @@ TEST_CASE_FIXTURE(disk, "the job queue survives a simulation that loses its unfl
     testing::simulation_options brief;
     brief.faults = 3;
     CHECK(bool(testing::simulation<service>(1, workload, open_state, wipe, view, brief)));
+}
+
+TEST_CASE_FIXTURE(disk, "a large batch is written in bounded parts, each with its own position") {
+    using stored_queue = rocks::state_machine<jobs::job_queue>;
+    using service = exactly_once<stored_queue>;
+    constexpr u64 count = 200, job_bytes = 1000;
+    options.write_buffer_size = 64 << 10;
+    options.statistics = rocksdb::CreateDBStatistics();
+    const auto open_queue = [&] { return stored_queue::open(root + "/queue", options).value(); };
+    const auto length_of = [](const stored_queue& queue) {
+        return queue.query(&jobs::job_queue::load).value().tail;
+    };
+
+    block_pool pool;
+    run_builder builder(pool);
+    const std::string push = typed::encode<stored_queue>(jobs::push{std::string(job_bytes, 'x')});
+    run_view batch = builder.append(position(1), entry_kind::command, as_bytes(push), 0);
+    while (batch.count < count) {
+        const run_view next =
+            builder.append(position(++batch.count), entry_kind::command, as_bytes(push), 0);
+        REQUIRE(next.owner == batch.owner);
+        batch.bytes += next.bytes;
+    }
+    {
+        service state(open_queue());
+        reply_sink replies;
+        REQUIRE_FALSE(log_feed<service>().apply(state, batch, replies));
+        CHECK(length_of(state.machine()) == count);
+        rocksdb::HistogramData writes;
+        options.statistics->histogramData(rocksdb::BYTES_PER_WRITE, &writes);
+        REQUIRE(static_cast<u64>(writes.max) < options.write_buffer_size / 4 + 2 * job_bytes);
+        CHECK(writes.count < count / 5);
+        REQUIRE(testing_support::eventually([&] { return bool(state.durable_index().index); }));
+    }
+    // RocksDB has flushed a part of the batch, and the rest is lost as in a crash.
+    const stored_queue restarted = open_queue();
+    CHECK(restarted.durable_index().index.value < count);
+    CHECK(restarted.durable_index() == position(length_of(restarted)));
 }
 
 TEST_CASE("keys sort in the order of their numbers") {

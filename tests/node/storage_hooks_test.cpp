@@ -25,6 +25,7 @@ struct engine_switches {
     error storage;
     std::optional<u32> schema;
     u64 unflushed = 0, applies = 0, flush_requests = 0;
+    std::size_t full_at = ~std::size_t{0}, largest_transaction = 0;  // In bytes of commands.
     log_id flushed;
 };
 
@@ -46,8 +47,10 @@ public:
     result<void> commit_batch(const transactional::batch& batch) {
         CHECK_FALSE(is_open_);
         at_ = batch.at();
+        switches_->largest_transaction = std::max(switches_->largest_transaction, pending_.size());
         return retry_commit();
     }
+    bool is_transaction_full() const { return pending_.size() >= switches_->full_at; }
     result<void> retry_commit() {
         const error why = switches_->on_commit();
         is_open_ = bool(why);
@@ -229,7 +232,11 @@ TEST_CASE("commits that are postponed at random lose and repeat nothing, also fo
     prng random(1);
     u64 postponed = 0;
     const u64 behind = three.follower(), other = 6 - three.first - behind;
+    std::size_t full_at = 100;
+    SUBCASE("at the end of a batch") {}
+    SUBCASE("also within a batch") { full_at = 2; }
     for (const u64 id : {behind, other}) {
+        three.switches(id).full_at = full_at;
         three.switches(id).on_commit = [&] {
             return random.below(8) == 0 && ++postponed != 0 ? disk_full : error{};
         };
@@ -251,6 +258,7 @@ TEST_CASE("commits that are postponed at random lose and repeat nothing, also fo
     CHECK(three.run_until([&] { return single.text.ends_with(expected); }));
     CHECK(three.run_until([&] { return batched.text.ends_with(expected); }));
     CHECK(postponed > 10);
+    CHECK((three.switches(other).largest_transaction > 2) == (full_at > 2));
 }
 
 TEST_CASE("a lasting lack of space removes the older snapshots that link the state's files") {

@@ -129,6 +129,7 @@ public:
     }
 
     result<void> commit_batch(const transactional::batch& batch) { return store_->commit(batch); }
+    bool is_transaction_full() const noexcept { return store_->is_transaction_full(); }
     result<void> retry_commit() { return store_->retry_commit(); }
     result<void> load_records(transactional::record_sink& records) const {
         return store_->load_records(records);

@@ -97,23 +97,37 @@ public:
     /// Sets `key` to `value`.
     template <class Value>
     void put(std::string_view key, const Value& value) {
-        std::string& bytes = writes_[std::string(key)].emplace();
+        std::string& bytes = pending_value(key).emplace();
         if constexpr (std::is_convertible_v<const Value&, std::string_view>) {
             bytes = std::string_view(value);
         } else {
             bytes.resize(typed::binary::size(value));
             typed::binary::encode(value, std::as_writable_bytes(std::span(bytes)));
         }
+        written_bytes_ += bytes.size();
     }
 
     /// Removes `key` if it exists.
-    void erase(std::string_view key) { writes_[std::string(key)].reset(); }
+    void erase(std::string_view key) { pending_value(key).reset(); }
 
 private:
     friend class raftkit::detail::rocksdb_store;
     using database = raftkit::detail::rocksdb_database;
+    // An erased key has no value. Unlike rocksdb::WriteBatchWithIndex, the map yields each key once
+    // and in order, which makes the insertion into the memtable much cheaper.
+    using write_map = std::map<std::string, std::optional<std::string>, std::less<>>;
+    static constexpr std::size_t map_node_bytes = 128;
 
     explicit transaction(const database& source) : database_(source) {}
+
+    std::optional<std::string>& pending_value(std::string_view key) {
+        written_bytes_ += map_node_bytes + key.size();
+        return writes_[std::string(key)];
+    }
+    write_map take_writes() noexcept {
+        written_bytes_ = 0;
+        return std::exchange(writes_, {});
+    }
 
     // The node cannot repeat `apply`, but a read that could not open a file can be repeated.
     template <class Attempt>
@@ -202,9 +216,8 @@ private:
     }
 
     const database& database_;
-    // An erased key has no value. Unlike rocksdb::WriteBatchWithIndex, the map yields each key once
-    // and in order, which makes the insertion into the memtable much cheaper.
-    std::map<std::string, std::optional<std::string>, std::less<>> writes_;
+    write_map writes_;
+    std::size_t written_bytes_ = 0;  // The memory of `writes_`, including overwritten values.
     mutable error failure_;
     mutable std::string key_;
     bool is_query_ = false;

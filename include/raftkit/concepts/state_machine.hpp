@@ -125,12 +125,21 @@ inline detail::machine_call apply_of(const command_range& all, const reply_sink&
     return which;
 }
 
+// A transactional state machine that can ask for a commit before the end of a batch.
+template <class Machine>
+concept bounds_transactions = requires(const Machine& machine) {
+    { machine.is_transaction_full() } -> std::same_as<bool>;
+};
+
 }  // namespace detail
 
 // Calls whichever apply() a machine has; the first error ends it, and `failed` is where.
+// If the caller passes `full_at`, the function also returns after a command that has filled the
+// state machine's transaction, and stores that command's index there.
 template <class M>
 error apply_commands(M& machine, const run_view& commands, reply_sink& replies,
-                     detail::machine_call* failed = nullptr) {
+                     detail::machine_call* failed = nullptr,
+                     [[maybe_unused]] index_t* full_at = nullptr) {
     const auto call = [&](const auto& what) __attribute__((always_inline))->error {
         const auto note = [&] {
             if (failed != nullptr) *failed = detail::apply_of(what, replies);
@@ -155,6 +164,11 @@ error apply_commands(M& machine, const run_view& commands, reply_sink& replies,
             if (const error why = call(each)) return why;
             // Only log_feed passes `failed`. Another caller may be a wrapper that reads replies.
             if (failed != nullptr) replies.discard_unawaited();
+            if constexpr (detail::bounds_transactions<M>) {
+                if (full_at == nullptr || !std::as_const(machine).is_transaction_full()) continue;
+                *full_at = each.at.index;
+                break;
+            }
         }
         return {};
     }

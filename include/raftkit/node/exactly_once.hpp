@@ -176,6 +176,10 @@ public:
     {
         if (has_request_ids_ || detail::table_records::has_changed_sessions(table_))
             detail::table_records::take_changes(table_, batch);
+        if constexpr (detail::bounds_transactions<inner>) {
+            // The batch may continue, and its watches have yet to call was_skipped().
+            if (this->is_transaction_full()) return inner_.commit_batch(batch);
+        }
         const index_t previous = std::exchange(committed_, batch.at().index);
         std::erase_if(skipped_in_batch_, [previous](index_t at) { return at <= previous; });
         return inner_.commit_batch(batch);
@@ -296,7 +300,7 @@ private:
     // A scratch buffer that is reused for the conversion of each reply.
     std::string converted_;
     index_t last_skipped_;
-    index_t committed_;  // The last entry of the previous commit_batch().
+    index_t committed_;  // The last entry of the previous batch.
     std::vector<index_t> skipped_in_batch_;
     detail::shared_instant latest_expiry_{table_.latest_until()};
 };

@@ -47,6 +47,16 @@ private:
     template <class Compare>
     error apply_entries(Machine& machine, const run_view& entries, reply_sink& replies,
                         const Compare& compare);
+    // Applies `commands`, and commits each transaction that becomes full before the last of them.
+    error apply_and_commit_if_full(Machine& machine, run_view commands, reply_sink& replies) {
+        for (;;) {
+            index_t end = commands.last();
+            const error why = apply_commands(machine, commands, replies, &failed_, &end);
+            if (why || end == commands.last()) return why;
+            if (const error failure = commit(machine, {end, commands.term})) return failure;
+            commands = commands.slice(end.next(), commands.last());
+        }
+    }
     // Ends the transaction of a transactional state machine, whose last entry is `at`.
     error commit([[maybe_unused]] Machine& machine, [[maybe_unused]] log_id at) {
         if constexpr (detail::transactional_machine<Machine>) {
@@ -94,13 +104,13 @@ error log_feed<Machine>::apply_entries(Machine& machine, const run_view& entries
                                        reply_sink& replies, const Compare& compare) {
     incoming_.enters(entries.term);
     if (entries.commands_only && !entries.empty())
-        return apply_commands(machine, entries, replies, &failed_);
+        return apply_and_commit_if_full(machine, entries, replies);
     index_t from = entries.first;
     for (const entry_view entry : entries) {
         if (!heeds<Compare>(entry.kind)) continue;
         if (from < entry.at.index) {
             const run_view before = entries.slice(from, entry.at.index.previous());
-            if (const error why = apply_commands(machine, before, replies, &failed_)) return why;
+            if (const error why = apply_and_commit_if_full(machine, before, replies)) return why;
         }
         // digest() and next_due() must see a committed state.
         if (entries.first < entry.at.index) {
@@ -111,7 +121,7 @@ error log_feed<Machine>::apply_entries(Machine& machine, const run_view& entries
         from = entry.at.index.next();
     }
     if (from > entries.last()) return {};
-    return apply_commands(machine, entries.slice(from, entries.last()), replies, &failed_);
+    return apply_and_commit_if_full(machine, entries.slice(from, entries.last()), replies);
 }
 
 template <class Machine>

@@ -71,10 +71,14 @@ public:
     error failure() const noexcept { return transaction_.failure_; }
     const rocksdb_database& database() const noexcept { return database_; }
     u64 digest() const noexcept { return digest_ ? digest_->value() : 0; }
+    /// A commit copies the writes twice, into a WriteBatch and into the memtable.
+    bool is_transaction_full() const noexcept {
+        return transaction_.written_bytes_ > options_.write_buffer_size / 4;
+    }
 
     error commit(const transactional::batch& batch) {
         rocksdb::WriteBatch writes;
-        for (const auto& [name, value] : std::exchange(transaction_.writes_, {})) {
+        for (const auto& [name, value] : transaction_.take_writes()) {
             const auto& key = transaction_.stored_key(name);
             transaction_.succeeded(value ? writes.Put(key, *value) : writes.Delete(key));
             if (digest_ && !failure()) transaction_.failure_ = digest_->update(key, value);
@@ -161,7 +165,7 @@ public:
 
     error adopt(checkpoints::incoming& snapshot) {
         if (failure() && failure().code != errc::corrupt) return failure();
-        transaction_.writes_.clear();
+        transaction_.take_writes();
         unwritten_.reset();
         corrupt_file_.clear();
         transaction_.failure_ = replace_database(snapshot);

@@ -74,6 +74,7 @@ RAFTKIT_MISDECLARED(durable_index, "log_id durable_index() const noexcept");
 RAFTKIT_MISDECLARED(file_verifier,
                     "Verifier file_verifier() const` and the Verifier is callable "
                     "as `result<void>(const std::string&)");
+RAFTKIT_MISDECLARED(is_transaction_full, "bool is_transaction_full() const");
 RAFTKIT_MISDECLARED(needs_time, "static constexpr bool needs_time");
 RAFTKIT_MISDECLARED(on_membership, "void on_membership(log_id, const configuration&)");
 RAFTKIT_MISDECLARED(request_flush, "void request_flush()");
@@ -149,6 +150,7 @@ constexpr void check_storage_members() noexcept {
     RAFTKIT_CHECK(check_storage, checks_storage);
     RAFTKIT_CHECK(close_storage, closes_storage);
     RAFTKIT_CHECK(file_verifier, verifies_files);
+    RAFTKIT_CHECK(is_transaction_full, bounds_transactions);
     RAFTKIT_CHECK(request_flush, flushes_on_request);
     RAFTKIT_CHECK(retry_commit, retries_commits);
     RAFTKIT_CHECK(stored_schema, stores_schema);

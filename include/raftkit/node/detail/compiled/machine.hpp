@@ -86,7 +86,7 @@ private:
 };
 
 struct machine_calls {
-    error (*apply)(void*, const run_view&, reply_sink&, machine_call* failed);
+    error (*apply)(void*, const run_view&, reply_sink&, machine_call* failed, index_t* full_at);
     result<image_proxy> (*capture)(void*);
     result<writer_proxy> (*restore)(void*, const snapshot_meta&);
     machine_capabilities capabilities;
@@ -114,8 +114,9 @@ public:
     machine_proxy(void* machine, const machine_calls& table) noexcept
         : machine_(machine), calls_(&table) {}
 
-    error apply(const run_view& commands, reply_sink& replies, machine_call* failed) {
-        return calls_->apply(machine_, commands, replies, failed);
+    error apply(const run_view& commands, reply_sink& replies, machine_call* failed,
+                index_t* full_at) {
+        return calls_->apply(machine_, commands, replies, failed, full_at);
     }
     // This overload is declared only to satisfy the state_machine concept, and is never called.
     result<void> apply(const command_range& batch, reply_sink& replies);
@@ -165,8 +166,8 @@ private:
 
 // For a proxy, this overload replaces the apply_commands() template.
 inline error apply_commands(machine_proxy& machine, const run_view& commands, reply_sink& replies,
-                            machine_call* failed) {
-    return machine.apply(commands, replies, failed);
+                            machine_call* failed, index_t* full_at) {
+    return machine.apply(commands, replies, failed, full_at);
 }
 
 // ---- The function tables, which the user's translation unit instantiates ----
@@ -237,8 +238,8 @@ struct machine_table {
         return *static_cast<const Machine*>(self);
     }
     static error apply(void* self, const run_view& commands, reply_sink& replies,
-                       machine_call* failed) {
-        return raftkit::apply_commands(of(self), commands, replies, failed);
+                       machine_call* failed, index_t* full_at) {
+        return raftkit::apply_commands(of(self), commands, replies, failed, full_at);
     }
     static result<image_proxy> erase(result<image_of<Machine>> image) {
         if (!image) return image.why();

@@ -51,6 +51,11 @@ public:
     {
         return static_cast<Inner&>(inner_).commit_batch(batch);
     }
+    bool is_transaction_full() const
+        requires bounds_transactions<Inner>
+    {
+        return static_cast<const Inner&>(inner_).is_transaction_full();
+    }
     result<void> load_records(transactional::record_sink& records) const
         requires stores_records<Inner>
     {
