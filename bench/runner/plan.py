@@ -106,6 +106,22 @@ BENCHES = (
     Bench("remote_budget", "A command server under bursts of queries, clients that do not read, rejected commands and "
           "waiting queries.", (EACH.strip(),), ("--percent 1 --seconds 0.05" + ONCE,),
           script="remote_budget.py", server="kvd", helpers=("remote_service",)),
+    # One round takes about eight minutes, so --rounds has no effect.
+    Bench("overload", "Goodput and latency of callers that send at a fixed rate and retry, compared with the capacity.",
+          tuple(each + HERE for each in (
+              "--bottlenecks apply,disk,link --loads 0.5,1,2,5,10",
+              "--bottlenecks mixed --loads 0.5,1,2,5,10 --seconds 8",
+              "--bottlenecks apply,disk,link --callers leader-once,follower,remote,remote-once",
+              "--callers leader,follower,remote-once --members host",
+              "--bottlenecks disk,link --members host --loads 2",
+              "--scenario share --callers leader,remote-once",
+              "--scenario burst --callers leader,follower,remote-once",
+              "--scenario failover --callers follower,remote-once --members node,host",
+              "--scenario memory --callers remote-once --seconds 60")),
+          tuple(each + " --warm-up 0.1 --seconds 0.2" + HERE for each in (
+              "--bottlenecks apply,disk,link,mixed --loads 2",
+              "--callers follower,remote --members host --loads 2",
+              "--scenario share", "--scenario burst", "--scenario failover --loads 0.1", "--scenario memory"))),
     Bench("kvd_expiry", "Requests to kvd while a million keys expire at once, beside the same requests before.",
           (EACH.strip(),), ("--keys 2000 --requests 300" + ONCE,),
           script="kvd_expiry.py", server="kvd", tools=("redis-benchmark", "redis-cli"), packages="redis"),
