@@ -165,7 +165,7 @@ else()
     # Nodes with test components and the library serving_beast need header-only mode.
     set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_calls_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/server_budget_test.cpp"
-        "${CMAKE_CURRENT_SOURCE_DIR}/remote/session_release_test.cpp"
+        "${CMAKE_CURRENT_SOURCE_DIR}/remote/simulated_release_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/managed_node_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/http_test.cpp")
     list(REMOVE_ITEM files ${header_only})

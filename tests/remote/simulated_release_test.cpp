@@ -8,7 +8,7 @@
 
 #include "remote/support/simulated_service.hpp"
 
-namespace session_release_test {
+namespace simulated_release_test {
 
 using namespace remote_support;
 
@@ -156,4 +156,4 @@ TEST_CASE("a command that is in doubt when its client is destroyed executes at m
     CHECK(executed_in_doubt != 0);
 }
 
-}  // namespace session_release_test
+}  // namespace simulated_release_test
