@@ -4,6 +4,8 @@
 
 #include <raftkit/node/applier.hpp>
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -246,6 +248,30 @@ TEST_CASE("a step ends with its slice and goes on where it stopped") {
     CHECK(story == "a b c d e ");
 }
 
+TEST_CASE("a step ends inside a range, and late proposals and rejections overtake the rest") {
+    bench b;
+    named served("A"), late("C"), cancelled("D"), patient("E"), rejected("R"), overwritten("O");
+    run_view entries = b.log.command("a");
+    for (const char* text : {"b", "c", "d", "e"})
+        entries = b.log.both(entries, b.log.command(text));
+    std::ranges::copy(std::array<operation*, 5>{&served, nullptr, &late, &cancelled, &patient},
+                      b.queue.range(entries, true));
+    late.deadline = fake_now + milliseconds(2);
+    b.queue.watch_deadline(late.deadline);
+    const clock_fn clock = []() noexcept { return fake_now; };
+    CHECK(b.queue.step(clock, milliseconds(2)));
+    CHECK(std::exchange(story, {}) == "a A=re:a b ");
+
+    cancelled.cancel_asked = true;
+    b.queue.finish(overwritten, {errc::leader_changed});
+    b.queue.finish(rejected, {errc::busy});
+    CHECK(b.queue.expire_proposals(fake_now) == 1);
+    while (b.queue.has_work()) (void)b.queue.step(clock, milliseconds(2));
+    CHECK(story == "R=busy C=outcome_unknown D=outcome_unknown c d e E=re:e O=leader_changed ");
+    CHECK(late.how.detail == u64(errc::timed_out));
+    CHECK(cancelled.how.detail == u64(errc::cancelled));
+}
+
 TEST_CASE("after a failed apply nothing is applied and nobody is told that it was") {
     bench b;
     named before("A"), bad("B"), after("C"), read("read");
@@ -458,5 +484,5 @@ TEST_CASE("a replay applies only the last entries of the log one by one") {
     queue.mark_replay(detail::make_owned<detail::replay_marker>("", entries.last(), 2U));
     (void)queue.range(entries, false);
     CHECK_FALSE(queue.step([]() noexcept { return fake_now; }, seconds(1)));
-    CHECK(story == "[ a b c ] [ d ] [ e ] ");
+    CHECK(story == "[ a ] [ b c ] [ d ] [ e ] ");  // The first batch only measures the pace.
 }

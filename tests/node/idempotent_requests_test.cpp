@@ -474,7 +474,9 @@ TEST_CASE("a new request does not follow an attempt that the table is going to r
     sync_disks(false);
     CHECK(c.wait_for(next).code == errc::ok);
     CHECK(in_flight.ok());
-    CHECK(c.count(c.other) == 3);
+    // The cancelled requests were in doubt, and were sent again to fill the gap before `in_flight`.
+    CHECK(lost.how.code == errc::outcome_unknown);
+    CHECK(c.count(c.other) == 5);
 }
 
 TEST_CASE("a request that has expired while the event loop was blocked is not sent") {

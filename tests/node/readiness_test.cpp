@@ -197,3 +197,11 @@ TEST_CASE("a stop outranks a missing state, which outranks a repair and the phas
     }
     CHECK(raftkit::detail::readiness_by_phase(status) == state::stopped);
 }
+
+TEST_CASE("a leader with a backlog stays ready while it keeps applying entries") {
+    follower node = ready_follower();
+    node.facts.leads = true;
+    CHECK(node.seconds_ready_in_a_minute(30) == 60);
+    const u64 applied = node.facts.applied.value;
+    CHECK(node.update_after(seconds(11), applied * 2, applied) == state::catching_up);
+}

@@ -285,6 +285,59 @@ TEST_CASE_FIXTURE(scripted_servers, "queries do not wait for a command that cann
     CHECK_FALSE(requests[4].asked.is_query);
 }
 
+TEST_CASE_FIXTURE(scripted_servers, "an expired command is sent again if a successor needs it") {
+    warm_up();
+    const call &needed = begin(false, milliseconds(100)), &patient = begin();
+    const call& last = begin(false, milliseconds(100));
+    run(milliseconds(200));
+    CHECK(needed.ended.value().code == errc::outcome_unknown);
+    CHECK(last.ended.value().code == errc::outcome_unknown);
+    link_to(1).close({errc::io});
+    run();
+    REQUIRE(requests.size() == 5);
+    CHECK((requests[3].asked.number == 1 && requests[3].asked.timeout_ms == 29'800));
+    CHECK(requests[4].asked.number == 2);
+    reply(requests[3]);
+    reply(requests[4]);
+    CHECK(patient.reply == "done");
+    begin();
+    run();
+    CHECK((requests.at(5).asked.number == 4 && requests[5].asked.answered == 4));
+}
+
+TEST_CASE_FIXTURE(scripted_servers, "a rejection for overload is final unless there is doubt") {
+    warm_up();
+    const call& command = begin();
+    run();
+    bool is_in_doubt = false;
+    SUBCASE("at the first attempt") {}
+    SUBCASE("after a lost connection") {
+        is_in_doubt = true;
+        link_to(1).close({errc::io});
+        run();
+        locates.clear();
+    }
+    const std::size_t sent = requests.size();
+    reply(requests.back(), raftkit::detail::overload_error);
+    run(milliseconds(100));
+    CHECK(command.ended.has_value() != is_in_doubt);
+    CHECK(requests.size() == sent + u64{is_in_doubt});
+    CHECK(locates.empty());
+}
+
+TEST_CASE_FIXTURE(scripted_servers, "a held command reports its obstacle after a query succeeds") {
+    warm_up();
+    begin();
+    const call& held = begin(false, milliseconds(500));
+    run();
+    reply(requests.at(1), {errc::busy, 0, "no space", u64(errc::no_space)});
+    begin(true);
+    run(milliseconds(100));
+    reply(requests.at(2));
+    run(milliseconds(400));
+    CHECK(held.ended.value().detail == u64(errc::no_space));
+}
+
 TEST_CASE_FIXTURE(scripted_servers, "a busy leader is retried after pauses that a success resets") {
     warm_up();
     for (int round = 0; round < 2; ++round) {
@@ -299,7 +352,7 @@ TEST_CASE_FIXTURE(scripted_servers, "a busy leader is retried after pauses that 
         CHECK((now - began >= milliseconds(75) && now - began <= milliseconds(154)));
         reply(requests.back());
     }
-    CHECK(std::ranges::all_of(locates, [](const auto& each) { return each.first == 1; }));
+    CHECK(locates.empty());
 }
 
 TEST_CASE_FIXTURE(scripted_servers,

@@ -212,7 +212,8 @@ struct machine_capabilities {
     bool applies_off_loop;        ///< The node turns on node_options::apply_off_loop.
     bool captures_deltas;         ///< The state machine has capture_delta().
     u64 command_bits;             ///< typed::commands::id_bits, or 0.
-    u64 digest_kind;  ///< The schema in the upper half, and `digest_version` in the lower.
+    u64 digest_kind;       ///< The schema in the upper half, and `digest_version` in the lower.
+    bool applies_batches;  ///< apply() takes a command_range.
 };
 template <class Machine>
 inline constexpr machine_capabilities declared_capabilities{
@@ -234,7 +235,8 @@ inline constexpr machine_capabilities declared_capabilities{
     .applies_off_loop = off_loop_machine<Machine>,
     .captures_deltas = incremental_machine<Machine>,
     .command_bits = command_bits_of<Machine>(),
-    .digest_kind = u64{schema_written_by<Machine>} << 32 | digest_version_of<Machine>()};
+    .digest_kind = u64{schema_written_by<Machine>} << 32 | digest_version_of<Machine>(),
+    .applies_batches = batch_machine<Machine>};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
 constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {

@@ -129,12 +129,18 @@ public:
     void expedite_commits(node_id id, index_t upto) noexcept {
         if (progress* each = peer(id)) each->awaited_index = upto;
     }
+    /// Sends each new commit index to all peers without delay, until the time `until`.
+    void expedite_all_commits(instant until) noexcept { expedites_until_ = until; }
     /// Reports that all batches up to `upto` are durable.
     void persisted(ticket upto) noexcept;
     /// Completes a `load_request`.
     void loaded(request_id id, error status, std::span<const run> entries) noexcept;
     /// Reports that the state machine has applied all entries up to `upto`.
     void applied(index_t upto) noexcept;
+    /// Limits the entries that a follower releases ahead of its state machine, because a restore
+    /// must wait for them. Requires: `entries_max` is positive. A leader restores nothing, and
+    /// releases up to `apply_bytes_max`, which frees its limits for new proposals.
+    void limit_follower_apply(u64 entries_max) noexcept { apply_.limit_entries(entries_max); }
     /// Reports that a snapshot that this node captured is durable and listed in the store.
     void snapshot_published(const snapshot_meta& meta) noexcept;
     /// Reports that the leader's snapshot is durable. Returns true if it should be restored.
@@ -263,6 +269,10 @@ public:
     /// Returns the leader of the current term, or 0 if it is unknown.
     node_id leader() const noexcept;
     index_t applied() const noexcept { return apply_.applied(); }
+    /// Returns the number of entries in the log that are not applied, whether committed or not.
+    u64 unapplied_entries() const noexcept {
+        return std::max(log_.last_index(), applied()).value - applied().value;
+    }
     index_t commit() const noexcept { return commit_; }
     /// Returns the last commit index from a leader. A lagging log may end far below it.
     index_t leaders_commit() const noexcept {
@@ -546,6 +556,7 @@ private:
     // This node may be outdated, so it uses PreVote until it knows a leader, whatever its options.
     bool needs_prevote_ = false;
     u64 uncommitted_bytes_ = 0;
+    instant expedites_until_ = long_ago;
     bool suspended_ = false;
     bool started_ = false;           // advance() has been called.
     bool awaits_log_ = false;        // No write has completed since step_aside().

@@ -14,8 +14,11 @@
 // nothing else. Every operation of a node finishes here, so that callbacks are totally ordered
 // (known bug 100). A step ends when the queue is empty or its time slice is over.
 //
+// With a clock, a range is applied in batches that are bounded by time (apply_pace). Timeouts and
+// the completions of other operations wait for one step, and not for the backlog of ranges.
+//
 // A range whose commit is postponed (detail/apply/storage_keeper.hpp) stays at the head of the
-// queue. Reads wait for it, but timeouts and the completions of other operations do not.
+// queue, and reads wait for it.
 
 #include <optional>
 #include <utility>
@@ -28,6 +31,7 @@
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/clocks.hpp>
 #include <raftkit/node/delta_states.hpp>
+#include <raftkit/node/detail/apply/apply_pace.hpp>
 #include <raftkit/node/detail/apply/replay_marker.hpp>
 #include <raftkit/node/detail/apply/storage_keeper.hpp>
 #include <raftkit/node/detail/driver/listener_list.hpp>
@@ -74,7 +78,11 @@ public:
     // `keeps_states`: an incremental machine gives what later deltas are made from.
     explicit applier(Machine& machine, bool keeps_states = false,
                      detail::listener_list* listeners = nullptr) noexcept
-        : machine_(&machine), keeps_states_(keeps_states), listeners_(listeners) {}
+        : machine_(&machine),
+          keeps_states_(keeps_states),
+          listeners_(listeners),
+          pace_(detail::capabilities_of(machine).applies_batches ||
+                detail::capabilities_of(machine).commits_batches) {}
     applier(applier&&) = delete;
 
     // Raft context: fills the queue.
@@ -102,6 +110,10 @@ public:
     // The operations of the range that is added next: position `index - first` of `count`.
     // `digests`: entries that ask for one are looked for.
     operation** range(const run_view& entries, bool with_operations, bool digests = false);
+    /// Reports that an operation of a queued range may expire at `deadline`.
+    void watch_deadline(instant deadline) noexcept {
+        proposals_due_ = earliest(proposals_due_, deadline);
+    }
     // At 0: a stale one, which waits for nothing, not even for those that came before it.
     void read(operation& first_of_chain, index_t at) {
         staged_.reads.push_back({&first_of_chain, at});
@@ -114,7 +126,9 @@ public:
         staged_.sweep_at = now;
     }
     void finish(operation& ended, error how, buffer reply = {}) {
-        staged_.ended.push_back({&ended, how, std::move(reply)});
+        const bool is_overwritten = how.code == errc::leader_changed;
+        (is_overwritten ? staged_.overwritten : staged_.ended)
+            .push_back({&ended, how, std::move(reply)});
     }
     // What has changed since `since`, the state after entry `then`, which stays where it is until
     // the step has ended; null: all.
@@ -134,11 +148,17 @@ public:
         return (!taken_.empty() && !is_postponed()) || !staged_.empty();
     }
 
+    /// Completes the late and the cancelled proposals whose entries wait behind a backlog, and
+    /// returns the number of late ones. Call it on the event loop, directly before a step.
+    u64 expire_proposals(instant now) noexcept {
+        const bool has_backlog = !taken_.items.empty() || was_slow_;
+        return has_backlog && (now >= proposals_due_ || staged_.sweeps) ? sweep_proposals(now) : 0;
+    }
     // Raft context, between steps: what was filled in belongs to the next step. If ranges of the
-    // last one are left over, only reads join them: they go by their index, not by their place.
+    // last one are left over, only reads and completions join them.
     void take_staged() noexcept {
         if (taken_.empty()) return std::swap(staged_, taken_);
-        taken_.take_reads(staged_);
+        taken_.take_unordered(staged_);
         if (is_postponed()) taken_.take_rest(staged_);
     }
     // Raft context, between steps: the earliest deadline of a read that waits. May be too early.
@@ -182,6 +202,7 @@ public:
         progress_.capture_failed = progress_.restore_failed = {};
     }
     index_t applied() const noexcept { return applied_; }
+    const detail::apply_pace& pace() const noexcept { return pace_; }
 
 private:
     struct item {
@@ -202,7 +223,8 @@ private:
         detail::lean_vector<item> items;
         detail::lean_vector<operation*> operations;  // of the ranges that have some, entry by entry
         detail::lean_vector<waiting_read> reads;
-        detail::lean_vector<ended_operation> ended;
+        // An operation whose entry was overwritten completes once the new entry has been applied.
+        detail::lean_vector<ended_operation> ended, overwritten;
         std::size_t next_item = 0, next_operation = 0;
         instant reads_due = never;  // of `reads`
         bool sweeps = false;
@@ -210,10 +232,12 @@ private:
         instant sweep_at{};
 
         bool empty() const noexcept {
-            return items.empty() && reads.empty() && ended.empty() && !sweeps &&
-                   storage_requests == 0;
+            return items.empty() && reads.empty() && ended.empty() && overwritten.empty() &&
+                   !sweeps && storage_requests == 0;
         }
-        void take_reads(queue& from) {
+        void take_unordered(queue& from) {
+            for (ended_operation& each : from.ended) ended.push_back(std::move(each));
+            from.ended.clear();
             reads.append(from.reads.begin(), from.reads.end());
             reads_due = earliest(reads_due, std::exchange(from.reads_due, never));
             from.reads.clear();
@@ -226,14 +250,13 @@ private:
         void take_rest(queue& from) {
             items.append(from.items.begin(), from.items.end());
             operations.append(from.operations.begin(), from.operations.end());
-            for (ended_operation& each : from.ended) ended.push_back(std::move(each));
+            for (ended_operation& each : from.overwritten) overwritten.push_back(std::move(each));
             from.clear();
         }
         void clear() noexcept {
             items.clear();
             operations.clear();
             reads.clear();
-            ended.clear();
             next_item = next_operation = 0;
             reads_due = never;
             sweeps = false;
@@ -241,6 +264,14 @@ private:
     };
 
     template <operation::finish_fn Expected>
+    void run_items(clock_fn clock, duration slice) noexcept;
+    template <operation::finish_fn Expected>
+    u32 apply_next_batch(item& head, clock_fn clock) noexcept;
+    static void complete_all(detail::lean_vector<ended_operation>& all) noexcept {
+        for (const ended_operation& each : all)
+            each.who->finish(*each.who, each.how, each.reply.bytes());
+        all.clear();
+    }
     void run(const item& next, clock_fn clock) noexcept;
     template <operation::finish_fn Expected>
     void apply(const item& next, clock_fn clock) noexcept;
@@ -254,7 +285,7 @@ private:
     }
     void handle_failure(error why) noexcept;
     void check_storage() noexcept;
-    void expire_proposals(instant now) noexcept;
+    u64 sweep_proposals(instant now) noexcept;
     void await_replies(const item& next) noexcept {
         replies_.await_only(next.entries.first, {taken_.operations.data() + taken_.next_operation,
                                                  next.with_operations ? next.entries.count : 0});
@@ -279,7 +310,11 @@ private:
     reply_sink replies_;
     log_feed<Machine> log_;
     detail::owned<detail::replay_marker> marker_;  // Null once the replay has ended.
+    detail::apply_pace pace_;
     index_t applied_, stored_;
+    index_t batch_last_;  // The end of the latest batch, which a postponed commit must keep.
+    instant proposals_due_ = never;  // No operation of a queued range expires earlier.
+    bool was_slow_ = false;          // The last step has used up its slice.
     u32 proposals_per_step_ = ~u32{0};
     u32 restored_traits_ = 0;  // The traits of the snapshot that is being restored.
     bool awaits_state_ = false;
@@ -303,33 +338,18 @@ template <class Machine>
 template <operation::finish_fn Expected>
 bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     if (marker_ && !marker_->covers(applied_.next())) marker_.reset();
+    if (was_slow_) complete_all(taken_.ended);
     take_reads();
     serve_reads();
-    if (std::exchange(taken_.sweeps, false)) {
-        reads_.sweep(taken_.sweep_at);
-        if (is_postponed()) expire_proposals(taken_.sweep_at);
-    }
+    if (std::exchange(taken_.sweeps, false)) reads_.sweep(taken_.sweep_at);
     if (has_storage()) {
         if (const error why = storage_->begin_step(std::exchange(taken_.storage_requests, {})))
             handle_failure(why);
     }
 
-    progress_.took = {};
-    const instant began = clock != nullptr ? clock() : instant{};
-    instant now = began;
     detail::signal_receiver* const outer_receivers = std::exchange(
         detail::signal_receivers, listeners_ != nullptr ? listeners_->receivers() : nullptr);
-    const std::size_t operations_end = taken_.next_operation + proposals_per_step_;
-    while (taken_.next_item < taken_.items.size() && taken_.next_operation < operations_end &&
-           !is_postponed()) {
-        const item& next = taken_.items[taken_.next_item++];
-        run<Expected>(next, clock);
-        serve_reads();
-        if (clock == nullptr) continue;
-        const instant before = std::exchange(now, clock());
-        if (next.what == item::what_t::range) progress_.took = progress_.took + (now - before);
-        if (now - began >= slice) break;
-    }
+    run_items<Expected>(clock, slice);
     if (progress_.committed || progress_.replaced != log_.incoming().at())
         detail::send_signal(nullptr);
     detail::signal_receivers = outer_receivers;
@@ -339,15 +359,66 @@ bool applier<Machine>::run_step(clock_fn clock, duration slice) noexcept {
     progress_.replacing = log_.incoming().open() || applied_ < stored_;
     progress_.replaced = log_.incoming().at();
     progress_.gone = log_.incoming().take_gone();
-    if (taken_.next_item < taken_.items.size() && !is_postponed()) return true;
+    const bool is_unfinished = taken_.next_item < taken_.items.size() && !is_postponed();
+    if (!is_unfinished) complete_all(taken_.overwritten);
+    complete_all(taken_.ended);
+    if (!is_unfinished && !is_postponed()) taken_.clear();
+    return is_unfinished;
+}
 
-    // After the ranges: what was refused because of an applied entry is refused when it is applied.
-    for (std::size_t i = 0; i < taken_.ended.size(); ++i) {
-        const ended_operation& each = taken_.ended[i];
-        each.who->finish(*each.who, each.how, each.reply.bytes());
+// Runs the queued items until the slice is over.
+template <class Machine>
+template <operation::finish_fn Expected>
+void applier<Machine>::run_items(clock_fn clock, duration slice) noexcept {
+    progress_.took = {};
+    was_slow_ = false;
+    const auto has_item = [this] { return taken_.next_item < taken_.items.size(); };
+    if (!has_item()) return;
+    const instant began = clock != nullptr ? clock() : instant{};
+    pace_.begin_step(began);
+    instant now = began;
+    u64 entries = 0;
+    const std::size_t operations_end = taken_.next_operation + proposals_per_step_;
+    while (has_item() && taken_.next_operation < operations_end && !is_postponed() && !was_slow_) {
+        item& head = taken_.items[taken_.next_item];
+        u32 count = 0;
+        if (head.what == item::what_t::range) {
+            count = apply_next_batch<Expected>(head, clock);
+        } else {
+            run(taken_.items[taken_.next_item++], clock);
+        }
+        serve_reads();
+        if (clock == nullptr) continue;
+        const instant before = std::exchange(now, clock());
+        was_slow_ = now - began >= slice;
+        if (count == 0) continue;
+        pace_.on_batch({count, now - before}, slice);
+        entries += count;
+        progress_.took = progress_.took + (now - before);
     }
-    is_postponed() ? taken_.ended.clear() : taken_.clear();
-    return false;
+    if (entries != 0) pace_.end_step({entries, progress_.took}, now, was_slow_ && has_item());
+}
+
+// Applies the first entries of the range `head`, and returns their number.
+template <class Machine>
+template <operation::finish_fn Expected>
+u32 applier<Machine>::apply_next_batch(item& head, clock_fn clock) noexcept {
+    run_view& rest = head.entries;
+    if (batch_last_ < rest.first) {
+        const u64 count = clock != nullptr ? pace_.batch_entries() : rest.count;
+        batch_last_ = {rest.first.value + std::min<u64>(count, rest.count) - 1};
+    }
+    item batch = head;
+    if (batch_last_ < rest.last()) batch.entries = rest.slice(rest.first, batch_last_);
+    apply<Expected>(batch, clock);
+    if (is_postponed()) return 0;
+    batch_last_ = {};
+    rest.first = batch.entries.end_index();
+    rest.count -= batch.entries.count;
+    rest.offset += batch.entries.bytes;
+    rest.bytes -= batch.entries.bytes;
+    if (rest.empty()) ++taken_.next_item;
+    return batch.entries.count;
 }
 
 // Handles an error of `apply` or of a commit.
@@ -374,25 +445,34 @@ void applier<Machine>::check_storage() noexcept {
         storage_->flush_target = {};
 }
 
-// Completes the late and the cancelled proposals whose entries wait for a postponed commit.
 template <class Machine>
-void applier<Machine>::expire_proposals(instant now) noexcept {
-    for (std::size_t i = taken_.next_operation; i < taken_.operations.size(); ++i) {
-        operation* const who = taken_.operations[i];
-        if (who == nullptr || (who->deadline > now && !who->cancel_asked.load())) continue;
-        taken_.operations[i] = nullptr;
-        const errc cause = who->deadline > now ? errc::cancelled : errc::timed_out;
-        who->finish(*who, {errc::outcome_unknown, 0, detail::request_errors.postponed, u64(cause)},
-                    {});
+[[gnu::noinline]] u64 applier<Machine>::sweep_proposals(instant now) noexcept {
+    const char* const where =
+        is_postponed() ? detail::request_errors.postponed : detail::request_errors.unapplied;
+    u64 expired = 0;
+    proposals_due_ = never;
+    for (queue* each : {&taken_, &staged_}) {
+        for (std::size_t i = each->next_operation; i < each->operations.size(); ++i) {
+            operation*& who = each->operations[i];
+            if (who == nullptr) continue;
+            const bool is_late = who->deadline <= now;
+            if (!is_late && !who->cancel_asked.load(std::memory_order_relaxed)) {
+                watch_deadline(who->deadline);
+                continue;
+            }
+            expired += u64{is_late};
+            const errc cause = is_late ? errc::timed_out : errc::cancelled;
+            finish(*std::exchange(who, nullptr), {errc::outcome_unknown, 0, where, u64(cause)});
+        }
     }
+    return expired;
 }
 
 template <class Machine>
-template <operation::finish_fn Expected>
 void applier<Machine>::run(const item& next, clock_fn clock) noexcept {
     const auto time = [clock] { return clock != nullptr ? clock() : instant{}; };
     switch (next.what) {
-        case item::what_t::range: return apply<Expected>(next, clock);
+        case item::what_t::range: return;
         case item::what_t::capture: {
             const instant began = time();
             capture_now(next);
@@ -451,7 +531,7 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
             update_timer();
         }
     }
-    if (is_postponed()) return void(--taken_.next_item);
+    if (is_postponed()) return;
     if (has_lost_state()) {
         // The core allows an install only after it has got all of its entries back.
         applied_ = entries.last();

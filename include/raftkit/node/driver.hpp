@@ -182,6 +182,7 @@ public:
 
 private:
     static constexpr u32 rounds_max = 8;
+    static constexpr duration long_step = milliseconds(5);
 
     struct types {
         using storage = typename Parts::storage_type;
@@ -237,6 +238,7 @@ private:
         more_work_ = parts_.core && run_effects();
         // A follower acknowledges entries before it applies any, because its leader is waiting.
         if (more_work_ && !parts_.leads()) (void)run_effects();
+        if (parts_.core) requests_.overload.update();
         if (std::exchange(parts_.must_publish_status, false)) publish();
         if (step_applier()) {
             on_apply_progress();
@@ -471,6 +473,9 @@ private:
 
     void on_apply_progress() noexcept {
         auto& progress = parts_.queue.progress();
+        const bool is_timed = progress.first && parts_.core && parts_.clocks.monotonic != nullptr;
+        const bool is_long = is_timed && progress.took >= long_step;
+        if (is_timed) take_pace();
         if (progress.first) {
             if (parts_.core) parts_.core->applied(progress.applied);
             notify_(apply_batch{progress.first, progress.applied, progress.took});
@@ -499,6 +504,22 @@ private:
         parts_.queue.clear_progress();
         requests_.on_applied();
         if (failed) fail(failed);
+        if (!is_long || failed) return;
+        // Timeouts complete now, before the next step can delay them again.
+        parts_.now = parts_.read_clock();
+        parts_.core->date(parts_.now);
+        requests_.complete_expired();
+        requests_.idempotent.advance();
+        // A follower that learned of a commit only after the leader had applied it would block its
+        // event loop next, and each costly command would stall the cluster twice.
+        if (apply_.stays_on_loop()) parts_.core->expedite_all_commits(parts_.now + minutes(1));
+    }
+
+    void take_pace() noexcept {
+        const detail::apply_pace& pace = parts_.queue.pace();
+        parts_.apply_cost = pace.cost();
+        parts_.batch_cost = pace.batch_cost();
+        if (!parts_.leads()) parts_.core->limit_follower_apply(pace.window_entries());
     }
 
     void drain_applier() noexcept {
@@ -515,6 +536,7 @@ private:
         peers_.describe(status);
         duties_.describe(status);
         messages_.describe(status);
+        requests_.overload.describe(status);
         status_.describe_readiness(status);
         return status;
     }

@@ -15,9 +15,11 @@ struct report {
     duration predicted_delay;
     /// The resource for which commands wait longest, or `none` if the delay is short.
     bottleneck limited_by = bottleneck::none;
-    /// True if this node has rejected a command for overload during the last second.
+    /// True if a command was rejected for overload during the last second, and the queue has not
+    /// drained since.
     bool overloaded = false;
-    /// The number of commands that this node has rejected because they would miss their timeouts.
+    /// The number of commands that this node, or a remote client of it, has rejected because they
+    /// would miss their timeouts.
     u64 rejected_commands = 0;
     /// The number of commands that timed out with `outcome_unknown` on this node.
     u64 expired_commands = 0;

@@ -44,9 +44,10 @@ public:
         operation* request;
         buffer
             command;  // A copy of the command, if `request` proposes one but is not a `proposal`.
+        bool has_leader;  // The command waits for a better prediction of its delay instead.
     };
-    void hold(operation& asked, buffer command = {}) {
-        held_.push_back({&asked, std::move(command)});
+    void hold(operation& asked, buffer command = {}, bool has_leader = false) {
+        held_.push_back({&asked, std::move(command), has_leader});
         deadline_ = earliest(deadline_, asked.deadline);
     }
     bool holds_any() const noexcept { return !held_.empty(); }
@@ -164,7 +165,10 @@ void requests::sweep(Which&& which, End&& end) {
         const errc why = which(*who);
         if (why == errc::ok || why == errc::stopped) return ends(*who, false);
         // It may be a proposal, which `timed_out` and `cancelled` never end.
-        end(*who, error{errc::not_leader, 0, detail::request_errors.request});
+        const char* const where = why == errc::cancelled ? detail::request_errors.cancelled
+                                                         : detail::request_errors.timed_out;
+        end(*who, each.has_leader ? error{errc::busy, 0, where, u64(why)}
+                                  : error{errc::not_leader, 0, detail::request_errors.request});
         return true;
     });
     prune(collected_);

@@ -68,6 +68,16 @@ public:
         wake_sleeper();
     }
 
+    /// Reports commands for this node that a client has rejected itself because of overload.
+    /// Thread-safe. It wakes nobody, because an overloaded node is awake.
+    void add_rejections(u64 count) noexcept {
+        rejections_.fetch_add(count, std::memory_order_relaxed);
+    }
+    /// Returns the sum of add_rejections() since the last call.
+    u64 take_rejections() noexcept {
+        return rejections_.load(std::memory_order_relaxed) != 0 ? rejections_.exchange(0) : 0;
+    }
+
     // Raft context. Swaps what arrived into the empty `into`; false if nothing did.
     bool drain(detail::lean_vector<event>& into) noexcept {
         RAFTKIT_ASSERT(into.empty());
@@ -153,6 +163,7 @@ private:
     std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};
     std::atomic<bool> abandoned_{false};
     std::atomic<operation*> submitted_{nullptr};
+    std::atomic<u64> rejections_{0};
     detail::apply_steps steps_;
     detail::known_thread reader_;
     waker waker_;

@@ -35,6 +35,16 @@ TEST_CASE_FIXTURE(window_fixture, "entries are released in order, and only up to
     CHECK(window.released() == index_t{5});
 }
 
+TEST_CASE_FIXTURE(window_fixture, "a bound on entries refills the window when it is half empty") {
+    CHECK(window.bounded({6}) == index_t{6});
+    window.limit_entries(4);
+    CHECK(release(window.bounded({6}).value).count == 4);
+    window.on_applied({1});
+    CHECK(window.bounded({6}) == index_t{4});
+    window.on_applied({2});
+    CHECK(window.bounded({7}) == index_t{6});
+}
+
 TEST_CASE_FIXTURE(window_fixture, "a full window opens when an entire range is applied") {
     limits.apply_bytes_max = 2 * record_bytes(0);
     CHECK(release(6).count == 2);

@@ -19,7 +19,8 @@ struct admission_fixture : lone_node {
     detail::owned<fake_snapshots> snapshots = detail::make_owned<fake_snapshots>();
     admission_type admission{*this, storage, snapshots};
     requests waiting;
-    detail::proposer<admission_type, false> proposals{*this, admission, waiting};
+    detail::overload_control overload{*this};
+    detail::proposer<admission_type, false> proposals{*this, admission, waiting, overload};
 };
 
 struct recording_peers {

@@ -88,7 +88,7 @@ inline void basic_consensus<Unused>::persisted(ticket upto) noexcept {
 template <class Unused>
 [[gnu::flatten]] inline void basic_consensus<Unused>::flush_apply() noexcept {
     if (snapshots_.blocks_apply()) return;
-    const index_t limit = durable_commit();
+    const index_t limit = leads() ? durable_commit() : apply_.bounded(durable_commit());
     while (apply_.may_release(limit, options_)) {
         if (!log_.tail().resident(apply_.released().next())) return load_for_apply(limit);
         emit_apply(apply_.release(log_.tail(), limit, options_));

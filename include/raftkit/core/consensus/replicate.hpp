@@ -447,6 +447,10 @@ template <class Unused>
     commit_ = to;
     stir();
     if (office->notice_at == never) office->notice_at = now_ + options_.heartbeat_interval / 20;
+    if (now_ < expedites_until_) {
+        office->notice_at = now_;
+        touch();
+    }
     for (const progress& each : office->peers) {
         if (each.awaits_own_command()) touch();
     }

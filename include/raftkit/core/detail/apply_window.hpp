@@ -33,6 +33,15 @@ public:
     bool may_release(index_t limit, const core::options& options) const noexcept {
         return released_ < limit && borrowed_bytes_ < options.apply_bytes_max;
     }
+    /// Sets how many entries bounded() allows the state machine to hold.
+    void limit_entries(u64 entries_max) noexcept { entries_max_ = entries_max; }
+    /// Lowers `limit` to the bound on entries. The window is refilled only once it is half empty,
+    /// so that batches and reads from the disk stay large.
+    index_t bounded(index_t limit) const noexcept {
+        if (limit <= released_ || limit.value - applied_.value <= entries_max_) return limit;
+        const bool is_half_empty = released_.value - applied_.value <= entries_max_ / 2;
+        return is_half_empty ? index_t{applied_.value + entries_max_} : released_;
+    }
     /// Returns the size of the entries in `tail` that have not been released.
     u64 unreleased_bytes(core::log_tail& tail) const noexcept {
         core::log_cursor from = cursor_;
@@ -111,7 +120,7 @@ private:
     index_t applied_, released_;
     core::log_cursor cursor_;  // Always at the entry after `released_`.
     ring<borrowed_range> borrowed_;
-    u64 borrowed_bytes_ = 0;
+    u64 borrowed_bytes_ = 0, entries_max_ = ~u64{0};
     ring<run> loaded_;
     request_id load_;
 };

@@ -93,7 +93,10 @@ void driver<Parts>::start_core() noexcept {
                         shared != nullptr ? &shared->blocks : nullptr);
     peers_.share_with_core();
     messages_.start();
-    if (parts_.clocks.monotonic != nullptr) parts_.now = parts_.clocks.monotonic();
+    if (parts_.clocks.monotonic != nullptr) {
+        parts_.now = parts_.clocks.monotonic();
+        take_pace();
+    }
     const index_t applied = parts_.core->status().applied;
     parts_.queue.starts_at(applied);
     if (const detail::storage_hooks hooks = detail::storage_hooks_of(parts_.machine); hooks.machine)

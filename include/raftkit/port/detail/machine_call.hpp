@@ -184,8 +184,8 @@ auto call_checked(const Call& call) noexcept -> decltype(call()) {
     }
 }
 
-// Runs `call()` on behalf of a log entry, and returns the message of its exception. A lack of memory
-// is rethrown, because the other members would reach another result.
+// Runs `call()` on behalf of a log entry, and returns the message of its exception. A lack of
+// memory is rethrown, because the other members would reach another result.
 template <class Call>
 [[gnu::always_inline]] inline error call_checked_on_every_member(const Call& call) {
     try {

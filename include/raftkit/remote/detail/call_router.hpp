@@ -9,6 +9,9 @@
 //       ▲                                                                                     │
 //       └───────────────────────── temporary failure, or lost connection ─────────────────────┘
 //
+// A session_stream numbers the commands. The route predicts their delay, and applies the
+// admission_rule before they get a number, because a later rejection fails their successors too.
+//
 // Invariants: a call waits for at most one attempt. A command that may have been executed is
 // sent again only with its request id, and fails only with `outcome_unknown` or with the verdict of
 // the deduplication table.
@@ -21,11 +24,12 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/base/ring.hpp>
+#include <raftkit/base/detail/load/queue_meter.hpp>
 #include <raftkit/core/detail/history.hpp>
 #include <raftkit/remote/detail/pending_calls.hpp>
 #include <raftkit/remote/detail/server_list.hpp>
 #include <raftkit/session/caller.hpp>
+#include <raftkit/session/detail/stream.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail::command_protocol {
@@ -41,6 +45,11 @@ public:
           calls_left_(options.calls_max),
           follows_new_history_(options.follows_new_history) {
         for (const std::string& each : addresses) servers_.add(each, {});
+    }
+
+    call_router(call_router&&) = delete;
+    ~call_router() {
+        for (client_call* each : copies_) delete each;
     }
 
     void submit(client_call& call) {
@@ -88,6 +97,7 @@ public:
         instant due = next_tick_;
         for (auto& [group, path] : routes_) {
             if (now >= path.expiry) expire(path);
+            admit_new_commands(path);
             path.next_unsent = std::max(path.next_unsent, path.calls.first());
             if (path.has_leader && now >= path.awaited_since + stall_timeout) {
                 path.is_stalled = true;
@@ -95,6 +105,7 @@ public:
             }
             if (path.has_leader && now >= path.abandon_at) abandon_other_servers(path, true);
             if (path.has_leader && path.calls.waiting() != 0) probe(group, path);
+            if (path.has_leader) report_rejections(group, path);
             if (path.next_unsent != path.calls.end() || (path.is_stalled && path.in_flight != 0) ||
                 (!path.has_leader && path.calls.waiting() != 0)) {
                 // Other clients may have advanced the log's time beyond the `until` of this route.
@@ -118,7 +129,7 @@ public:
     void for_each_session(const auto& visit) {
         for (auto& [group, path] : routes_) {
             known_server* const server = servers_.ready_server(path.confirmed_target);
-            if (path.calls.first_unanswered() > 1 && server != nullptr)
+            if (path.session.answered() > 1 && server != nullptr)
                 visit(group, servers_.connect(*server));
         }
     }
@@ -126,7 +137,7 @@ public:
 private:
     // By default, the deduplication table stores this many replies for a session.
     static constexpr u64 in_flight_max = 16'384;
-    static constexpr u64 unsent_bytes_max = 4U << 20;
+    static constexpr u64 unsent_bytes_max = 4U << 20, small_backlog = 1;
     static constexpr duration locate_timeout = locate_hold_max + milliseconds(300);
     // A server keeps sending heartbeats if its node hangs or is cut off from the other members.
     // After this time without a reply, the route therefore checks whether another member leads.
@@ -137,14 +148,17 @@ private:
 
     struct route {
         pending_calls calls;
-        u64 next_unsent = 1, in_flight = 0, numbered_in_flight = 0;  // Without waiting queries.
-        u64 next_query = 1;      // No unsent query has a lower tag.
-        instant expiry = never;  // No call has an earlier deadline.
-        // The table rejects the successors of a rejected request, so a retry waits for them.
-        bool is_draining = false;
-        // A command that expires with a number may leave a gap, which costs a round trip. To keep
-        // such gaps few, new commands then wait for those in flight.
-        bool has_overdue = false;
+        u64 next_unsent = 1, in_flight = 0;  // Without waiting queries.
+        u64 next_query = 1;                  // No unsent query has a lower tag.
+        instant expiry = never;              // No call has an earlier deadline.
+        session_stream session;
+        // The commands that are admitted and open, and those that have succeeded since the meter's
+        // last update. No call from `next_new` on has been considered for admission.
+        u64 commands = 0, succeeded = 0, next_new = 1;
+        queue_meter meter{small_backlog};
+        admission_rule rule;
+        u64 unreported_rejections = 0;
+        instant report_at{};
         instant awaited_since = never;  // Since when a reply to any attempt is outstanding.
         bool is_stalled = false;
         // The leader's replies would hide the silence of a former leader, so the attempts at other
@@ -154,7 +168,7 @@ private:
 
         u64 target = 1, rotation = 1;  // The server in use, and the last one tried without a hint.
         bool has_leader = false, is_locating = false;
-        instant search_at{};  // When to send the next `locate`, or to give up on the last one.
+        instant search_at{};  // The end of a pause, or when to give up on the last `locate`.
         instant searching_since = never;
         std::optional<client::caller> back_off;
         node_id unreachable;
@@ -235,6 +249,14 @@ private:
         path.search_at = step.at;
         path.has_leader = path.is_locating = false;
     }
+    // A busy leader is still the leader, so the route sends to it again without a search. The
+    // rejections of one burst share a pause.
+    void pause(route& path, error why) {
+        record_obstacle(path, why);
+        if (now_ < path.search_at) return;
+        retarget(path, why);
+        path.has_leader = path.target == path.confirmed_target;
+    }
     // For a few seconds, a refusal outranks a member's answer, which outranks an absent server.
     void record_obstacle(route& path, error why) const {
         const auto rank = [](error each) {
@@ -281,12 +303,21 @@ private:
             if (path.history != 0) path.former_histories.push_back(path.history);
             path.history = leader.history;
             path.calls.for_each([&](u64 tag, const client_call& call) {
-                if (call.number != 0) fail(path, tag, {errc::foreign, 0, remote_errors.restored});
+                if (path.session.holds(call.number))
+                    fail(path, tag, {errc::foreign, 0, remote_errors.restored});
             });
         }
         path.target = server.id;
-        if (std::exchange(path.confirmed_target, server.id) != server.id)
+        if (std::exchange(path.confirmed_target, server.id) != server.id) {
             path.abandon_at = now_ + stall_timeout;
+            path.session.on_new_leader();
+            path.meter = queue_meter(small_backlog);
+            // New commands wait for the numbered ones, which are safe to repeat at once.
+            path.calls.for_each([&](u64 tag, const client_call& call) {
+                if (call.server != server.id && path.session.is_in_flight(call.number))
+                    on_attempt_failed(path, tag, unknown_after(path, call, {errc::leader_changed}));
+            });
+        }
         const bool was_stalled = std::exchange(path.is_stalled, false);
         if (was_stalled || (!path.has_leader && path.calls.waiting() != 0))
             abandon_other_servers(path, was_stalled);
@@ -306,6 +337,59 @@ private:
         path.window = leader.window;
     }
 
+    // ---- admission
+
+    void admit_new_commands(route& path) {
+        update_meter(path);
+        for (u64 tag = std::max(path.next_new, path.calls.first()); tag != path.calls.end();
+             ++tag) {
+            client_call* const call = path.calls.find(tag);
+            if (call == nullptr || call->is_query) continue;
+            const delay_prediction delay = for_session(path.meter.predict(path.commands, 1, now_));
+            if (path.rule.admits(delay, now_, call->deadline) ||
+                path.rule.is_premature(delay, now_, call->deadline)) {
+                call->is_admitted = true;
+                ++path.commands;
+            } else {
+                reject(path, tag, delay);
+            }
+        }
+        path.next_new = path.calls.end();
+        update_meter(path);
+    }
+    // Without these reports, the leader would not know that it is overloaded.
+    void report_rejections(u64 group, route& path) {
+        if (path.unreported_rejections == 0 || now_ < path.report_at) return;
+        const u64 count = std::min(path.unreported_rejections, reported_rejections_max);
+        append(servers_.connect(servers_.at_or_after(path.target)).output(),
+               locate{group, {rejection_report + count}});
+        path.unreported_rejections -= count;
+        path.report_at = now_ + heartbeat_period;
+    }
+    // The wait for a leader is no measure of its latency.
+    void update_meter(route& path) const {
+        const u64 succeeded = std::exchange(path.succeeded, 0);
+        const u64 backlog = path.has_leader ? path.commands : 0;
+        if (path.meter.has_news(succeeded, backlog)) path.meter.update(succeeded, backlog, now_);
+    }
+    // A command may have waited since it was admitted. Returns true if it has been rejected now.
+    bool reject_if_late(route& path, u64 tag, const client_call& call) {
+        if (call.is_query || path.session.holds(call.number)) return false;
+        const u64 ahead = std::min(path.in_flight, path.commands);
+        const delay_prediction delay = path.meter.predict(ahead, 1, now_);
+        if (admission_rule::fits_timeout(delay, now_, call.deadline) ||
+            path.rule.is_premature(delay, now_, call.deadline))
+            return false;
+        reject(path, tag, delay);
+        return true;
+    }
+    void reject(route& path, u64 tag, delay_prediction delay) {
+        path.rule.on_rejected(delay, now_);
+        path.meter.on_rejected(now_);
+        ++path.unreported_rejections;
+        fail(path, tag, overload_error);
+    }
+
     // ---- attempts
 
     // Fails the attempts at servers other than the target: all of them, or only waiting queries.
@@ -320,9 +404,8 @@ private:
     }
 
     instant send_calls(route& path) {
-        if (path.numbered_in_flight == 0 && std::exchange(path.is_draining, false))
-            path.calls.close_gaps();
-        const instant due = path.is_draining ? never : send_from(path, path.next_unsent, false);
+        if (now_ < path.search_at) return path.search_at;
+        const instant due = send_from(path, path.next_unsent, false);
         // Commands may be waiting for one that cannot commit, while the leader still serves reads.
         path.next_query = std::max(path.next_query, path.next_unsent);
         return earliest(due, send_from(path, path.next_query, true));
@@ -332,15 +415,15 @@ private:
         known_server& server = servers_.at_or_after(path.target);
         auto& link = servers_.connect(server);
         for (; tag != path.calls.end(); ++tag) {
-            client_call* const call = path.calls.find(tag);
-            if (call == nullptr || call->server != 0 || call->deadline <= now_) continue;
+            client_call* call = path.calls.find(tag);
+            if (call == nullptr || call->server != 0) continue;
             if (only_queries && !call->is_query) continue;
+            if (expire_if_due(path, tag)) call = path.calls.find(tag);
+            if (call == nullptr) continue;
             if (path.in_flight >= in_flight_max || link.is_closed()) return never;
-            if (path.has_overdue && call->number == 0 && !call->is_query) {
-                if (path.numbered_in_flight != 0) return never;
-                path.has_overdue = false;
-            }
+            if (!call->is_query && !path.session.may_send(call->number)) return never;
             if (link.unsent_bytes() >= unsent_bytes_max) return now_ + milliseconds(1);
+            if (reject_if_late(path, tag, *call)) continue;
             if (call->body.size() <= server.request_bytes_max) {
                 append(link.output(), begin_attempt(path, tag, *call));
             } else {
@@ -352,11 +435,19 @@ private:
         return never;
     }
     request begin_attempt(route& path, u64 tag, client_call& call) {
-        if (path.until.ns == 0 && !call.may_have_executed) {
-            path.calls.release_number(call);
-            if (!call.is_query) ++sent_without_id_;
-        } else if (call.number == 0 && !call.is_query) {
-            path.calls.assign_number(call);
+        session_stream& session = path.session;
+        instant deadline = call.deadline;
+        if (call.is_query) {
+            RAFTKIT_ASSERT(call.number == 0);
+        } else if (path.until.ns == 0 && !call.may_have_executed) {
+            session.abandon(std::exchange(call.number, 0));
+            ++sent_without_id_;
+        } else if (session.holds(call.number)) {
+            session.on_resent(call.number);
+            if (call.may_have_executed)
+                deadline = std::max(deadline, session.needed_until(call.number));
+        } else {
+            call.number = session.add(deadline);
             call.until = path.until;
         }
         call.server = path.target;
@@ -367,16 +458,13 @@ private:
             path.awaited_since = earliest(path.awaited_since, now_);
             ++path.in_flight;
         }
-        path.numbered_in_flight += call.number != 0;
-        const duration timeout = std::min(call.deadline - now_, milliseconds(timeout_ms_max));
+        const duration timeout = std::min(deadline - now_, milliseconds(timeout_ms_max));
         const auto timeout_ms = static_cast<u32>((timeout.ns + 999'999) / 1'000'000);
-        return {call.group, tag,        call.number,   path.calls.first_unanswered(),
+        return {call.group, tag,        call.number,   session.answered(),
                 call.until, timeout_ms, call.is_query, view_of(call.body)};
     }
     static void end_attempt(route& path, client_call& call) noexcept {
-        if (std::exchange(call.server, 0) == 0 || call.may_wait) return;
-        --path.in_flight;
-        path.numbered_in_flight -= call.number != 0;
+        if (std::exchange(call.server, 0) != 0 && !call.may_wait) --path.in_flight;
     }
     static bool is_repeatable(const client_call& call) noexcept {
         return call.is_query || call.number != 0;
@@ -408,7 +496,7 @@ private:
         if (answer.code == errc::ok && !ends_locate) {
             if (from_target && path.has_leader) {
                 path.back_off.reset();
-                path.obstacle = {};
+                if (!call->is_query || path.commands == 0) path.obstacle = {};
                 path.until = {static_cast<i64>(answer.value)};
                 path.until_at = now_;
             }
@@ -416,12 +504,25 @@ private:
         }
         const error why = error_in(answer);
         if (ends_locate) return retarget(path, why);
-        // Neither of these two failures calls for a pause or another server.
-        const bool is_harmless = is_caused_by(why, request_errors.previous_pending) ||
-                                 is_caused_by(why, remote_errors.wait_expired);
-        if (on_attempt_failed(path, answer.tag, why) && from_target && path.has_leader &&
-            !is_harmless)
-            retarget(path, why);
+        // A retry would have even less time, and no other server would do better.
+        const bool is_overload = is_caused_by(why, request_errors.overloaded);
+        if (is_overload && !call->may_have_executed) {
+            end_attempt(path, *call);
+            return fail(path, answer.tag, why);
+        }
+        // These failures call for neither a pause nor another server. A command that has timed out
+        // in the leader's log shows a backlog, behind which a search would have to wait too.
+        const bool is_harmless =
+            is_caused_by(why, request_errors.previous_pending) ||
+            is_caused_by(why, remote_errors.wait_expired) ||
+            (why.detail == u64(errc::timed_out) && why.code == errc::outcome_unknown &&
+             call->deadline <= now_ + milliseconds(50));
+        if (why.code == errc::busy && !is_harmless && path.session.holds(call->number))
+            path.session.slow_down();
+        if (!on_attempt_failed(path, answer.tag, why) || !from_target || !path.has_leader ||
+            is_harmless)
+            return;
+        why.code == errc::busy ? pause(path, why) : retarget(path, why);
     }
     static error error_in(const reply& answer) {
         const std::string_view text = as_text(answer.body.bytes());
@@ -447,7 +548,7 @@ private:
             call.may_have_executed |= is_unknown && !call.is_query;
             path.next_unsent = std::min(path.next_unsent, tag);
             if (call.is_query) path.next_query = std::min(path.next_query, tag);
-            path.is_draining |= call.number != 0;
+            path.session.on_attempt_failed(call.number, call.may_have_executed);
         }
         return is_temporary;
     }
@@ -479,19 +580,48 @@ private:
     void expire(route& path) {
         path.expiry = never;
         path.calls.for_each([&](u64 tag, const client_call& call) {
-            if (call.deadline > now_) {
-                path.expiry = earliest(path.expiry, call.deadline);
-            } else {
-                const bool is_blocked =
-                    call.server == 0 && !call.may_have_executed && path.obstacle;
-                const bool has_waited = call.may_wait && path.has_leader;
-                path.has_overdue |= call.number != 0;
-                fail(path, tag, is_blocked ? path.obstacle : has_waited ? wait_expired : timed_out);
-            }
+            if (!expire_if_due(path, tag)) path.expiry = earliest(path.expiry, call.deadline);
         });
-        // Waiting queries expire one after another, and must not cause a scan each.
-        path.expiry =
-            std::max(path.expiry, now_ + microseconds(2) * static_cast<i64>(path.calls.waiting()));
+        // Calls expire one after another, and must not cause a scan each.
+        const auto commands = static_cast<i64>(path.commands > 1000 ? path.commands : 0);
+        const duration scan_period =
+            microseconds(2) * static_cast<i64>(path.calls.waiting()) + nanoseconds(50) * commands;
+        path.expiry = std::max(path.expiry, now_ + scan_period);
+    }
+    // Returns true if the call with `tag` has completed. A copy may then have taken its place.
+    bool expire_if_due(route& path, u64 tag) {
+        client_call& call = *path.calls.find(tag);
+        if (call.deadline > now_) return false;
+        const bool is_blocked = call.server == 0 && path.obstacle;
+        const bool has_waited = call.may_wait && path.has_leader;
+        const instant needed_until =
+            is_in_doubt(call) ? path.session.needed_until(call.number) : instant{};
+        if (needed_until > now_) {
+            leave_copy(path, tag, needed_until);
+        } else {
+            fail(path, tag,
+                 is_blocked && !call.may_have_executed ? path.obstacle
+                 : has_waited                          ? wait_expired
+                                                       : timed_out);
+        }
+        return true;
+    }
+    // Completes a command whose successors may need it to be sent again. The copy counts towards
+    // `calls_max`, and its completion is reported to nobody.
+    void leave_copy(route& path, u64 tag, instant deadline) {
+        client_call& call = *path.calls.find(tag);
+        const error why = unknown_after(path, call, timed_out);
+        auto* const copy = new client_call(std::move(call));
+        copies_.insert(copy);
+        copy->finish = nullptr;
+        copy->deadline = deadline;
+        copy->may_have_executed = true;
+        path.calls.replace(tag, *copy);
+        path.expiry = earliest(path.expiry, deadline);
+        call.finish(call, why, {});  // NOLINT(bugprone-use-after-move): only `body` has moved.
+    }
+    static bool is_in_doubt(const client_call& call) noexcept {
+        return call.may_have_executed || (call.server != 0 && !call.is_query);
     }
     static error unknown_after(const route& path, const client_call& call, error cause) noexcept {
         const bool lacks_id = call.number == 0 && path.window.ns != 0;
@@ -504,18 +634,24 @@ private:
     }
     void fail(route& path, u64 tag, error why) {
         const client_call& call = *path.calls.find(tag);
-        const bool in_doubt = call.may_have_executed || (call.server != 0 && !call.is_query);
-        complete(path, tag, in_doubt ? unknown_after(path, call, why) : why, {});
+        complete(path, tag, is_in_doubt(call) ? unknown_after(path, call, why) : why, {});
     }
     void complete(route& path, u64 tag, error why, byte_span bytes) {
         end_attempt(path, *path.calls.find(tag));
         client_call& call = path.calls.remove(tag);
         ++calls_left_;
-        call.finish(call, why, bytes);
+        const bool was_executed = outcome_of(why.code) == outcome::done;
+        was_executed ? path.session.on_executed(call.number) : path.session.abandon(call.number);
+        path.commands -= u64{call.is_admitted};
+        path.succeeded += u64{call.is_admitted && was_executed};
+        if (call.finish != nullptr) return call.finish(call, why, bytes);
+        copies_.erase(&call);
+        delete &call;
     }
 
     server_list<Network> servers_;
-    std::map<u64, route> routes_;  // By group.
+    std::map<u64, route> routes_;    // By group.
+    std::set<client_call*> copies_;  // Owns the results of leave_copy().
     prng random_;
     u64 calls_left_, last_leader_ = 1, sent_without_id_ = 0;
     bool follows_new_history_;

@@ -142,6 +142,13 @@ private:
             sender->accepts_extensions = true;
             return true;
         }
+        if (const u64 count = search.unreachable.value - rejection_report;
+            count <= reported_rejections_max) {
+            if (const auto found = groups_.find(search.group); found != groups_.end())
+                found->second->link.with(
+                    [&](node_ref& node) { node.inbox->add_rejections(count); });
+            return true;
+        }
         if (spare_.empty()) spare_.push_back(std::make_unique<served_call>());
         call_ptr call = std::move(spare_.back());
         spare_.pop_back();
@@ -212,12 +219,14 @@ private:
     void update_status(served_group& group) {
         if (std::exchange(group.status_at, now_) == now_) return;
         group.leader = {};
-        group.is_member = false;
+        group.is_member = group.leads_with_backlog = false;
         group.link.with([&](node_ref& node) {
             using node_readiness::state;
             const node_status status = node.status();
             group.leader = status.leader;
             group.agreed_commands = status.commands;
+            group.leads_with_backlog = status.leader == self_ && status.ready() &&
+                                       status.load.limited_by != node_load::bottleneck::none;
             group.is_member = !status.removed && status.readiness != state::not_added &&
                               status.readiness != state::not_member;
         });
@@ -238,7 +247,8 @@ private:
         std::erase(held_, nullptr);
     }
     // Submitting the calls together lets the node append them as one batch. A `locate` is a read,
-    // so it succeeds only on a confirmed leader whose log time is current.
+    // so it succeeds only on a confirmed leader whose log time is current. That read would wait
+    // behind a backlog until the client took the server for silent, so a busy leader skips it.
     void submit_accepted() {
         using kind = operation::kind;
         for (auto next = accepted_.begin(); next != accepted_.end();) {
@@ -247,7 +257,10 @@ private:
                 for (; next != accepted_.end() && (*next)->group.get() == group; ++next) {
                     served_call& call = *next->release();
                     const kind write = call.key.number != 0 ? kind::propose_keyed : kind::propose;
-                    const kind read = call.turn != 0 ? kind::read_stale : kind::read;
+                    const bool skips_backlog =
+                        call.task == purpose::locate && group->leads_with_backlog;
+                    const kind read =
+                        call.turn != 0 || skips_backlog ? kind::read_stale : kind::read;
                     node.submit(call, call.is_write() ? write : read);
                 }
             });

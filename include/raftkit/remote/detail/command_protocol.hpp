@@ -85,6 +85,10 @@ struct reply {
 /// A client sends this directly after `hello` if it accepts the extensions of 0.5: a `welcome` with
 /// `busy`, the subject of an error, and `still_running`. A server of 0.4 finds no such group.
 inline constexpr locate extension_marker{0, {~u64{0}}};
+/// A `locate` whose `unreachable` is this value plus a count of up to `reported_rejections_max`
+/// reports commands that the client has rejected itself because of overload. A server before 0.6
+/// answers it like any `locate`, which the client ignores.
+inline constexpr u64 rejection_report = ~u64{0} << 24, reported_rejections_max = (1U << 24) - 2;
 /// The body of a `busy` reply that does not end its query, which is blocking the server's node.
 inline constexpr std::string_view still_running = "remote: still running";
 

@@ -1,8 +1,5 @@
 #pragma once
-// The calls of a client to one group, by their tags, and the numbers in their request ids.
-//
-// Invariant: the numbers rise in the order of the calls, and a command that may have been executed
-// keeps its number.
+// The calls of a client to one group, by their tags.
 
 #include <map>
 #include <string>
@@ -28,9 +25,10 @@ struct client_call {
 
     // The remaining members belong to the router.
     bool may_have_executed = false;
-    bool is_running = false;  // The query itself is blocking its server.
-    u64 server = 0;           // The receiver of the attempt in flight, or 0.
-    u64 number = 0;           // The number in the request id, or 0 if the call has none.
+    bool is_running = false;   // The query itself is blocking its server.
+    u64 server = 0;            // The receiver of the attempt in flight, or 0.
+    bool is_admitted = false;  // The command has passed the admission_rule.
+    u64 number = 0;            // The number in the request id, while the session_stream holds it.
     instant until{};
 };
 
@@ -51,9 +49,10 @@ public:
         if (call.may_wait && waiting_.erase(tag) != 0) return call;
         queue_[tag] = nullptr;
         while (!queue_.empty() && queue_.front() == nullptr) queue_.pop_front();
-        release_number(call);
         return call;
     }
+    /// Puts `other` in the place of the command with `tag`.
+    void replace(u64 tag, client_call& other) noexcept { queue_[tag] = &other; }
     /// Takes a waiting query out of the queue, which would otherwise grow until it completes.
     void set_aside(u64 tag) { waiting_.emplace(tag, &remove(tag)); }
 
@@ -68,27 +67,9 @@ public:
         }
     }
 
-    u64 first_unanswered() const noexcept { return unanswered_.first(); }
-    void assign_number(client_call& call) {
-        call.number = unanswered_.end();
-        unanswered_.push_back(true);
-    }
-    void release_number(client_call& call) noexcept {
-        if (call.number != 0) unanswered_[std::exchange(call.number, 0)] = false;
-        while (!unanswered_.empty() && !unanswered_.front()) unanswered_.pop_front();
-    }
-    /// Lets the commands take new numbers, without the gaps that rejected ones have left. Requires:
-    /// no command with a number is in flight.
-    void close_gaps() {
-        bool is_in_doubt = false;
-        for_each([&](u64, const client_call& call) { is_in_doubt |= call.may_have_executed; });
-        if (!is_in_doubt) for_each([this](u64, client_call& call) { release_number(call); });
-    }
-
 private:
     ring<client_call*> queue_{1};  // A call that has left leaves a null.
     std::map<u64, client_call*> waiting_;
-    ring<bool> unanswered_{1};  // By number.
 };
 
 }  // namespace detail::command_protocol

@@ -74,7 +74,7 @@ struct served_group {
     instant status_at = never;
     node_id leader;
     u32 agreed_commands = 0;
-    bool is_member = false;
+    bool is_member = false, leads_with_backlog = false;
 };
 
 struct served_client {

@@ -89,10 +89,13 @@ inline constexpr struct request_error_group : error_group {
     message postponed{"propose: the state machine waits for space",
         "the command is in the log, but the state machine lacks the disk space or the file "
         "descriptors to store it", "Free some. The node then resumes, and applies the command"};
+    message unapplied{"propose: committed, but not yet applied",
+        "the command is committed and will be executed, but it still waits for the state machine",
+        "Do not repeat the command unless it is idempotent. Send less, or use a longer timeout"};
     message overloaded{"propose: overloaded",
-        "the leader has too many uncommitted commands to commit this one before its deadline, and "
-        "nothing was executed",
-        "Try again later, and send less. If this persists, check the links between the members"};
+        "too many commands are queued to apply this one before its deadline, and nothing was "
+        "executed",
+        "Try again after a pause, and send less. `raftctl status` names the bottleneck"};
     message timed_out{"propose: too late",
         "the request timed out before it entered the log, and nothing was executed",
         "Try again, or use a longer timeout"};
@@ -106,6 +109,10 @@ inline constexpr struct request_error_group : error_group {
         "version 1", "Send the read to the leader, or upgrade the leader"};
     cause request{"request"};
 } request_errors;
+
+/// The error of a command that is predicted to miss its deadline.
+inline constexpr error overload_error{errc::busy, 0, request_errors.overloaded,
+                                      u64(errc::timed_out)};
 
 inline constexpr struct membership_error_group : error_group {
     message add_as_learner{"change_members: add a new node as a learner first, then promote it",

@@ -4,8 +4,8 @@
 // `apply_off_loop` selects a thread of this node or the pool of its host.
 //
 // Invariants: at most one step runs at a time. While a step runs elsewhere, the event loop does not
-// read the applier's progress, and calls no listener. After a step has used up `apply_slice`, no
-// other step runs in the same poll(). Event loop only.
+// read the applier's progress, and calls no listener. After the steps of a poll() have used up
+// `apply_slice`, no other step applies entries in that poll(). Event loop only.
 
 #include <optional>
 #include <type_traits>
@@ -49,7 +49,10 @@ public:
         return unfinished_ || (intake_ != intake::closed && (new_watch_ || applier_.has_work()));
     }
     instant next_read_timeout() const noexcept { return running_ ? never : applier_.reads_due(); }
-    void begin_poll() noexcept { slice_used_ = false; }
+    void begin_poll() noexcept {
+        slice_used_ = false;
+        time_used_ = {};
+    }
 
     /// Lets the applier apply the next committed entries if it has work, either on this thread or
     /// as a job. Returns true only if such a step ran on this thread.
@@ -57,12 +60,15 @@ public:
     template <operation::finish_fn Expected>
     bool step(auto& executor) noexcept {
         if (!is_due()) return false;
+        if (steps_in_poll() && slice_used_) return false;
+        state_.load.expired_commands += applier_.expire_proposals(state_.now);
         if (steps_in_poll()) {
-            if (unfinished_ && slice_used_) return false;
             const mailbox::callback_scope callbacks(state_.inbox);
             unfinished_ = applier_.template step<Expected>(state_.clocks.monotonic,
                                                            state_.options.apply_slice);
-            slice_used_ = unfinished_;
+            time_used_ = time_used_ + applier_.progress().took;
+            slice_used_ =
+                unfinished_ || (time_used_.ns != 0 && time_used_ >= state_.options.apply_slice);
             return true;
         }
         if (intake_ == intake::last && !unfinished_) intake_ = intake::closed;
@@ -137,6 +143,7 @@ private:
     apply_steps* steps_;
     bool stays_on_loop_ = true, running_ = false, slice_used_ = false, new_watch_ = false;
     bool unfinished_ = false;  // The applier still had work at the end of its last step.
+    duration time_used_;       // By the steps of this poll().
     intake intake_ = intake::open;
     job_state job_;
     std::optional<std::conditional_t<IsHosted, hosting::shared_executor, thread_executor>>

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/call_expected.hpp>
+#include <raftkit/base/detail/load/work_sample.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/core/consensus.hpp>
 #include <raftkit/node/clocks.hpp>
@@ -146,7 +147,10 @@ struct node_state {
     // had at startup. A leader appends no command meanwhile: if this application version cannot
     // decode the stored data, its commands would prevent a rollback. recovery_tracker sets it.
     bool awaits_replay = false;
-    timer_state timer;  // As of the applier's last completed step.
+    // The next three members are as of the applier's last completed step. See apply_pace.
+    timer_state timer;
+    work_sample apply_cost;
+    duration batch_cost;
     appended_clock last_clock;
     listener_list listeners;
     event_feed feed;
@@ -154,6 +158,7 @@ struct node_state {
     replica_troubles troubles;
     capture_pauses unhosted_pauses;
     u64 expired_writes = 0;  // The number of proposals that timed out after entering the log.
+    node_load::report load;  // Only the counters are kept here. overload_control adds the rest.
 
     digest128 imported_state{};  // The digest of the snapshot given to bootstrap_from(), or 0.
     // True if this node is a founder whose log held no command when this process started.

@@ -159,6 +159,7 @@ public:
         facts.has_leader = into.leader && facts.had_leader_recently;
         facts.leader_commit = std::max(raft.leaders_commit(), into.commit);
         facts.applied = raft.applied();
+        facts.leads = raft.leads();
         facts.applied_in_term = raft.term_at(facts.applied) == into.term;
         state_.verdict(readiness_.update(state_.now, facts)).describe(into);
         // A node applies only durable entries, so no earlier process got beyond the recovered log.

@@ -67,6 +67,7 @@ struct readiness_facts {
     // True if the node has applied an entry of the current term. Until a new leader has committed
     // such an entry, its commit index may be out of date.
     bool applied_in_term = false;
+    bool leads = false;
 };
 
 // Returns the readiness that follows from a node's phase alone. `now.readiness` must be the result
@@ -109,7 +110,12 @@ private:
         };
         if (round_began_ != never) {
             const duration took = now - round_began_;
-            if (took > node_readiness::lag_max) caught_up_ = false;
+            // A load balancer would remove the only leader, so its backlog is no lag while it
+            // keeps applying entries.
+            if (facts.applied != last_applied_) applied_at_ = now;
+            const duration lag = facts.leads ? std::min(took, now - applied_at_) : took;
+            last_applied_ = facts.applied;
+            if (lag > node_readiness::lag_max) caught_up_ = false;
             if (!round_done()) return;
             if (took <= node_readiness::lag_to_become_ready_max) caught_up_ = true;
         }
@@ -137,7 +143,8 @@ private:
         return pending ? state::not_voting : state::ready;
     }
 
-    index_t round_target_;
+    instant applied_at_{};  // When `last_applied_` was first seen.
+    index_t last_applied_, round_target_;
     instant round_began_ = never;
     bool caught_up_ = false;
     node_readiness::state last_ = node_readiness::state::starting;

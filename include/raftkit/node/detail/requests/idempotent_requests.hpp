@@ -7,15 +7,18 @@
 //                   ▲                   │
 //                   └───────────────────┘ timeout, new leader, or temporary rejection
 //
-// Event loop only.
+// Requests without a client-supplied id are numbered by the node's session_stream, which also says
+// when each of them may be sent. Event loop only.
 
 #include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/base/ring.hpp>
 #include <raftkit/node/detail/requests/open_request.hpp>
+#include <raftkit/node/detail/requests/overload_control.hpp>
+#include <raftkit/node/detail/requests/rejected_requests.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
-#include <raftkit/node/detail/requests/session_pacer.hpp>
+#include <raftkit/session/detail/stream.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -28,13 +31,14 @@ class idempotent_requests
 public:
     idempotent_requests(node_state& state, typename Types::machine& machine,
                         typename Types::applier& applier, Proposer& proposer,
-                        typename Types::peers& peers, typename Types::levels& levels,
-                        typename Types::notify notify) noexcept
+                        overload_control& overload, typename Types::peers& peers,
+                        typename Types::levels& levels, typename Types::notify notify) noexcept
         : idempotent_requests::request_forwarder(state, proposer, peers, *this),
           state_(state),
           machine_(machine),
           applier_(applier),
           proposer_(proposer),
+          overload_(overload),
           peers_(peers),
           levels_(levels),
           notify_(notify) {}
@@ -58,6 +62,9 @@ public:
         if (!leader_) return state_.complete(submitted, {errc::not_leader, 0, "core.propose"});
         if (const error why = own_id ? check_early(command_of(submitted)) : error{})
             return state_.complete(submitted, why);
+        const u64 bytes = command_of(submitted).size() + own_frame_bytes;
+        if (proposer_.hold_for_prediction(submitted, bytes)) return;
+        if (const error why = admit(submitted, bytes)) return state_.complete(submitted, why);
         const u64 number = open_.end();
         open_request& request = add_request(submitted);
         if (own_id && state_.now >= is_current_until_)
@@ -70,7 +77,7 @@ public:
     /// at the head of the list `rest` together with it, and unlinks them.
     void begin_range(const operation& previous, operation*& rest) {
         if (open_.empty() || open_.back().submitted != &previous || !is_idempotent(*rest) ||
-            blocked_ || pacer_.is_limited())
+            blocked_ || session_waits_ || stream_.is_limited())
             return;
         open_request& head = open_.back();
         const bool lags = state_.core->leaders_commit() > state_.core->applied();
@@ -94,12 +101,18 @@ public:
                     bool is_applying) {
         if (!record_response(from, number)) return;
         open_request& request = open_[number];
-        if (pacer_.is_limited() && request.has_own_id()) pacer_.on_finished();
+        const bool was_executed = outcome_of(status.code) == outcome::done;
+        was_executed ? stream_.on_executed(request.sequence) : stream_.abandon(request.sequence);
         if (request.forwarded.any() && from == leader_)
             window_.on_decided(number, request.forwarded, state_.now, state_.options);
+        if (request.copy) {
+            discard_copy(request, true);
+            return pop_completed();
+        }
         if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
         if (is_applying) {
             proposal& submitted = *std::exchange(request.submitted, nullptr);
+            overload_.on_request_ended(true);
             pop_completed();
             --state_.operations;
             return submitted.finish(submitted, status, reply.bytes());
@@ -130,13 +143,17 @@ public:
             fail(request, status);
             return pop_completed();
         }
-        request.retry_at = state_.now + state_.options.heartbeat_interval / 2;
-        due_ = earliest(due_, request.retry_at);
-        if (rejected && request.has_own_id()) {
-            pacer_.on_rejected();
-            // The table will reject the attempts after this one, and any new one that follows them.
-            overdue_end_ = assigned_end_;
-            schedule_scan();
+        const instant after_pause = state_.now + state_.options.heartbeat_interval / 2;
+        due_ = earliest(due_, after_pause);
+        if (!request.has_own_id()) {
+            request.retry_at = after_pause;
+        } else if (stream_.is_in_flight(request.sequence)) {
+            // A gap is the fault of an earlier request, which has caused the pause if it needs one.
+            if (!is_caused_by(status, request_errors.previous_pending)) {
+                session_resumes_at_ = after_pause;
+                if (rejected) stream_.slow_down();
+            }
+            end_own_attempt(request);
         }
         // A later attempt has reached the leader, so the oldest one is no longer being transferred.
         open_request& oldest = open_.front();
@@ -160,7 +177,6 @@ public:
             if (request.submitted == nullptr) continue;
             if (request.decided_at > state_.core->applied()) break;
             complete_decided(request);
-            if (pacer_.is_limited()) schedule_scan();
         }
         pop_completed();
         if (awaited_index_ != index_max && awaited_index_ <= state_.core->applied()) advance_all();
@@ -178,12 +194,20 @@ public:
 private:
     // The limit for the large replies that wait until this node has applied their entries.
     static constexpr u64 large_reply_bytes_max = 64U << 20;
+    static constexpr u32 session_bytes = 8, own_frame_bytes = frame_bytes_for(session_bytes);
+
+    error admit(const proposal& submitted, u64 bytes) {
+        const error why =
+            overload_.admits(bytes, submitted.deadline) ? error{} : overload_.reject(bytes);
+        if (submitted.what == operation::kind::propose_once) return why;
+        return gaps_.decide(static_cast<const any_member::write&>(submitted).key, why);
+    }
 
     // Begins the requests at the head of `rest`, until one cannot join them. `send(submitted,
     // frame)` makes the first attempt and returns the result of add_request(), or returns null.
     void take_range(operation*& rest, auto send) {
         const instant expiry = machine_.latest_until();
-        command_frame own_frame(own_id_of(next_sequence_, expiry));
+        command_frame own_frame(own_id_of(stream_.next_number(), expiry));
         while (rest != nullptr && is_idempotent(*rest)) {
             auto& submitted = static_cast<proposal&>(*rest);
             if (submitted.large.valid() || submitted.cancel_asked.load(std::memory_order_relaxed))
@@ -191,7 +215,7 @@ private:
             const bool own_id = submitted.what == operation::kind::propose_once;
             lean_optional<command_frame> client_frame;
             if (own_id) {
-                own_frame.set_number(next_sequence_);
+                own_frame.set_number(stream_.next_number());
             } else {
                 const auto& id = static_cast<any_member::write&>(submitted).key;
                 if (id.settles || !is_valid_request_key(id)) return;
@@ -201,7 +225,7 @@ private:
                 send(submitted, (own_id ? own_frame : *client_frame).bytes());
             if (request == nullptr) return;
             ++state_.operations;
-            if (own_id) assign_id(open_.end() - 1, *request, expiry);
+            if (own_id) assign_id(*request, expiry);
             due_ = earliest(due_, submitted.deadline);
             rest = std::exchange(submitted.next, nullptr);
         }
@@ -222,11 +246,12 @@ private:
     [[gnu::flatten]] void forward_range(operation*& rest, forwarding_window::attempts head,
                                         instant retry_at) {
         const u32 agreed = state_.core->members().commands;
+        overload_control::range_budget budget = overload_.begin_range();
         take_range(rest, [&](proposal& submitted, byte_span frame) -> open_request* {
             const byte_span command = submitted.command;
             const u64 bytes = frame.size() + command.size();
             if (state_.operations >= state_.options.operations_max ||
-                submitted.deadline <= state_.now || check_size(command) ||
+                !budget.take(bytes, submitted.deadline) || check_size(command) ||
                 is_large_payload(bytes) || !window_.has_space(bytes) ||
                 proposer_.check_command(command, agreed))
                 return nullptr;
@@ -262,19 +287,26 @@ private:
     open_request& add_request(proposal& submitted) {
         open_request& request = open_.emplace_back();
         request.submitted = &submitted;
-        request.sequence = next_sequence_;
+        overload_.on_request_begun();
         return request;
     }
+    bool needs_id(const open_request& request) const noexcept {
+        return request.has_own_id() && !stream_.holds(request.sequence);
+    }
     // A request gets its id with its first attempt, so that one that expires unsent leaves no gap.
-    void assign_id(u64 number, open_request& request, instant expiry) noexcept {
-        assigned_end_ = number + 1;
-        request.sequence = next_sequence_++;
+    void assign_id(open_request& request, instant expiry) {
+        request.sequence = stream_.add(request.submitted->deadline);
         request.expiry = expiry;
     }
-    // Each request that is sent and then given up can leave a gap, which costs a round trip. After
-    // an attempt has timed out, no new id is assigned until the requests up to it have completed.
-    void mark_overdue(u64 number, const open_request& request) noexcept {
-        if (request.expiry != never) overdue_end_ = std::max(overdue_end_, number + 1);
+    void end_own_attempt(open_request& request) noexcept {
+        request.retry_at = {};
+        stream_.on_attempt_failed(request.sequence, request.is_in_doubt());
+        hold_session();
+    }
+    // Keeps new requests of the session from overtaking earlier ones until the next scan.
+    void hold_session() noexcept {
+        session_waits_ = true;
+        schedule_scan();
     }
     void advance_if_due() {
         const bool new_leader = leader_ != state_.leader() || term_ != state_.core->term();
@@ -282,7 +314,8 @@ private:
             leader_ = state_.leader();
             term_ = state_.core->term();
             disabled_since_ = never;
-            pacer_ = {};
+            stream_.on_new_leader();
+            session_resumes_at_ = {};
             window_.on_new_leader();
             forget_attempts();
         }
@@ -298,7 +331,7 @@ private:
             if (blocked_) due_ = earliest(due_, state_.now);
             window_.remove(request.forwarded);
         }
-        if (pacer_.is_limited()) schedule_scan();
+        if (session_waits_ || request.copy) schedule_scan();
         return true;
     }
 
@@ -308,12 +341,11 @@ private:
     }
     any_member::request_key id_of(const open_request& request) noexcept {
         if (!request.has_own_id()) return static_cast<any_member::write*>(request.submitted)->key;
-        return own_id_of(request.sequence,
-                         request.needs_id() ? machine_.latest_until() : request.expiry);
+        if (needs_id(request)) return own_id_of(stream_.next_number(), machine_.latest_until());
+        return own_id_of(request.sequence, request.expiry);
     }
     any_member::request_key own_id_of(u64 sequence, instant expiry) const noexcept {
-        const u64 oldest_open = open_.front().sequence;
-        return {as_text(session_), sequence, oldest_open, expiry, true, false};
+        return {as_text(session_), sequence, stream_.answered(), expiry, true, false};
     }
     void pop_completed() noexcept {
         while (!open_.empty() && open_.front().submitted == nullptr) open_.pop_front();
@@ -324,6 +356,7 @@ private:
             window_.remove(request.forwarded);
             request.retry_at = {};
             request.forwarded.timeout = {};
+            if (stream_.is_in_flight(request.sequence)) end_own_attempt(request);
         }
         due_ = earliest(due_, state_.now);
     }
@@ -336,7 +369,8 @@ private:
         if (large) large_reply_bytes_ += kept.size();
         return kept;
     }
-    proposal& release(open_request& request) noexcept {
+    proposal& release(open_request& request, bool was_decided = false) noexcept {
+        overload_.on_request_ended(was_decided);
         window_.remove(request.forwarded);
         if (is_large_payload(request.reply.size())) large_reply_bytes_ -= request.reply.size();
         return *std::exchange(request.submitted, nullptr);
@@ -345,7 +379,7 @@ private:
     void complete_decided(open_request& request) noexcept {
         if (request.forwarded.any())
             is_current_until_ = request.forwarded.first_at + state_.options.heartbeat_interval;
-        proposal& submitted = release(request);
+        proposal& submitted = release(request, true);
         state_.count_completion(submitted, request.status);
         applier_.finish(submitted, request.status, std::move(request.reply));
     }
@@ -356,69 +390,110 @@ private:
     [[gnu::noinline]] void advance_all() {
         due_ = never;
         awaited_index_ = index_max;
-        blocked_ = false;
-        pacer_.begin_scan();
+        blocked_ = session_waits_ = false;
         for (u64 number = open_.first(); number != open_.end(); ++number) {
             if (open_.contains(number) && open_[number].submitted != nullptr)
                 advance_request(number, open_[number]);
         }
-        pacer_.end_scan();
         pop_completed();
+        // Requests expire one after another, and must not cause a scan each.
+        const auto count = static_cast<i64>(open_.size());
+        if (count > 1000) due_ = std::max(due_, state_.now + nanoseconds(50) * count);
     }
 
     void advance_request(u64 number, open_request& request) {
         const configuration& members = state_.core->members();
-        const instant deadline = request.submitted->deadline;
         if (request.decided_at && request.decided_at <= state_.core->applied())
             return complete_decided(request);
-        const bool is_cancelled = request.submitted->cancel_asked.load(std::memory_order_relaxed);
-        if (is_cancelled || deadline <= state_.now) {
-            pacer_.on_finished();
-            mark_overdue(number, request);
-        }
-        if (is_cancelled)
-            return fail(request, {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)});
-        if (deadline <= state_.now) {
-            if (request.status && !request.may_have_executed && request.local_attempts == 0)
-                return fail(request, request.status);
-            if (!leader_) return fail(request, {errc::not_leader, 0, request_errors.request});
-            return fail(request, {errc::busy, 0, request_errors.timed_out, u64(errc::timed_out)});
-        }
+        if (!request.copy) expire_if_due(request);
+        if (request.submitted == nullptr) return;
         // A removed node receives no more entries, and no leader accepts its requests.
         if (leader_ != state_.self.self && !members.members.empty() &&
             members.find(state_.self.self) == nullptr)
             return fail(request, {errc::not_member, 0, node_errors.removed});
-        const bool enabled = (members.traits & core::trait_keyed) != 0;
-        const bool is_paced = request.has_own_id();
-        if (request.needs_id()) request.sequence = next_sequence_;
-        if (is_paced) pacer_.visit(request.sequence);
-        // After a rejection, responses belong to retries, and say nothing about older attempts.
-        if (request.retry_at <= state_.now && !pacer_.is_limited())
-            request.retry_at = window_.queued_until(number, request.forwarded, state_.options);
-        due_ = earliest(due_, deadline);
+        if (request.submitted->deadline > state_.now)
+            due_ = earliest(due_, request.submitted->deadline);
         if (request.decided_at) return;
+        if (request.retry_at <= state_.now)
+            request.retry_at = window_.queued_until(number, request.forwarded, state_.options);
+        if (request.retry_at <= state_.now) {
+            window_.remove_for_retry(request.forwarded);
+            if (stream_.is_in_flight(request.sequence)) {
+                stream_.restart_slowly();
+                end_own_attempt(request);
+            }
+        }
+        if (request.copy && !request.forwarded.is_unanswered() &&
+            stream_.needed_until(request.sequence) <= state_.now)
+            return discard_copy(request, false);
+        if (request.retry_at <= state_.now) try_attempt(number, request);
+        if (request.submitted != nullptr && request.retry_at > state_.now)
+            due_ = earliest(due_, request.retry_at);
+    }
+
+    void try_attempt(u64 number, open_request& request) {
+        if (request.has_own_id()) {
+            if (!session_waits_ && state_.now < session_resumes_at_)
+                due_ = earliest(due_, session_resumes_at_);
+            session_waits_ = session_waits_ || state_.now < session_resumes_at_ ||
+                             !stream_.may_send(request.sequence);
+            if (session_waits_) return;
+        }
+        const bool enabled = (state_.core->members().traits & core::trait_keyed) != 0;
         if (enabled && request.must_apply > state_.core->applied()) {
             awaited_index_ = std::min(awaited_index_, request.must_apply);
             blocked_ = true;
-        } else if (is_paced && !pacer_.has_room()) {
-            // The request follows its predecessors as soon as they succeed, without its own pause.
-            if (!request.forwarded.is_unanswered() && request.local_attempts == 0)
-                request.retry_at = {};
-        } else if (request.retry_at <= state_.now) {
-            if (request.forwarded.is_unanswered()) mark_overdue(number, request);
-            window_.remove_for_retry(request.forwarded);
-            const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_ &&
-                               !proposer_.waits_for_replay();
-            if (!enabled) wait_or_fall_back(request);
-            if (enabled && ready) send_attempt(number, request);
-            if (request.submitted == nullptr) return;
-            if (request.retry_at <= state_.now) {
-                blocked_ = true;
-                due_ = earliest(due_, state_.now + state_.options.heartbeat_interval / 10);
-            }
+            return;
         }
-        if (is_paced) pacer_.count();
-        if (request.retry_at > state_.now) due_ = earliest(due_, request.retry_at);
+        const bool ready = leader_ && state_.phase == node_phase::serving && !blocked_ &&
+                           !proposer_.waits_for_replay();
+        if (!enabled) wait_or_fall_back(request);
+        if (enabled && ready) send_attempt(number, request);
+        if (request.submitted == nullptr || request.retry_at > state_.now) return;
+        blocked_ = true;
+        due_ = earliest(due_, state_.now + state_.options.heartbeat_interval / 10);
+    }
+
+    void expire_if_due(open_request& request) {
+        const proposal& submitted = *request.submitted;
+        error why{errc::busy, 0, request_errors.timed_out, u64(errc::timed_out)};
+        if (submitted.cancel_asked.load(std::memory_order_relaxed)) {
+            why = {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)};
+        } else if (submitted.deadline > state_.now) {
+            return;
+        } else if (request.status && !request.is_in_doubt()) {
+            why = request.status;
+        } else if (!leader_) {
+            why = {errc::not_leader, 0, request_errors.request};
+        }
+        owned<proposal> copy = make_copy(request);
+        if (!copy) return fail(request, why);
+        report_failure(request, why);
+        request.submitted = copy.get();
+        request.copy = std::move(copy);
+    }
+    // Returns null unless later requests of the session may need this one to be sent again, or its
+    // bytes are still on their way to the leader.
+    owned<proposal> make_copy(const open_request& request) {
+        if (request.decided_at || !request.is_in_doubt()) return {};
+        const instant needed_until = stream_.needed_until(request.sequence);
+        if (needed_until <= state_.now && !request.forwarded.is_unanswered()) return {};
+        owned<proposal> copy = make_owned<proposal>();
+        copy->what = request.submitted->what;
+        copy->deadline = needed_until;
+        if (needed_until <= state_.now) return copy;
+        copy->large = buffer::copy_of(command_of(*request.submitted));
+        return copy->large.valid() ? std::move(copy) : owned<proposal>();
+    }
+    void discard_copy(open_request& request, bool was_decided) noexcept {
+        abandon(request);
+        release(request, was_decided);
+        request.copy.reset();
+    }
+    void abandon(const open_request& request) noexcept {
+        if (!stream_.holds(request.sequence)) return;
+        stream_.abandon(request.sequence);
+        hold_session();
     }
 
     // Handles a request while the cluster has not enabled request ids. A newly bootstrapped cluster
@@ -432,7 +507,7 @@ private:
         // The fallback is unsafe once an attempt has been made. That attempt used
         // a configuration with request ids, which is overwritten on this node but may survive on
         // others.
-        if (!request.needs_id()) return fail(request, {errc::busy, 0, request_errors.not_enabled});
+        if (!needs_id(request)) return fail(request, {errc::busy, 0, request_errors.not_enabled});
         proposal& plain = release(request);
         plain.what = operation::kind::propose;
         proposer_.submit(plain);
@@ -442,15 +517,21 @@ private:
         const proposal& submitted = *request.submitted;
         const byte_span command = command_of(submitted);
         if (const error why = check_size(command)) return fail(request, why);
-        pop_completed();  // id_of() reads the oldest open request.
-        if (request.needs_id() && open_.first() < overdue_end_) return;
         const any_member::request_key id = id_of(request);
         const command_frame frame(id);
+        const u64 bytes = frame.bytes().size() + command.size();
+        // The request may have waited since it was admitted. After it has got its number, its
+        // rejection would fail its successors too.
+        const bool is_first = needs_id(request);
+        if (is_first && !overload_.admits_again(bytes, stream_.size(), submitted.deadline))
+            return fail(request, overload_.reject(bytes));
+        instant deadline = submitted.deadline;
+        if (!is_first && request.is_in_doubt())
+            deadline = std::max(deadline, stream_.needed_until(request.sequence));
         if (leader_ == state_.self.self) {
             ++request.local_attempts;
             request.retry_at = never;
         } else {
-            const u64 bytes = frame.bytes().size() + command.size();
             if (is_large_payload(bytes)) {
                 // The request waits until the leader is connected and has announced its version.
                 if (peers_.others().running_at(leader_) == nullptr) return;
@@ -470,8 +551,12 @@ private:
             request.may_have_executed = true;
             request.retry_at = window_.add(request.forwarded, bytes, state_.now, state_.options);
         }
-        if (request.needs_id()) assign_id(number, request, id.until);
-        this->send(leader_, number, frame.bytes(), command, submitted.deadline);
+        if (is_first) {
+            assign_id(request, id.until);
+        } else if (request.has_own_id()) {
+            stream_.on_resent(request.sequence);
+        }
+        this->send(leader_, number, frame.bytes(), command, deadline);
     }
 
     // Returns `reply_has_pointer` instead of `status` if the reply type may contain pointers.
@@ -486,15 +571,24 @@ private:
     }
 
     void fail(open_request& request, error why) {
-        why = request.failure(why, state_.now);
-        state_.complete(release(request), why);
+        if (request.copy) return discard_copy(request, false);
+        report_failure(request, why);
+        abandon(request);
+        release(request);
         request.reply.reset();
+    }
+    void report_failure(const open_request& request, error why) {
+        why = request.failure(why, state_.now);
+        // The expiry of an attempt in this node's log is counted by itself.
+        state_.count_completion(*request.submitted, request.local_attempts == 0 ? why : error{});
+        applier_.finish(*request.submitted, why);
     }
 
     node_state& state_;
     typename Types::machine& machine_;
     typename Types::applier& applier_;
     Proposer& proposer_;
+    overload_control& overload_;
     typename Types::peers& peers_;
     typename Types::levels& levels_;
     typename Types::notify notify_;
@@ -503,13 +597,12 @@ private:
     ring<u64> decided_;
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
-    std::byte session_[8]{};
-    u64 next_sequence_ = 1, large_reply_bytes_ = 0;
-    // The positions in `open_` after the last request with an id, and after the last one that must
-    // complete before another id is assigned.
-    u64 assigned_end_ = 0, overdue_end_ = 0;
+    std::byte session_[session_bytes]{};
+    session_stream stream_;
+    instant session_resumes_at_{};  // The end of the pause after a failed attempt.
+    u64 large_reply_bytes_ = 0;
     forwarding_window window_;
-    session_pacer pacer_;
+    rejected_requests gaps_;
     node_id leader_;
     term_t term_;
     instant due_ = never, disabled_since_ = never;
@@ -520,6 +613,7 @@ private:
     index_t awaited_index_ = index_max;
     // True if a request cannot be sent yet. Later requests then wait too, to preserve their order.
     bool blocked_ = false;
+    bool session_waits_ = false;  // Like `blocked_`, but only for the requests of this session.
     bool reported_pointer_reply_ = false;
 };
 

@@ -4,6 +4,7 @@
 // Invariant: once an attempt has been sent, only the session table can establish whether the
 // request was executed. Every other failure then becomes `outcome_unknown`.
 
+#include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/requests/forwarding_window.hpp>
 #include <raftkit/node/pending.hpp>
 
@@ -13,8 +14,7 @@ namespace detail {
 struct open_request {
     /// Returns true if the request id is in this node's session, because the client supplied none.
     bool has_own_id() const noexcept { return submitted->what == operation::kind::propose_once; }
-    /// Returns true if the request will get an id in this node's session with its first attempt.
-    bool needs_id() const noexcept { return expiry == never && has_own_id(); }
+    bool is_in_doubt() const noexcept { return may_have_executed || local_attempts != 0; }
 
     /// Returns true if another attempt cannot help after the leader's rejection in `status`.
     /// `is_local` means that this node is the leader.
@@ -34,7 +34,7 @@ struct open_request {
 
     /// Returns the error with which the request completes if the node gives it up because of `why`.
     error failure(error why, instant now) const noexcept {
-        if (!may_have_executed && local_attempts == 0 && !decided_at) return why;
+        if (!is_in_doubt() && !decided_at) return why;
         errc cause = submitted->deadline <= now ? errc::timed_out : why.code;
         const bool has_cause =
             why.detail == u64(errc::timed_out) || why.detail == u64(errc::cancelled);
@@ -43,12 +43,13 @@ struct open_request {
     }
 
     proposal* submitted = nullptr;  // Null once the request has completed.
-    // The request's sequence number in this node's session. If it has none, this is a lower bound
-    // for the numbers of later requests.
+    // Takes the place of a request that has expired or was cancelled while its session or the
+    // forwarding window still depends on it. Its completion is reported to nobody.
+    owned<proposal> copy;
+    // The request's number in this node's session, and the log time at which that id expires. They
+    // are valid while the session's stream holds the number.
     u64 sequence = 0;
-    // The log time at which the request id expires. It is set at the first attempt, and only for a
-    // request in this node's session.
-    instant expiry = never;
+    instant expiry{};
     // The first attempt waits until this index is applied. Before that, the state machine's clock
     // lags, and `expiry` could be set to a time in the past.
     index_t must_apply;

@@ -9,7 +9,7 @@
 #include <raftkit/base/detail/errors/service.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/node/detail/requests/clock_writer.hpp>
-#include <raftkit/node/detail/requests/overload_detector.hpp>
+#include <raftkit/node/detail/requests/overload_control.hpp>
 #include <raftkit/node/pending.hpp>
 #include <raftkit/node/requests.hpp>
 #include <raftkit/snapshot/replacement.hpp>
@@ -23,11 +23,12 @@ namespace detail {
 template <class Admission, bool MayFrame, class Machine = void>
 class proposer {
 public:
-    proposer(node_state& state, Admission& admission, requests& waiting) noexcept
-        : state_(state), admission_(admission), waiting_(waiting), overload_(state) {}
+    proposer(node_state& state, Admission& admission, requests& waiting,
+             overload_control& overload) noexcept
+        : state_(state), admission_(admission), waiting_(waiting), overload_(overload) {}
 
     pending& in_flight() noexcept { return in_flight_; }
-    instant deadline() const noexcept { return in_flight_.deadline(); }
+    instant deadline() const noexcept { return earliest(in_flight_.deadline(), holds_until_); }
 
     /// Returns why `request`, which would append `bytes`, cannot begin, or no error.
     error validate(const operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
@@ -101,7 +102,9 @@ public:
     /// Proposes `command`, which is copied before the call returns.
     void propose_bytes(byte_span command, operation& request) noexcept {
         // The command must not overtake those that the next poll will release.
-        if (waits_for_replay() && hold_copy(command, request)) return;
+        const bool must_wait =
+            waits_for_replay() || (state_.leads() && awaits_prediction(request, command.size()));
+        if (must_wait && hold_copy(command, request)) return;
         if (!admit(request, command.size()) || !prepare(request, command)) return;
         admission_.add_to_batch(record_bytes(static_cast<u32>(command.size())));
         track(request, append_command(command));
@@ -117,6 +120,7 @@ public:
         }
         const byte_span command = request.large.valid() ? request.large.bytes() : request.command;
         const u64 bytes = command.size();
+        if (state_.leads() && hold_for_prediction(request, bytes)) return;
         if (!admit(request, bytes) || !prepare(request, command)) return;
         if (bytes != 0) admission_.add_to_batch(record_bytes(static_cast<u32>(bytes)));
         if (!request.large.valid()) return track(request, append_command(request.command));
@@ -126,12 +130,12 @@ public:
     }
 
     /// Appends commands that arrived together with the one that was just appended. They share its
-    /// validation, clock readings and log space. Calls `add_all(add)`, unless the node is
-    /// overloaded. `add(request, frame, command)` counts and tracks `request`, and returns the
+    /// validation, clock readings and log space. Calls `add_all(add)`.
+    /// `add(request, frame, command)` counts and tracks `request`, and returns the
     /// index of its entry. It rejects nothing, but returns 0 if `request` must be submitted alone.
     template <class AddAll>
     [[gnu::flatten]] void propose_range(AddAll add_all) noexcept {
-        if (overload_.is_overloaded()) return;
+        overload_control::range_budget budget = overload_.begin_range();
         const term_t term = state_.core->term();
         const bool is_framed = frames_commands();
         const u32 stamp_bytes = is_framed ? record_stamp_bytes : 0;
@@ -139,7 +143,8 @@ public:
             add_all([&](operation& request, byte_span frame, byte_span command) {
                 const u64 bytes = frame.size() + command.size();
                 if (state_.operations >= state_.options.operations_max ||
-                    !is_covered(request, bytes) || check_command(command, state_.agreed_commands))
+                    !is_covered(request, bytes) || !budget.take(bytes, request.deadline) ||
+                    check_command(command, state_.agreed_commands))
                     return index_t{};
                 const index_t at = append(frame, command);
                 if (!at) return at;
@@ -163,11 +168,21 @@ public:
         });
     }
 
-    /// Returns true, once, when the proposals that were held during the replay of the log
-    /// must be submitted again, because the replay has completed or leadership was lost.
-    bool take_replay_release() noexcept {
-        if (!holds_for_replay_ || leads_before_replay()) return false;
+    /// Holds `request` outside the log for a moment, and returns true, if it would be rejected on a
+    /// premature prediction or would overtake such a command.
+    bool hold_for_prediction(proposal& request, u64 bytes) noexcept {
+        if (!awaits_prediction(request, bytes)) return false;
+        waiting_.hold(request, {}, true);
+        return true;
+    }
+    bool holds_for_prediction() const noexcept { return holds_until_ != never; }
+    /// Returns true, once, when the held proposals must be submitted again: the prediction has had
+    /// time to improve, or the replay of the log has completed, or leadership was lost during it.
+    bool take_release() noexcept {
+        if (state_.now < holds_until_ && (!holds_for_replay_ || leads_before_replay()))
+            return false;
         holds_for_replay_ = false;
+        holds_until_ = never;
         copied_bytes_ = 0;
         return true;
     }
@@ -181,7 +196,12 @@ public:
     index_t propose_attempt(byte_span frame, byte_span command, operation& attempt,
                             bool local) noexcept {
         const u64 bytes = frame.size() + command.size();
-        if (!admit(attempt, bytes, local)) return {};
+        if (!has_resources(attempt, bytes, local)) return {};
+        // The node to which the request was submitted has admitted it.
+        if (state_.leads() && !overload_.admits_again(bytes, 0, attempt.deadline)) {
+            state_.reject(attempt, overload_.reject(bytes));
+            return {};
+        }
         // An attempt that only settles its request has no command to validate.
         if (!decode_request_key(frame).settles && !prepare(attempt, command)) return {};
         admission_.add_to_batch(record_bytes(static_cast<u32>(bytes + record_stamp_bytes)));
@@ -224,6 +244,7 @@ public:
         const bool digests = state_.options.digest_interval.ns != 0;
         operation** waiters = applier.range(entries, has_proposals, digests);
         if (!has_proposals) return;
+        applier.watch_deadline(in_flight_.deadline());
         const auto on_committed = [this, waiters, first = entries.first](index_t at,
                                                                          operation& request) {
             if (request.what == operation::kind::change) return waiting_.wait_left(request, at);
@@ -259,15 +280,22 @@ private:
         state_.complete(request, {errc::leader_changed, 0, request_errors.overwritten});
     }
 
-    // Holds `request` until the log is replayed. Returns false if it cannot be held.
+    bool awaits_prediction(const operation& request, u64 bytes) noexcept {
+        if (!holds_for_prediction() && !overload_.should_hold(bytes, request.deadline))
+            return false;
+        if (validate(request, 0)) return false;
+        holds_until_ = earliest(holds_until_, state_.now + milliseconds(2));
+        return true;
+    }
+    // Holds `request` until take_release(). Returns false if it cannot be held.
     [[gnu::cold]] bool hold_copy(byte_span command, operation& request) noexcept {
         constexpr u64 copied_bytes_max = u64{64} << 20;
         if (validate(request, 0) || command.size() > copied_bytes_max - copied_bytes_) return false;
         buffer copy = buffer::copy_of(command);
         if (!copy.valid()) return false;
         copied_bytes_ += command.size();
-        holds_for_replay_ = true;
-        waiting_.hold(request, std::move(copy));
+        holds_for_replay_ = waits_for_replay();
+        waiting_.hold(request, std::move(copy), !holds_for_replay_);
         return true;
     }
 
@@ -278,13 +306,18 @@ private:
                !request.cancel_asked.load(std::memory_order_relaxed);
     }
     // Returns true if `request` may be appended. Otherwise rejects it and returns false.
-    bool admit(operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
+    bool admit(operation& request, u64 bytes) noexcept {
+        if (!has_resources(request, bytes, false)) return false;
+        if (!state_.leads()) return true;  // The core rejects the command with `not_leader`.
+        // A command that could not be held must not overtake the held ones.
+        if (!holds_for_prediction() && overload_.admits(bytes, request.deadline)) return true;
+        state_.reject(request, overload_.reject(bytes));
+        return false;
+    }
+    bool has_resources(operation& request, u64 bytes, bool over_limit_allowed) noexcept {
         const bool fast = is_covered(request, bytes) && !state_.closing && !state_.failure &&
                           state_.operations <= state_.options.operations_max;
-        if (!fast && !admit_slowly(request, bytes, over_limit_allowed)) return false;
-        if (overload_.admits(bytes, request.deadline)) return true;
-        state_.reject(request, overload_error);
-        return false;
+        return fast || admit_slowly(request, bytes, over_limit_allowed);
     }
     [[gnu::noinline]] bool admit_slowly(operation& request, u64 bytes, bool over_limit) noexcept {
         const error why = validate(request, bytes, over_limit);
@@ -344,9 +377,9 @@ private:
     node_state& state_;
     Admission& admission_;
     requests& waiting_;
-    overload_detector overload_;
+    overload_control& overload_;
     pending in_flight_;
-    instant cached_at_ = never;
+    instant cached_at_ = never, holds_until_ = never;
     i64 cached_timestamp_ = 0;
     u64 copied_bytes_ = 0;
     bool holds_for_replay_ = false;

@@ -12,6 +12,7 @@
 #include <string>
 
 #include <raftkit/base/detail/call_expected.hpp>
+#include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/core/note.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
@@ -282,6 +283,8 @@ private:
             [[unlikely]]
             status = unknown_outcome(errc::compacted, status.where);
         const index_t at = is_table_decision(status) ? done.at : index_t{};
+        if (status.code == errc::busy && is_caused_by(status, request_errors.table_full))
+            ++state_.load.session_table_rejections;
         done.next = std::exchange(free_, &done);
         if (from != state_.self.self) return send_result(done.of, status, at, reply);
         if (!at) return listener_.on_attempt_failed(from, number, status);

@@ -48,9 +48,10 @@ public:
                    peers_type& peers, typename Types::duties& duties,
                    const owned<typename Types::snapshots>& snapshots,
                    typename Types::notify notify) noexcept
-        : proposals(state, admission, waiting),
+        : overload(state),
+          proposals(state, admission, waiting, overload),
           reads(state, applier, peers, waiting),
-          idempotent(state, machine, applier, proposals, peers, duties, notify),
+          idempotent(state, machine, applier, proposals, overload, peers, duties, notify),
           state_(state),
           applier_(applier),
           apply_(apply),
@@ -58,6 +59,7 @@ public:
           snapshots_(snapshots) {}
 
     requests waiting;
+    overload_control overload;
     proposer_type proposals;
     read_coordinator<typename Types::applier, peers_type> reads;
     std::conditional_t<maybe_keyed<machine_type>, idempotent_type, no_idempotent_requests>
@@ -67,7 +69,8 @@ public:
     /// there were any.
     bool begin_submitted() noexcept {
         const bool released =
-            proposals.take_replay_release() || (waiting.holds_any() && state_.knows_leader());
+            proposals.take_release() ||
+            (waiting.holds_any() && state_.knows_leader() && !proposals.holds_for_prediction());
         if (released) resume_held();
         operation* rest = take_submitted();
         if (rest == nullptr) return released;
@@ -195,7 +198,7 @@ private:
     }
 
     [[gnu::cold]] void resume_held() noexcept {
-        for (const auto& [request, command] : waiting.take_held())
+        for (const auto& [request, command, has_leader] : waiting.take_held())
             command.valid() ? proposals.propose_bytes(command.bytes(), *request) : route(*request);
     }
 

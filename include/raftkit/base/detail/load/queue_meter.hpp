@@ -1,0 +1,127 @@
+#pragma once
+// Predicts the delay of a first-in, first-out pipeline from the work that leaves it. The leader
+// measures its uncommitted bytes this way, and a follower or a client its open commands.
+//
+// The rate of completions shows the capacity only while work is queueing. Otherwise it shows the
+// offered load, and would reject a burst that the pipeline can carry. The meter therefore works in
+// rounds. A round ends when the backlog that existed at its start has left. The pipeline is
+// saturated if a round takes much longer than the unloaded latency, even without its longest wait,
+// or if its size explains that wait. A stall or an election causes only one long
+// wait, and a long round trip raises the unloaded latency, so neither counts.
+
+#include <algorithm>
+#include <utility>
+
+#include <raftkit/base/detail/load/admission_rule.hpp>
+#include <raftkit/base/detail/load/work_sample.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+class queue_meter {
+public:
+    /// A backlog of up to `small_backlog` units is assumed to cause no queueing.
+    explicit queue_meter(u64 small_backlog) noexcept : small_backlog_(small_backlog) {}
+
+    /// Returns false if update() would do nothing, so that the caller need not read its clock.
+    bool has_news(u64 completed, u64 backlog) const noexcept {
+        return completed != 0 || (backlog == 0) != (round_size_ == 0);
+    }
+    /// Records the units that have `completed` since the last call, and those that remain.
+    void update(u64 completed, u64 backlog, instant now) noexcept {
+        if (round_size_ == 0) return begin_round(backlog, now, true);
+        if (completed != 0) add({completed, now - progress_at_}, now);
+        if (backlog != 0 && round_.units < round_size_) return;
+        if (completed != 0) end_round(now);
+        begin_round(backlog, now, false);
+    }
+    /// Keeps the estimate while rejections hold the queue below the threshold of saturation.
+    void on_rejected(instant now) noexcept {
+        if (is_saturated(now) && last_round_.time > latency_ + latency_ / 2) mark_saturated(now);
+    }
+
+    /// Returns the recent work of a saturated pipeline, and an empty sample otherwise.
+    work_sample capacity(instant now) const noexcept {
+        if (is_saturated(now)) return capacity_;
+        // A large round that is still under way is at best about to end.
+        const work_sample unfinished{round_size_, round_.time + (now - progress_at_)};
+        return round_size_ > small_backlog_ && is_long_for_its_size(unfinished) ? unfinished
+                                                                                : work_sample{};
+    }
+    /// Returns the time that work takes without a queue.
+    duration latency() const noexcept { return latency_; }
+    /// Predicts the delay of `units` more units behind `backlog`.
+    delay_prediction predict(u64 backlog, u64 units, instant now) const noexcept {
+        if (backlog == 0) return {};
+        const work_sample rate = capacity(now);
+        if (rate.units == 0) return {};
+        const duration own = rate.time_for(units);
+        return {rate.time_for(backlog + units), own, (latency_ + own) * 2};
+    }
+
+private:
+    static constexpr duration memory = seconds(1);
+
+    duration long_round() const noexcept {
+        return latency_ + std::min(latency_ + milliseconds(50), milliseconds(250));
+    }
+    // An estimate outlasts a single unit that takes longer than `memory`.
+    bool is_saturated(instant now) const noexcept {
+        return now < saturated_until_ || (saturated_until_ > progress_at_ && round_size_ != 0);
+    }
+    void mark_saturated(instant now) noexcept { saturated_until_ = now + memory; }
+    void report_saturation(work_sample evidence, instant now) noexcept {
+        if (now >= saturated_until_) capacity_ = evidence;
+        mark_saturated(now);
+    }
+
+    void add(work_sample progress, instant now) noexcept {
+        round_ = round_ + progress;
+        if (progress.time > longest_wait_.time) longest_wait_ = progress;
+        capacity_ = capacity_ + progress;
+        if (capacity_.time > memory && capacity_.units > 8)
+            capacity_ = {capacity_.units / 2, capacity_.time_for(capacity_.units / 2)};
+        const work_sample steady = round_ - longest_wait_;
+        if (is_saturated(now) && round_.time > long_round()) mark_saturated(now);
+        if (steady.time > long_round()) report_saturation(steady, now);
+        if (is_long_for_its_size(round_)) report_saturation(round_, now);
+        progress_at_ = now;
+    }
+    // A group commit completes most of a round at once, so its longest wait may be no stall. Unlike
+    // a stall, it takes about as long for each unit as the round before it did.
+    bool is_long_for_its_size(work_sample round) const noexcept {
+        return round.time > std::clamp(latency_ * 3, milliseconds(20), long_round()) &&
+               round.time <= last_round_.time_for(round.units) * 2;
+    }
+
+    void begin_round(u64 backlog, instant now, bool was_idle) noexcept {
+        round_ = longest_wait_ = {};
+        round_size_ = backlog;
+        progress_at_ = now;
+        began_idle_ = was_idle;
+    }
+
+    // The latency falls at once. It rises only gradually, so that a growing queue is not mistaken
+    // for a slower network or disk, unless a small round on a calm pipeline has measured it.
+    void end_round(instant now) noexcept {
+        last_round_ = round_;
+        // Every round is a lower bound for the capacity, so a much faster one replaces the average.
+        if (capacity_.time_for(round_.units) > round_.time * 2) capacity_ = round_;
+        const bool is_calm = now >= saturated_until_ + memory * 10;
+        // Rejections have left so little work that the pipeline itself must have become slower.
+        const bool is_starved = round_.units <= small_backlog_;
+        if (is_calm || is_starved) latency_ = latency_ + round_.time / 16;
+        const bool is_direct = is_calm && began_idle_ && round_size_ <= small_backlog_;
+        if (is_direct || round_.time < latency_) latency_ = round_.time;
+    }
+
+    u64 small_backlog_;
+    u64 round_size_ = 0;  // The backlog at the start of the round, or 0 while there is none.
+    bool began_idle_ = false;
+    work_sample round_, longest_wait_, last_round_, capacity_;
+    duration latency_ = milliseconds(10);
+    instant progress_at_{}, saturated_until_{-memory.ns * 10};
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

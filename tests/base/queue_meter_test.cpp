@@ -1,0 +1,69 @@
+#include <raftkit/base/detail/load/queue_meter.hpp>
+
+#include <doctest/doctest.h>
+
+namespace queue_meter_test {
+
+using namespace raftkit;
+
+// A pipeline whose latency has been measured as 1 ms.
+struct pipeline {
+    pipeline() { commit_alone(milliseconds(1)); }
+    void add(u64 units) { pass({}, 0, units); }
+    void pass(duration time, u64 completed, u64 added) {
+        now = now + time;
+        backlog = backlog + added - completed;
+        if (meter.has_news(completed, backlog)) meter.update(completed, backlog, now);
+    }
+    void commit_alone(duration time) {
+        add(1);
+        pass(time, 1, 0);
+    }
+    // Returns the predicted time for 1,000 units.
+    i64 predicted_ms() const { return meter.predict(999, 1, now).total.ns / 1'000'000; }
+
+    detail::queue_meter meter{1};
+    instant now = instant{} + seconds(100);
+    u64 backlog = 0;
+};
+
+TEST_CASE_FIXTURE(pipeline, "a backlog that leaves steadily shows the capacity for a second") {
+    add(100);
+    while (backlog != 0) pass(milliseconds(4), 1, 0);
+    CHECK(predicted_ms() == 4000);
+    pass(milliseconds(1001), 0, 0);
+    CHECK(predicted_ms() == 0);
+}
+
+TEST_CASE_FIXTURE(pipeline, "a group commit shows the capacity if its size explains its duration") {
+    add(1);
+    pass(milliseconds(1), 1, 40);
+    pass(milliseconds(30), 0, 1200);
+    CHECK(predicted_ms() == 750);  // The commit in progress takes at least this long.
+    pass(milliseconds(10), 40, 400);
+    CHECK(predicted_ms() == 1000);
+    SUBCASE("a much faster round replaces the estimate") {
+        pass(milliseconds(16), 1600, 1);
+        CHECK(predicted_ms() == 10);
+    }
+}
+
+TEST_CASE_FIXTURE(pipeline, "a stall shows no capacity") {
+    add(1);
+    pass(milliseconds(1), 1, 2);
+    pass(seconds(4), 1, 4000);
+    pass(milliseconds(1), 1, 1);
+    CHECK(predicted_ms() == 0);
+}
+
+TEST_CASE_FIXTURE(pipeline, "a long round trip shows no capacity") {
+    commit_alone(milliseconds(400));
+    add(1);
+    for (int each = 1; each < 400; ++each) pass(milliseconds(1), 0, 1);
+    for (int each = 0; each < 2000; ++each) {
+        pass(milliseconds(1), 1, 1);
+        REQUIRE(predicted_ms() == 0);
+    }
+}
+
+}  // namespace queue_meter_test

@@ -1,0 +1,59 @@
+#include <raftkit/node/detail/apply/apply_pace.hpp>
+
+#include <doctest/doctest.h>
+
+namespace apply_pace_test {
+
+using namespace raftkit;
+
+struct paced_machine {
+    explicit paced_machine(bool shares_work) : pace(shares_work) {}
+    // Applies `batches` batches of a backlog, one in each step, and returns the size of the last.
+    u64 apply(int batches, duration per_entry, duration per_batch = {}) {
+        u64 entries = 0;
+        for (; batches > 0; --batches) {
+            pace.begin_step(now);
+            entries = std::min<u64>(pace.batch_entries(), 512);
+            const duration took = per_batch + per_entry * static_cast<i64>(entries);
+            now = now + took;
+            pace.on_batch({entries, took}, milliseconds(5));
+            pace.end_step({entries, took}, now, false);
+        }
+        return entries;
+    }
+    duration cost() const { return pace.cost().time_for(1); }
+
+    detail::apply_pace pace;
+    instant now = instant{} + seconds(100);
+};
+
+TEST_CASE("the batches of a state machine that shares work take about 25 ms") {
+    paced_machine machine(true);
+    CHECK(machine.apply(10, milliseconds(2)) == 14);
+    CHECK(machine.apply(10, microseconds(1)) == 512);
+    machine.now = machine.now + seconds(1);
+    CHECK(machine.apply(1, milliseconds(2)) == 1);
+}
+
+TEST_CASE("a fixed cost above the time for a batch does not keep batches small") {
+    paced_machine machine(true);
+    CHECK(machine.apply(15, microseconds(10), milliseconds(80)) == 512);
+}
+
+TEST_CASE("a state machine that applies single commands gets costly ones one at a time") {
+    paced_machine machine(false);
+    CHECK(machine.apply(10, microseconds(1)) == 64);
+    CHECK(machine.apply(2, milliseconds(1)) == 1);
+}
+
+TEST_CASE("one slow step does not raise the cost of an entry, but three in a row do") {
+    paced_machine machine(false);
+    machine.apply(100, milliseconds(1));
+    machine.apply(1, milliseconds(300));
+    CHECK(machine.cost() == milliseconds(1));
+    CHECK(machine.pace.window_entries() == 99);
+    machine.apply(2, milliseconds(300));
+    CHECK(machine.cost() == milliseconds(300));
+}
+
+}  // namespace apply_pace_test
