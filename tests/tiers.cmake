@@ -13,7 +13,7 @@ raftkit_test_patterns(optimized_tests
     "session/client_churn"
     "storage/wal/(crash|space|fault)"
     "testing/(cluster|once_failed|same_runs|trace|wiped_members|check/liveness)"
-    "testing/(finite_disks|forwarded_retries|overload|slow_links|succession)"
+    "testing/(finite_disks|forwarded_retries|goodput|overload|slow_links|succession)"
     "testing/(hosts.*|host_scenarios|host_liveness|moved_replicas|recovered_groups|suspended_hosts)")
 
 # These tests and the optimized ones form the program raftkit_exhaustive_tests, which CI runs.
