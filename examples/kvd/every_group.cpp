@@ -79,6 +79,11 @@ private:
             "group " + std::to_string(failed.group->number) + ": " + to_string(failed.failure);
         if (kind_ == kind::count_keys) return "TRYAGAIN DBSIZE failed in " + cause;
         if (kind_ == kind::snapshot) return "ERR the snapshot failed in " + cause;
+        const auto is_busy = [](const part& each) {
+            return each.failure.code == raftkit::errc::busy;
+        };
+        if (std::ranges::all_of(parts_, is_busy))
+            return "TRYAGAIN FLUSHALL was not executed. It failed in " + cause;
         return "UNKNOWN outcome: FLUSHALL may have emptied only some groups, so send it to every "
                "node again. It failed in " +
                cause;

@@ -232,7 +232,7 @@ void session::start_once(const once_args& line, const command_row* row, once_for
     server_->replies.add({req.bytes, req.expected_reply_bytes});
     op->client_request = &req;
     op->command = raftkit::as_bytes(op->entry);
-    op->deadline = server_->deadline();
+    op->deadline = write_deadline();
     op->waits_for_leader = true;
     op->finish = &complete_once;
     group_->propose_once(*op.release());

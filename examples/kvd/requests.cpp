@@ -15,6 +15,8 @@ constexpr unsigned logged_reads_max = 32;  // of one connection: their replies m
 std::string error_text(const request& of, raftkit::error why) {
     using raftkit::errc;
     const bool write = of.in_log();
+    const bool is_read =
+        of.use == request::what_for::read || of.use == request::what_for::logged_read;
     const bool lost = raftkit::outcome_of(why.code) != raftkit::outcome::not_done;
     if (write && of.use != request::what_for::write && lost) {  // to repeat it does no harm
         const bool late = static_cast<errc>(why.detail) == errc::timed_out;
@@ -39,6 +41,8 @@ std::string error_text(const request& of, raftkit::error why) {
         case errc::timed_out: return "CLUSTERDOWN timed out";
         case errc::stopped: return "CLUSTERDOWN the node is stopping";
         case errc::busy:
+            if (is_read && static_cast<errc>(why.detail) != errc::no_space)
+                return "CLUSTERDOWN the node is too busy to serve the read in time, try again";
             if (write && static_cast<errc>(why.detail) == errc::no_space) return no_log_space(why);
             if (write && static_cast<errc>(why.detail) == errc::timed_out)
                 return "CLUSTERDOWN the leader is too busy to commit the write in time, try again";
@@ -125,7 +129,7 @@ session::flow session::start_write(request::what_for use, std::vector<queued_com
         made.slot = slot_of(*row, args);
     }
     made.bytes = entry_.bytes().size();
-    made.deadline = server_->deadline();
+    made.deadline = write_deadline();
     server_->writes.add(made.bytes);
     made.expected_reply_bytes = expected;
     server_->replies.add({made.bytes, expected});

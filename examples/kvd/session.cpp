@@ -75,8 +75,16 @@ void session::take_input() {
     server_->flush_later(*this);
 }
 
+// An idle connection has not waited, although the window was full.
+void session::end_window_wait() {
+    const raftkit::instant began = std::exchange(window_wait_began_, raftkit::never);
+    if (parser_.buffered() != 0 || serving::has_input(link_.socket()))
+        window_wait_ = window_wait_ + (raftkit::monotonic_now() - began);
+}
+
 void session::process() {
     if (processing_ || gone_) return;
+    if (window_wait_began_ != raftkit::never && !server_->busy()) end_window_wait();
     processing_ = true;
     http_deferred_ = false;
     while ((!closing_ || parsed_) && !asked_apart()) {
@@ -118,6 +126,7 @@ void session::process() {
         const words args = parser_.args();
         if ((server_->is_sharded() ? dispatch_sharded(args) : dispatch(args)) == flow::wait) break;
         parsed_ = false;
+        window_wait_ = {};
     }
     processing_ = false;
     finish_head();
@@ -387,6 +396,8 @@ bool session::send_out() {
 void session::update_interest(bool flush_follows) {
     if (gone_) return;
     if ((held_back_ || no_room()) && !std::exchange(parked_, true)) server_->park(*this);
+    if (server_->busy() && window_wait_began_ == raftkit::never)
+        window_wait_began_ = raftkit::monotonic_now();
     const bool later = parsed_ || closing_ || end_of_input_ || requests_.size() >= requests_max ||
                        full() || no_room() || asked_apart() || http_deferred_;
     const bool left_for_later = !requests_.empty() && requests_.front()->confirmed && !held_back_;

@@ -1,7 +1,8 @@
 #pragma once
 // One client connection. Requests of a connection take effect in their order and are answered in
 // it: writes may be under way together, reads too, but a read waits for the writes before it and a
-// write for the reads before it.
+// write for the reads before it. Requests may complete in any order, for example when an overloaded
+// leader rejects one at once, so each reply waits in its request until the earlier ones have left.
 
 #include <deque>
 #include <memory>
@@ -154,6 +155,7 @@ private:
     enum class flow : unsigned char { on, wait };
 
     void take_input();
+    void end_window_wait();
     flow dispatch(words args);
     bool permits(const command_row& row, words args);
     bool asked_apart() const { return who.is_checking_password() || reloading_ != nullptr; }
@@ -209,6 +211,8 @@ private:
     raftkit::u64 expected_reply_bytes(const std::vector<queued_command>& commands) const;
     /// Returns true, and parks the session, if a write with such a reply cannot be proposed yet.
     bool waits_for_reply_memory(raftkit::u64 bytes);
+    /// Returns the deadline of the current command, whose wait for the write window counts.
+    raftkit::instant write_deadline() const { return server_->deadline() - window_wait_; }
     const request* newest_under_way() const;
     bool follows_write() const;
     request& add_request(request::what_for use);
@@ -237,6 +241,9 @@ private:
     raftkit::u32 interest_ = raftkit::poll_in;
     bool closing_ = false, gone_ = false, parsed_ = false, processing_ = false,
          end_of_input_ = false, parked_ = false, sent_away_ = false, held_back_ = false;
+    // When the session stopped reading because the write window was full, or else `never`.
+    raftkit::instant window_wait_began_ = raftkit::never;
+    raftkit::duration window_wait_{};   // How long the current command has waited for the window.
     raftkit::instant redirected_at_{};  // for the first time in the last minute
     bool transaction_ = false, transaction_failed_ = false;
     bool transaction_has_keys_ = false;  // It is maintained only with --groups.

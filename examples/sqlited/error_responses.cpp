@@ -36,8 +36,17 @@ void answer_error(session& to, const request& asked, error why) {
     if (why.code == errc::not_leader) return forward_or_redirect(to, asked, {why.detail});
     if (why.code == errc::leader_changed)
         return forward_or_redirect(to, asked, to.host().status().leader);
+    if (why.code == errc::busy && static_cast<errc>(why.detail) == errc::timed_out)
+        return answer_overloaded(to);
     to.answer(why.code == errc::too_large ? 413 : 503,
               error_json("not executed: " + to_string(why)));
+}
+
+void answer_overloaded(session& to) {
+    to.answer(503,
+              error_json("not executed: this node is overloaded, and could not execute the request "
+                         "within --request-ms. Send it again after a pause"),
+              "application/json", "Retry-After: 1\r\n");
 }
 
 }  // namespace sqlited

@@ -182,7 +182,7 @@ void leader_link::read_response() {
 
 void leader_link::take_head(const http::message_head& head) {
     response_.status = head.status;
-    for (const char* name : {"Location", "WWW-Authenticate"}) {
+    for (const char* name : {"Location", "WWW-Authenticate", "Retry-After"}) {
         for (const std::string_view value : head.values_of(name))
             response_.headers.append(name).append(": ").append(value).append("\r\n");
     }

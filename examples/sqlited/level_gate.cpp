@@ -35,19 +35,19 @@ void propose_with_newest_rules(server& host, std::function<std::string(surroundi
 }
 
 void propose_statements(server& host, std::string statements, request_flags flags,
-                        server::answered then) {
+                        raftkit::duration timeout, server::answered then) {
     const auto text = std::make_shared<const std::string>(std::move(statements));
     const auto encode = [text, flags](surroundings around) {
         return entry_of_request(around, *text, flags);
     };
     propose_with_newest_rules(
-        host, encode, host.values().request,
-        [&host, text, flags, then = std::move(then)](error why, std::string reply) {
+        host, encode, timeout,
+        [&host, text, flags, timeout, then = std::move(then)](error why, std::string reply) {
             if (why.code != errc::incompatible) return then(why, std::move(reply));
             if (flags != request_flags::none)
                 return then({}, error_json(needs_raised_level("this kind of request")));
-            host.propose(entry_of(entry_kind::statements, current_surroundings(), *text),
-                         host.values().request, then);
+            host.propose(entry_of(entry_kind::statements, current_surroundings(), *text), timeout,
+                         then);
         });
 }
 

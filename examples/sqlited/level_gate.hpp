@@ -19,6 +19,6 @@ void propose_with_newest_rules(server& host, std::function<std::string(surroundi
 /// cluster has agreed, a request with `flags` is not executed, and its reply is a JSON error that
 /// explains how to raise the feature level. Call it on the event loop.
 void propose_statements(server& host, std::string statements, request_flags flags,
-                        server::answered then);
+                        raftkit::duration timeout, server::answered then);
 
 }  // namespace sqlited

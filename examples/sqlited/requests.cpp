@@ -72,8 +72,9 @@ request_flags flags_of(const statement_call& call) {
     return call.without_foreign_keys ? request_flags::without_foreign_keys : request_flags::none;
 }
 
-void log_statements(session& from, const request& asked, const statement_call& call) {
-    propose_statements(from.host(), call.statements, flags_of(call),
+void log_statements(session& from, const request& asked, const statement_call& call,
+                    raftkit::duration timeout) {
+    propose_statements(from.host(), call.statements, flags_of(call), timeout,
                        from.continuation([asked, format = call.format](session& to, error why,
                                                                        const std::string& reply) {
                            why ? answer_error(to, asked, why)
@@ -82,19 +83,29 @@ void log_statements(session& from, const request& asked, const statement_call& c
 }
 
 // Its schema says what they call. A follower's may be old, so that only the leader's word counts.
+// A request that waits half of its timeout for this check is rejected. Otherwise a queue of checks
+// would grow until no request had enough time left to execute.
 void execute_if_exact(session& from, const request& asked, const statement_call& call) {
     server& host = from.host();
     auto refused =
         std::make_shared<raftkit::result<std::string>>(error{errc::stopped, 0, "this node stops"});
+    const raftkit::duration timeout = host.values().request;
+    const raftkit::instant deadline = raftkit::monotonic_now() + timeout;
     host.look_apart(
         [=, &host, statements = call.statements] {
+            if (raftkit::monotonic_now() > deadline - timeout / 2) {
+                *refused = error{errc::timed_out};
+                return;
+            }
             const auto on = host.data().now()->reader();
             *refused = on ? check_inexact_calls(*on, statements) : on.why();
         },
-        after_work(from, [refused, asked, call](session& to) {
-            if (*refused && (*refused)->empty()) return log_statements(to, asked, call);
+        after_work(from, [refused, asked, call, deadline](session& to) {
+            if (*refused && (*refused)->empty())
+                return log_statements(to, asked, call, deadline - raftkit::monotonic_now());
             if (!to.host().leading())
                 return forward_or_redirect(to, asked, to.host().status().leader);
+            if (refused->why().code == errc::timed_out) return answer_overloaded(to);
             if (!*refused) return to.answer(503, error_json(to_string(refused->why())));
             respond(to, call.format(**refused));
         }));
@@ -476,8 +487,8 @@ void execute_statements(session& from, const request& asked, statement_call call
             "requires the role admin. If the name is only data, send it as a parameter");
     }
     if (!why.empty()) return respond(from, call.format(why));
-    from.host().values().refuse_inexact ? execute_if_exact(from, asked, call)
-                                        : log_statements(from, asked, call);
+    if (from.host().values().refuse_inexact) return execute_if_exact(from, asked, call);
+    log_statements(from, asked, call, from.host().values().request);
 }
 
 void query_statements(session& from, const request& asked, const std::string& level,
@@ -517,6 +528,11 @@ json status_json(const server& host) {
             {"level", now.level},
             {"voters_away", now.voters_away},
             {"care_waits_for", name_of(now.care.waits_for)},
+            {"overloaded", now.load.overloaded},
+            {"predicted_delay_ms", now.load.predicted_delay.ns / 1'000'000},
+            {"bottleneck", name_of(now.load.limited_by)},
+            {"rejected_commands", now.load.rejected_commands},
+            {"expired_commands", now.load.expired_commands},
             {"commit_index", now.commit.value},
             {"applied_index", now.applied.value},
             {"first_log_index", now.first.value},

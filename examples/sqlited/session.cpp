@@ -229,8 +229,10 @@ bool session::append_head(int status, raftkit::u64 bytes, const char* type,
 void session::answer(int status, std::string_view body, const char* type,
                      const std::string& more_headers) {
     // pyrqlite does not read the body of an error. On the same connection, it would send its next
-    // request, fail to read the response, and send that request again.
-    if (status != 200 && server_->values().api == api_dialect::rqlite) close_after_answer();
+    // request, fail to read the response, and send that request again. A follower that forwards
+    // requests keeps its connection, or each rejection would cost an overloaded leader a login.
+    if (status != 200 && server_->values().api == api_dialect::rqlite && !asked_.forwarded)
+        close_after_answer();
     if (append_head(status, body.size() + 1, type, more_headers)) out_.append(body).push_back('\n');
     end_of_answer();
 }

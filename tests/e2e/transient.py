@@ -7,7 +7,8 @@ NO_LEADER = ("MOVED ", "CLUSTERDOWN no leader elected", "this node is not the le
              " is the leader, but this node does not know", " is the leader: send the request there")
 TRANSFERRING = ("CLUSTERDOWN the leader is busy or ", "the node is transferring leadership")
 EXPIRED = ("CLUSTERDOWN timed out", "too busy to commit the write in time", "the operation timed out",
-           "the request timed out before", "the query did not finish within")
+           "the request timed out before", "the query did not finish within",
+           "too busy to serve the read in time", "this node is overloaded")
 STARTING = ("LOADING ", "the node is still starting", "this node is still opening", "the cluster is still agreeing")
 ELECTION = NO_LEADER + TRANSFERRING + EXPIRED + STARTING
 

@@ -2,8 +2,8 @@
 // Limits the size of the writes that a server has proposed and that have not completed. While the
 // window is full, the server stops reading from its clients.
 //
-// A leader rejects writes that would miss their deadline only after it has measured an overload,
-// which takes about a second. The window therefore lets a backlog grow only gradually, like TCP's
+// A leader rejects writes that would miss their deadline only after it has measured its capacity,
+// which takes some time. The window therefore lets a backlog grow only gradually, like TCP's
 // slow start. Otherwise one burst could occupy a slow link long after its writes have timed out.
 
 #include <algorithm>
