@@ -117,7 +117,7 @@ BENCHES = (
               "--scenario share --callers leader,remote-once",
               "--scenario burst --callers leader,follower,remote-once",
               "--scenario failover --callers follower,remote-once --members node,host",
-              "--scenario memory --callers remote-once --seconds 60")),
+              "--scenario memory --bottlenecks link --seconds 60")),
           tuple(each + " --warm-up 0.1 --seconds 0.2" + HERE for each in (
               "--bottlenecks apply,disk,link,mixed --loads 2",
               "--callers follower,remote --members host --loads 2",
