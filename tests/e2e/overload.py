@@ -84,7 +84,7 @@ def test_sqlited_goodput() -> None:
         def has_goodput() -> bool:
             retry(transient.ELECTION, node.request, "POST", "/db/query", query)  # The backlog has been applied.
             began = time.monotonic()
-            if any(each.status != 200 for each in writers.offer(20, seconds=0)):
+            if any(each.status != 200 for each in writers.offer(2, seconds=0, length=10)):
                 return False
             capacity = 20 / (time.monotonic() - began)
             began = time.monotonic()
@@ -131,7 +131,7 @@ def test_kvd_pipeline() -> None:
         wires.rule("*", "*", "slow", 500_000)
         replies: dict[int, str] = {}  # The key is the length of a value, which is also its name.
 
-        def rejection_follows_success() -> bool:
+        def rejection_overtakes() -> bool:
             lengths = range(20_000 + len(replies), 20_080 + len(replies))
             one.send(b"".join(encode("SET", each, "x" * each) + encode("STRLEN", each) for each in lengths))
             for each in lengths:
@@ -139,9 +139,9 @@ def test_kvd_pipeline() -> None:
                 possible = {"OK": [each], TOO_BUSY: [0], "UNKNOWN outcome: timed out": [0, each]}[reply]
                 length = one.read()
                 assert not is_accepted(length, transient.EXPIRED) or length in possible, (each, reply, length)
-            return any((replies[each - 1], replies[each]) == ("OK", TOO_BUSY) for each in lengths[1:])
+            return any(replies[each - 1] != TOO_BUSY and replies[each] == TOO_BUSY for each in lengths[1:])
         with leader.connect() as one:
-            wait_until(rejection_follows_success, "a rejection behind a successful write")
+            wait_until(rejection_overtakes, "a rejection behind an admitted write")
 
         wires.heal()
         retry(transient.IDEMPOTENT, leader.ask, "SET", "last", "write")
