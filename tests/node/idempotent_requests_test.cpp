@@ -156,6 +156,36 @@ TEST_CASE("at most 4 MiB of forwarded requests are in flight") {
     CHECK(c.count(c.other) == 101);
 }
 
+TEST_CASE("an expired request stays in the window until it is answered or its attempt times out") {
+    std::deque<client_keyed_increment> expiring;
+    client_keyed_increment next(u32{60} << 10);
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    const auto poll_only_follower = [&](duration pause) {
+        c.now = c.now + pause;
+        while (c.at(c.other).drive->poll(c.now) <= c.now) continue;
+    };
+    c.at(c.other).heard.notes.clear();
+    for (u64 number = 1; number <= 68; ++number) {  // These requests fill the window.
+        expiring.emplace_back(u32{60} << 10).key = c.key(number);
+        expiring.back().deadline = c.now + milliseconds(50);
+        c.node(c.other).propose_once(expiring.back());
+    }
+    poll_only_follower({});
+    poll_only_follower(milliseconds(50));
+    REQUIRE(expiring.back().how.code == errc::outcome_unknown);
+    next.key = c.key(69);
+    c.node(c.other).propose_once(next);
+    poll_only_follower(milliseconds(50));
+    CHECK(c.forwarded_by(c.other) == 68);
+
+    SUBCASE("the leader answers") { c.run(milliseconds(20)); }
+    SUBCASE("the attempts time out") { poll_only_follower(milliseconds(150)); }
+    CHECK(c.forwarded_by(c.other) == 69);
+    CHECK(c.wait_for(next).code == errc::ok);
+    CHECK(std::ranges::all_of(expiring, [](const auto& each) { return each.ends == 1; }));
+}
+
 TEST_CASE("a former leader does not forward a forwarded request again") {
     keyed_cluster c;
     c.enable_idempotent_requests();

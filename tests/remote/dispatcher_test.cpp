@@ -333,6 +333,36 @@ TEST_CASE_FIXTURE(served_script, "a locate is a read, and its answer describes t
     CHECK(only_reply(client).code == errc::not_member);
 }
 
+TEST_CASE_FIXTURE(served_script, "only a ready leader with a backlog skips the read of a locate") {
+    link& client = connect();
+    node.now.load.limited_by = node_load::bottleneck::apply;
+    kind expected = kind::read;
+    SUBCASE("a leader with a backlog") { expected = kind::read_stale; }
+    SUBCASE("a leader without a backlog") { node.now.load = {}; }
+    SUBCASE("a leader that is not ready") { node.now.readiness = node_readiness::state::no_leader; }
+    SUBCASE("a follower with a backlog") { node.now.leader = {2}; }
+    send(client, protocol::locate{1, {}});
+    CHECK(oldest_call().what == expected);
+    complete();
+    CHECK(take<protocol::located>(client).size() == 1);
+    query(client, "3");
+    CHECK(oldest_call().what == kind::read);
+}
+
+TEST_CASE_FIXTURE(served_script, "a report of rejections reaches its node, and gets no answer") {
+    add_second_group();
+    link& client = connect();
+    send(client, protocol::locate{1, {protocol::rejection_report + 7}});
+    send(client, protocol::locate{1, {protocol::rejection_report + 1}});
+    send(client,
+         protocol::locate{2, {protocol::rejection_report + protocol::reported_rejections_max}});
+    send(client, protocol::locate{3, {protocol::rejection_report + 1}});  // It is not served.
+    CHECK(node.inbox->take_rejections() == 8);
+    CHECK(second_node.inbox->take_rejections() == protocol::reported_rejections_max);
+    CHECK((node.pending.empty() && second_node.pending.empty()));
+    CHECK((client.unsent.empty() && !client.is_closed()));
+}
+
 TEST_CASE_FIXTURE(served_script, "a server holds a locate until it has news for the client") {
     link& client = connect();
     for (const node_id leader : {node_id{}, node_id{2}}) {

@@ -325,6 +325,39 @@ TEST_CASE_FIXTURE(scripted_servers, "a rejection for overload is final unless th
     CHECK(locates.empty());
 }
 
+// The scripted servers answer each report with `located`, as servers before 0.6 do.
+TEST_CASE_FIXTURE(scripted_servers, "a client reports its own rejections at most every 200 ms") {
+    warm_up();
+    constexpr std::size_t backlog = 100;
+    for (std::size_t each = 0; each < backlog; ++each) begin();
+    run();
+    u64 rejected = 0, reported = 0;
+    instant reported_at{};
+    const auto run_and_count_reports = [&] {
+        run();
+        for (const auto& [node, report] : std::exchange(locates, {})) {
+            REQUIRE((node == leader && report.value > protocol::rejection_report));
+            CHECK(now - std::exchange(reported_at, now) >= milliseconds(200));
+            reported += report.value - protocol::rejection_report;
+        }
+    };
+    // The leader completes one command every 20 ms, so the backlog takes two seconds.
+    for (std::size_t each = 0; each < backlog; ++each) {
+        reply(requests.at(each));
+        if (each >= 25 && each < 75) {
+            const call& hasty = begin(false, milliseconds(100));
+            run_and_count_reports();
+            rejected +=
+                is_caused_by(hasty.ended.value(), raftkit::detail::request_errors.overloaded);
+        }
+        run_and_count_reports();
+        now = now + milliseconds(20);
+    }
+    CHECK((rejected == 50 && reported == 50));
+    CHECK(requests.size() == backlog);
+    for (std::size_t each = 1; each <= backlog; ++each) CHECK(calls[each].reply == "done");
+}
+
 TEST_CASE_FIXTURE(scripted_servers, "a held command reports its obstacle after a query succeeds") {
     warm_up();
     begin();

@@ -57,6 +57,17 @@ struct leader_of_three : lone {
 
 }  // namespace
 
+TEST_CASE("a leader releases all committed entries despite the limit for a follower") {
+    leader_of_three leader;
+    leader.node.limit_follower_apply(4);
+    for (int each = 0; each < 20; ++each)
+        REQUIRE(leader.node.propose(entry_kind::command, as_bytes(std::string_view("a")), 0));
+    leader.turn();
+    const index_t last = leader.node.status().last;
+    leader.hear_stored(2, last.value, peer_directory);
+    CHECK(leader.handed == last);
+}
+
 TEST_CASE("a leader cancels a snapshot transfer when the peer is repaired, downgraded or removed") {
     leader_of_three leader;
     leader.propose_level_2();
