@@ -302,6 +302,10 @@ TEST_CASE_FIXTURE(held_burst, "held commands fail when the node closes or loses 
     asked<leadership_transfer> transfer;
     errc expected = errc::stopped;
     SUBCASE("the node closes") { node(lead).close(now + seconds(1)); }
+    SUBCASE("the node closes, and waits for a successor") {
+        cut_off(lead);
+        node(lead).close(now + seconds(1));
+    }
     SUBCASE("another node leads") {
         expected = errc::not_leader;
         transfer.to = {other};
@@ -310,6 +314,7 @@ TEST_CASE_FIXTURE(held_burst, "held commands fail when the node closes or loses 
     run(milliseconds(30));
     CHECK(submitted.how.code == expected);
     CHECK(borrowed.how.code == expected);
+    cut_off(lead, false);
     resume_leader_disk();
     wait_for_all();
     REQUIRE(run_until([&] { return leader() != 0 && leader() != lead; }));

@@ -9,6 +9,7 @@
 
 #include <raftkit/node/detail/driver/event_feed.hpp>
 #include <raftkit/node/options.hpp>
+#include <raftkit/port/mailbox.hpp>
 #include <raftkit/remote/detail/node_link.hpp>
 
 namespace remote_support {
