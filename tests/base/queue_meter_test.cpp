@@ -31,7 +31,9 @@ TEST_CASE_FIXTURE(pipeline, "a backlog that leaves steadily shows the capacity f
     add(100);
     while (backlog != 0) pass(milliseconds(4), 1, 0);
     CHECK(predicted_ms() == 4000);
-    pass(milliseconds(1001), 0, 0);
+    pass(milliseconds(999), 0, 0);
+    meter.on_rejected(now);
+    pass(milliseconds(2), 0, 0);
     CHECK(predicted_ms() == 0);
 }
 
@@ -39,7 +41,7 @@ TEST_CASE_FIXTURE(pipeline, "a group commit shows the capacity if its size expla
     add(1);
     pass(milliseconds(1), 1, 40);
     pass(milliseconds(30), 0, 1200);
-    CHECK(predicted_ms() == 750);  // The commit in progress takes at least this long.
+    CHECK(predicted_ms() == 750);  // The commit in progress already counts.
     pass(milliseconds(10), 40, 400);
     CHECK(predicted_ms() == 1000);
     SUBCASE("a much faster round replaces the estimate") {
@@ -54,6 +56,22 @@ TEST_CASE_FIXTURE(pipeline, "a stall shows no capacity") {
     pass(seconds(4), 1, 4000);
     pass(milliseconds(1), 1, 1);
     CHECK(predicted_ms() == 0);
+}
+
+TEST_CASE_FIXTURE(pipeline, "one stall does not lower a measured capacity, but two in a row do") {
+    add(100);
+    for (int each = 1; each <= 100; ++each) pass(milliseconds(1), 1, each == 100 ? 1 : 0);
+    pass(milliseconds(700), 1, 1);
+    CHECK(predicted_ms() == 1000);
+    pass(milliseconds(700), 1, 1);
+    CHECK(predicted_ms() > 4000);
+}
+
+TEST_CASE_FIXTURE(pipeline, "a small sample does not predict a much larger backlog") {
+    add(1);
+    pass(milliseconds(1), 1, 15);
+    pass(milliseconds(25), 15, 1);
+    CHECK(predicted_ms() == 32 * 25);
 }
 
 TEST_CASE_FIXTURE(pipeline, "a long round trip shows no capacity") {

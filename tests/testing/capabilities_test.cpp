@@ -32,6 +32,9 @@ struct plain {
     result<image> capture() { return image{}; }
     result<writer> restore(const snapshot_meta&) { return writer{}; }
 };
+struct batching : plain {
+    void apply(command_range, reply_sink&) {}
+};
 struct timestamped : plain {
     static constexpr bool needs_time = true;
 };
@@ -101,7 +104,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
                  schema, reads_schema, check_snapshot, check_command, commits, typed_deltas,
-                 off_loop, deltas, command_bits, digest_kind] = all;
+                 off_loop, deltas, command_bits, digest_kind, batches] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -178,6 +181,13 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<validating>({"validates"});
     CHECK(through_proxy<any_member::exactly_once<with_timers<plain>>>() ==
           names{"clock", "request ids"});
+}
+
+// The simulator's wrapper always takes ranges, so describe() omits this capability.
+TEST_CASE_TEMPLATE("the wrappers take ranges only if their state machine does", Machine, plain,
+                   batching) {
+    using wrapped = any_member::exactly_once<with_timers<Machine>>;
+    CHECK(declared_capabilities<wrapped>.applies_batches == batch_machine<Machine>);
 }
 
 TEST_CASE("a class that derives from a wrapper can override a capability") {

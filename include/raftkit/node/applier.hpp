@@ -377,26 +377,28 @@ void applier<Machine>::run_items(clock_fn clock, duration slice) noexcept {
     const instant began = clock != nullptr ? clock() : instant{};
     pace_.begin_step(began);
     instant now = began;
-    u64 entries = 0;
     const std::size_t operations_end = taken_.next_operation + proposals_per_step_;
-    while (has_item() && taken_.next_operation < operations_end && !is_postponed() && !was_slow_) {
+    bool is_inside_range = false;
+    while (has_item() && (is_inside_range || taken_.next_operation < operations_end) &&
+           !is_postponed() && !was_slow_) {
         item& head = taken_.items[taken_.next_item];
+        const std::size_t position = taken_.next_item;
         u32 count = 0;
         if (head.what == item::what_t::range) {
             count = apply_next_batch<Expected>(head, clock);
         } else {
             run(taken_.items[taken_.next_item++], clock);
         }
+        is_inside_range = taken_.next_item == position;
         serve_reads();
         if (clock == nullptr) continue;
         const instant before = std::exchange(now, clock());
         was_slow_ = now - began >= slice;
         if (count == 0) continue;
-        pace_.on_batch({count, now - before}, slice);
-        entries += count;
+        pace_.on_batch({count, now - before}, slice, is_inside_range || !has_item());
         progress_.took = progress_.took + (now - before);
     }
-    if (entries != 0) pace_.end_step({entries, progress_.took}, now, was_slow_ && has_item());
+    pace_.end_step(now, was_slow_ && has_item());
 }
 
 // Applies the first entries of the range `head`, and returns their number.

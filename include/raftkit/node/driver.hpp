@@ -509,7 +509,7 @@ private:
         parts_.now = parts_.read_clock();
         parts_.core->date(parts_.now);
         requests_.complete_expired();
-        requests_.idempotent.advance();
+        requests_.idempotent.on_long_step(progress.took);
         // A follower that learned of a commit only after the leader had applied it would block its
         // event loop next, and each costly command would stall the cluster twice.
         if (apply_.stays_on_loop()) parts_.core->expedite_all_commits(parts_.now + minutes(1));

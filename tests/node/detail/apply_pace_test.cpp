@@ -13,23 +13,26 @@ struct paced_machine {
         u64 entries = 0;
         for (; batches > 0; --batches) {
             pace.begin_step(now);
-            entries = std::min<u64>(pace.batch_entries(), 512);
+            entries = std::min(pace.batch_entries(), available);
             const duration took = per_batch + per_entry * static_cast<i64>(entries);
             now = now + took;
-            pace.on_batch({entries, took}, milliseconds(5));
-            pace.end_step({entries, took}, now, false);
+            pace.on_batch({entries, took}, milliseconds(5), may_grow);
+            pace.end_step(now, false);
         }
         return entries;
     }
     duration cost() const { return pace.cost().time_for(1); }
 
     detail::apply_pace pace;
+    u64 available = 512;  // The number of entries in each range.
+    bool may_grow = true;
     instant now = instant{} + seconds(100);
 };
 
 TEST_CASE("the batches of a state machine that shares work take about 25 ms") {
     paced_machine machine(true);
     CHECK(machine.apply(10, milliseconds(2)) == 14);
+    CHECK(machine.cost() > microseconds(1900));
     CHECK(machine.apply(10, microseconds(1)) == 512);
     machine.now = machine.now + seconds(1);
     CHECK(machine.apply(1, milliseconds(2)) == 1);
@@ -37,12 +40,22 @@ TEST_CASE("the batches of a state machine that shares work take about 25 ms") {
 
 TEST_CASE("a fixed cost above the time for a batch does not keep batches small") {
     paced_machine machine(true);
-    CHECK(machine.apply(15, microseconds(10), milliseconds(80)) == 512);
+    CHECK(machine.apply(5, microseconds(10), milliseconds(80)) == 512);
+}
+
+TEST_CASE("a fixed cost is charged to each entry only if a backlog comes in small batches") {
+    paced_machine machine(true);
+    machine.available = 1;
+    machine.apply(20, {}, milliseconds(20));
+    CHECK(machine.cost() < microseconds(100));
+    machine.may_grow = false;
+    machine.apply(3, {}, milliseconds(20));
+    CHECK(machine.cost() == milliseconds(20));
 }
 
 TEST_CASE("a state machine that applies single commands gets costly ones one at a time") {
     paced_machine machine(false);
-    CHECK(machine.apply(10, microseconds(1)) == 64);
+    CHECK(machine.apply(10, microseconds(1)) == 256);
     CHECK(machine.apply(2, milliseconds(1)) == 1);
 }
 

@@ -9,8 +9,8 @@
 //       ▲                                                                                     │
 //       └───────────────────────── temporary failure, or lost connection ─────────────────────┘
 //
-// A session_stream numbers the commands. The route predicts their delay, and applies the
-// admission_rule before they get a number, because a later rejection fails their successors too.
+// A route_admission admits each command before the session_stream numbers it, because a later
+// rejection would fail its successors too.
 //
 // Invariants: a call waits for at most one attempt. A command that may have been executed is
 // sent again only with its request id, and fails only with `outcome_unknown` or with the verdict of
@@ -24,9 +24,9 @@
 #include <string>
 #include <vector>
 
-#include <raftkit/base/detail/load/queue_meter.hpp>
 #include <raftkit/core/detail/history.hpp>
 #include <raftkit/remote/detail/pending_calls.hpp>
+#include <raftkit/remote/detail/route_admission.hpp>
 #include <raftkit/remote/detail/server_list.hpp>
 #include <raftkit/session/caller.hpp>
 #include <raftkit/session/detail/stream.hpp>
@@ -137,7 +137,7 @@ public:
 private:
     // By default, the deduplication table stores this many replies for a session.
     static constexpr u64 in_flight_max = 16'384;
-    static constexpr u64 unsent_bytes_max = 4U << 20, small_backlog = 1;
+    static constexpr u64 unsent_bytes_max = 4U << 20;
     static constexpr duration locate_timeout = locate_hold_max + milliseconds(300);
     // A server keeps sending heartbeats if its node hangs or is cut off from the other members.
     // After this time without a reply, the route therefore checks whether another member leads.
@@ -152,13 +152,8 @@ private:
         u64 next_query = 1;                  // No unsent query has a lower tag.
         instant expiry = never;              // No call has an earlier deadline.
         session_stream session;
-        // The commands that are admitted and open, and those that have succeeded since the meter's
-        // last update. No call from `next_new` on has been considered for admission.
-        u64 commands = 0, succeeded = 0, next_new = 1;
-        queue_meter meter{small_backlog};
-        admission_rule rule;
-        u64 unreported_rejections = 0;
-        instant report_at{};
+        route_admission admission;
+        u64 next_new = 1;  // No call from this tag on has been considered for admission.
         instant awaited_since = never;  // Since when a reply to any attempt is outstanding.
         bool is_stalled = false;
         // The leader's replies would hide the silence of a former leader, so the attempts at other
@@ -311,7 +306,7 @@ private:
         if (std::exchange(path.confirmed_target, server.id) != server.id) {
             path.abandon_at = now_ + stall_timeout;
             path.session.on_new_leader();
-            path.meter = queue_meter(small_backlog);
+            path.admission.on_new_leader();
             // New commands wait for the numbered ones, which are safe to repeat at once.
             path.calls.for_each([&](u64 tag, const client_call& call) {
                 if (call.server != server.id && path.session.is_in_flight(call.number))
@@ -340,54 +335,21 @@ private:
     // ---- admission
 
     void admit_new_commands(route& path) {
-        update_meter(path);
-        for (u64 tag = std::max(path.next_new, path.calls.first()); tag != path.calls.end();
-             ++tag) {
+        path.admission.update(path.has_leader, now_);
+        const u64 first = std::max(path.next_new, path.calls.first());
+        for (u64 tag = first; tag != path.calls.end(); ++tag) {
             client_call* const call = path.calls.find(tag);
             if (call == nullptr || call->is_query) continue;
-            const delay_prediction delay = for_session(path.meter.predict(path.commands, 1, now_));
-            if (path.rule.admits(delay, now_, call->deadline) ||
-                path.rule.is_premature(delay, now_, call->deadline)) {
-                call->is_admitted = true;
-                ++path.commands;
-            } else {
-                reject(path, tag, delay);
-            }
+            call->is_admitted = path.admission.admit(now_, call->deadline);
+            if (!call->is_admitted) fail(path, tag, overload_error);
         }
         path.next_new = path.calls.end();
-        update_meter(path);
+        path.admission.update(path.has_leader, now_);
     }
-    // Without these reports, the leader would not know that it is overloaded.
     void report_rejections(u64 group, route& path) {
-        if (path.unreported_rejections == 0 || now_ < path.report_at) return;
-        const u64 count = std::min(path.unreported_rejections, reported_rejections_max);
-        append(servers_.connect(servers_.at_or_after(path.target)).output(),
-               locate{group, {rejection_report + count}});
-        path.unreported_rejections -= count;
-        path.report_at = now_ + heartbeat_period;
-    }
-    // The wait for a leader is no measure of its latency.
-    void update_meter(route& path) const {
-        const u64 succeeded = std::exchange(path.succeeded, 0);
-        const u64 backlog = path.has_leader ? path.commands : 0;
-        if (path.meter.has_news(succeeded, backlog)) path.meter.update(succeeded, backlog, now_);
-    }
-    // A command may have waited since it was admitted. Returns true if it has been rejected now.
-    bool reject_if_late(route& path, u64 tag, const client_call& call) {
-        if (call.is_query || path.session.holds(call.number)) return false;
-        const u64 ahead = std::min(path.in_flight, path.commands);
-        const delay_prediction delay = path.meter.predict(ahead, 1, now_);
-        if (admission_rule::fits_timeout(delay, now_, call.deadline) ||
-            path.rule.is_premature(delay, now_, call.deadline))
-            return false;
-        reject(path, tag, delay);
-        return true;
-    }
-    void reject(route& path, u64 tag, delay_prediction delay) {
-        path.rule.on_rejected(delay, now_);
-        path.meter.on_rejected(now_);
-        ++path.unreported_rejections;
-        fail(path, tag, overload_error);
+        if (const u64 count = path.admission.take_report(now_))
+            append(servers_.connect(servers_.at_or_after(path.target)).output(),
+                   locate{group, {rejection_report + count}});
     }
 
     // ---- attempts
@@ -423,8 +385,10 @@ private:
             if (path.in_flight >= in_flight_max || link.is_closed()) return never;
             if (!call->is_query && !path.session.may_send(call->number)) return never;
             if (link.unsent_bytes() >= unsent_bytes_max) return now_ + milliseconds(1);
-            if (reject_if_late(path, tag, *call)) continue;
-            if (call->body.size() <= server.request_bytes_max) {
+            const bool is_first = !call->is_query && !path.session.holds(call->number);
+            if (is_first && !path.admission.admit_again(path.in_flight, now_, call->deadline)) {
+                fail(path, tag, overload_error);
+            } else if (call->body.size() <= server.request_bytes_max) {
                 append(link.output(), begin_attempt(path, tag, *call));
             } else {
                 fail(path, tag,
@@ -496,7 +460,7 @@ private:
         if (answer.code == errc::ok && !ends_locate) {
             if (from_target && path.has_leader) {
                 path.back_off.reset();
-                if (!call->is_query || path.commands == 0) path.obstacle = {};
+                if (!call->is_query || path.admission.open_commands() == 0) path.obstacle = {};
                 path.until = {static_cast<i64>(answer.value)};
                 path.until_at = now_;
             }
@@ -583,7 +547,8 @@ private:
             if (!expire_if_due(path, tag)) path.expiry = earliest(path.expiry, call.deadline);
         });
         // Calls expire one after another, and must not cause a scan each.
-        const auto commands = static_cast<i64>(path.commands > 1000 ? path.commands : 0);
+        const u64 open = path.admission.open_commands();
+        const auto commands = static_cast<i64>(open > 1000 ? open : 0);
         const duration scan_period =
             microseconds(2) * static_cast<i64>(path.calls.waiting()) + nanoseconds(50) * commands;
         path.expiry = std::max(path.expiry, now_ + scan_period);
@@ -642,8 +607,7 @@ private:
         ++calls_left_;
         const bool was_executed = outcome_of(why.code) == outcome::done;
         was_executed ? path.session.on_executed(call.number) : path.session.abandon(call.number);
-        path.commands -= u64{call.is_admitted};
-        path.succeeded += u64{call.is_admitted && was_executed};
+        if (call.is_admitted) path.admission.on_completed(was_executed);
         if (call.finish != nullptr) return call.finish(call, why, bytes);
         copies_.erase(&call);
         delete &call;

@@ -86,15 +86,17 @@ public:
 
     /// Records that the table has executed the command.
     void on_executed(u64 number) noexcept {
-        if (!holds(number)) return;
-        last_executed_ = std::max(last_executed_, number);
-        finish(slots_[number], status::executed);
+        const bool is_usual = number == slots_.first() && in_flight_ == slots_.size() &&
+                              in_flight_ > 1 && !is_limited();
+        if (!is_usual) return finish(number, status::executed);
+        slots_.pop_front();
+        --in_flight_;
     }
     /// Records that the command will not be sent again, although it may leave a gap.
-    void abandon(u64 number) noexcept {
+    [[gnu::noinline]] void abandon(u64 number) noexcept {
         if (!holds(number)) return;
         begin_drain();
-        finish(slots_[number], status::abandoned);
+        finish(number, status::abandoned);
     }
     /// Begins to drain, and returns until when later commands depend on the one with `number`.
     instant needed_until(u64 number) noexcept {
@@ -130,7 +132,10 @@ private:
 
     // The window doubles in each round trip. Expiries count, because the oldest commands may have
     // too little time left to succeed.
-    void finish(slot& finished, status outcome) noexcept {
+    [[gnu::noinline]] void finish(u64 number, status outcome) noexcept {
+        if (!holds(number)) return;
+        if (outcome == status::executed) last_executed_ = std::max(last_executed_, number);
+        slot& finished = slots_[number];
         window_ += u64{window_ != unlimited};
         in_flight_ -= u64{finished.state == status::in_flight};
         in_doubt_ -= u64{finished.is_in_doubt};

@@ -49,7 +49,8 @@ public:
     /// can hold the command should ask again shortly.
     bool is_premature(delay_prediction delay, instant now, instant deadline) const noexcept {
         return !fits_timeout(delay, now, deadline) && !is_overloaded(now) &&
-               now - queued_since_ < std::min((deadline - now) / 4, short_delay + delay.pipeline);
+               now - queued_since_ <
+                   std::min((deadline - now) / 4, short_delay + delay.pipeline * 2);
     }
     /// A command whose timeout is too short even for a short queue indicates no overload.
     void on_rejected(delay_prediction delay, instant now) noexcept {

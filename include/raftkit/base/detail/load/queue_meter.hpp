@@ -35,14 +35,16 @@ public:
         if (completed != 0) end_round(now);
         begin_round(backlog, now, false);
     }
-    /// Keeps the estimate while rejections hold the queue below the threshold of saturation.
+    /// Keeps the estimate while rejections hold the queue below the threshold of saturation. An
+    /// empty pipeline takes no measurements, so its estimate must expire.
     void on_rejected(instant now) noexcept {
-        if (is_saturated(now) && last_round_.time > latency_ + latency_ / 2) mark_saturated(now);
+        if (round_size_ != 0 && is_saturated(now) && last_round_.time > latency_ + latency_ / 2)
+            mark_saturated(now);
     }
 
     /// Returns the recent work of a saturated pipeline, and an empty sample otherwise.
     work_sample capacity(instant now) const noexcept {
-        if (is_saturated(now)) return capacity_;
+        if (is_saturated(now)) return capacity_ + round_;
         // A large round that is still under way is at best about to end.
         const work_sample unfinished{round_size_, round_.time + (now - progress_at_)};
         return round_size_ > small_backlog_ && is_long_for_its_size(unfinished) ? unfinished
@@ -56,7 +58,9 @@ public:
         const work_sample rate = capacity(now);
         if (rate.units == 0) return {};
         const duration own = rate.time_for(units);
-        return {rate.time_for(backlog + units), own, (latency_ + own) * 2};
+        // A short measurement says little about a delay that is many times as long.
+        const duration measured = rate.time + (now - progress_at_);
+        return {std::min(rate.time_for(backlog + units), measured * 16), own, (latency_ + own) * 2};
     }
 
 private:
@@ -78,9 +82,6 @@ private:
     void add(work_sample progress, instant now) noexcept {
         round_ = round_ + progress;
         if (progress.time > longest_wait_.time) longest_wait_ = progress;
-        capacity_ = capacity_ + progress;
-        if (capacity_.time > memory && capacity_.units > 8)
-            capacity_ = {capacity_.units / 2, capacity_.time_for(capacity_.units / 2)};
         const work_sample steady = round_ - longest_wait_;
         if (is_saturated(now) && round_.time > long_round()) mark_saturated(now);
         if (steady.time > long_round()) report_saturation(steady, now);
@@ -101,12 +102,22 @@ private:
         began_idle_ = was_idle;
     }
 
+    void update_capacity() noexcept {
+        const duration expected = capacity_.time_for(round_.units);
+        // One round that its size does not explain has stalled. A second one in a row is a slowdown.
+        was_stall_ = !was_stall_ && round_.time > std::max(long_round(), expected * 4);
+        if (was_stall_) return;
+        // A larger and much faster round shows that the earlier ones did not fill the pipeline.
+        if (round_.units >= last_round_.units * 2 && expected > round_.time * 2) capacity_ = {};
+        if (capacity_.time > memory / 2 && capacity_.units > 8)
+            capacity_ = {capacity_.units / 2, capacity_.time_for(capacity_.units / 2)};
+        capacity_ = capacity_ + round_;
+    }
     // The latency falls at once. It rises only gradually, so that a growing queue is not mistaken
     // for a slower network or disk, unless a small round on a calm pipeline has measured it.
     void end_round(instant now) noexcept {
+        update_capacity();
         last_round_ = round_;
-        // Every round is a lower bound for the capacity, so a much faster one replaces the average.
-        if (capacity_.time_for(round_.units) > round_.time * 2) capacity_ = round_;
         const bool is_calm = now >= saturated_until_ + memory * 10;
         // Rejections have left so little work that the pipeline itself must have become slower.
         const bool is_starved = round_.units <= small_backlog_;
@@ -117,7 +128,7 @@ private:
 
     u64 small_backlog_;
     u64 round_size_ = 0;  // The backlog at the start of the round, or 0 while there is none.
-    bool began_idle_ = false;
+    bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
     duration latency_ = milliseconds(10);
     instant progress_at_{}, saturated_until_{-memory.ns * 10};

@@ -24,48 +24,69 @@ public:
     duration batch_cost() const noexcept { return single_; }
     /// Returns how many entries a follower's core should release ahead of the state machine.
     u64 window_entries() const noexcept {
-        if (cost_.units == 0) return 256;
-        return std::max(cost_.units_in(milliseconds(100)), 4 * batch_entries_);
+        const u64 measured = std::max<u64>(4 * cost_.units, 256);
+        if (cost_.units == 0) return measured;
+        return std::max(std::min(cost_.units_in(milliseconds(100)), measured), 4 * batch_entries_);
     }
 
-    /// After a pause, the next commands may be of another kind, so batches start small again.
+    /// After a pause, the next commands may be of another kind, so batches start small again. If
+    /// the last step's slice has left a backlog, the wait for this step counts as a cost too,
+    /// because other groups or the event loop have used that time.
     void begin_step(instant now) noexcept {
-        if (now - step_ended_at_ > milliseconds(100) && !has_backlog_) batch_entries_ = 1;
+        const duration wait = now - step_ended_at_;
+        if (wait > milliseconds(100) && !has_backlog_) batch_entries_ = 1;
+        step_ = {0, has_backlog_ ? wait : duration{}};
     }
-    /// Sizes the next batch. It is at most four times as large as a recent one, because the cost of
-    /// a few entries says little about that of many.
-    void on_batch(work_sample batch, duration slice) noexcept {
-        const u64 proven = std::max(4 * batch.units, batch_entries_ - batch_entries_ / 4);
-        const u64 fitting = shares_work_ ? batch.units_in(shared_batch_time(batch, slice))
-                                         : std::min(batch.units_in(plain_batch_time), plain_max_);
+    /// Records a batch, and sizes the next one. That is only a few times as large as a recent one,
+    /// because the cost of a few entries says little about that of many. `may_grow` is false if
+    /// further entries were waiting, but could not have joined the batch.
+    void on_batch(work_sample batch, duration slice, bool may_grow) noexcept {
+        const u64 proven =
+            std::max((shares_work_ ? 8 : 4) * batch.units, batch_entries_ - batch_entries_ / 4);
+        u64 fitting = 0;
+        if (shares_work_) {
+            single_ = batch.units == 1 ? batch.time : std::min(single_, batch.time * 4);
+            const work_sample full = full_batch(batch, slice);
+            fitting = batch.units == 1 ? batch.units_in(full.time) : full.units;
+            if (may_grow) batch.time = std::min(batch.time, full.time_for(batch.units));
+        } else {
+            fitting = std::min(batch.units_in(slice), plain_max_);
+        }
         batch_entries_ = std::max<u64>(std::min(proven, fitting), 1);
+        step_ = step_ + batch;
     }
-    /// Records a step that has applied entries. If its slice has left a backlog, the wait for the
-    /// next step counts as a cost too, because other groups or the event loop use that time.
-    void end_step(work_sample step, instant now, bool leaves_backlog) noexcept {
-        const instant previous_end = std::exchange(step_ended_at_, now);
-        if (std::exchange(has_backlog_, leaves_backlog)) step.time = now - previous_end;
-        update_cost(step, now);
-        if (cost_.units != 0)
-            plain_max_ = std::min(cost_.units_in(plain_batch_time), plain_batch_entries_max);
+    void end_step(instant now, bool leaves_backlog) noexcept {
+        if (step_.units == 0) return;
+        step_ended_at_ = now;
+        has_backlog_ = leaves_backlog;
+        update_cost(step_, now);
+        const work_sample all = previous_.total + current_.total;
+        const u64 entries = all.units_in(plain_batch_time);
+        plain_max_ = entries >= cheap_entries_min ? plain_batch_entries_max : entries;
     }
 
 private:
-    // Small batches cost a state machine nothing if it applies one command at a time. The applier
-    // then reads its clock often enough to keep timeouts among commands of very different cost.
+    // A state machine that applies one command at a time gets costly commands in small batches. The
+    // applier then reads its clock often enough to keep timeouts among commands of very different
+    // cost. Cheap commands get large batches, because cutting a range costs time too.
     static constexpr duration plain_batch_time = microseconds(250);
-    static constexpr u64 plain_batch_entries_max = 64;
+    static constexpr u64 cheap_entries_min = 5, plain_batch_entries_max = 256;
     static constexpr duration period_length = milliseconds(500);
 
     struct period {
         work_sample total, longest;
     };
 
-    // The time for a single entry is added twice. Otherwise a fixed cost above the budget would
-    // keep the batches at one entry, although larger ones would take no longer.
-    duration shared_batch_time(work_sample batch, duration slice) noexcept {
-        single_ = batch.units == 1 ? batch.time : std::min(single_, batch.time * 4);
-        return std::min(slice, seconds(60)) * 5 + single_ * 2 + milliseconds(1);
+    // Extrapolates the largest batch that a backlog would get. A fixed cost would otherwise be
+    // charged to every entry of a burst. The time for a single entry is allowed twice, or a fixed
+    // cost above the budget would keep the batches at one entry.
+    work_sample full_batch(work_sample batch, duration slice) const noexcept {
+        const duration budget = std::min(slice, seconds(60)) * 5 + single_ * 2 + milliseconds(1);
+        const work_sample further{std::max<u64>(batch.units - 1, 1),
+                                  std::max(batch.time - single_, duration{})};
+        const u64 entries =
+            std::max(batch.units_in(budget), 1 + further.units_in(budget - single_));
+        return {entries, budget};
     }
 
     // The cost is the average of the last two periods without their longest step, so that a stall
@@ -93,7 +114,7 @@ private:
     duration single_;       // An estimate of the time for a batch of one entry.
     duration recent_[2]{};  // The time per entry in the last two steps.
     period current_, previous_;
-    work_sample cost_;
+    work_sample step_, cost_;
     instant step_ended_at_{}, period_ends_at_{};
 };
 

@@ -16,6 +16,7 @@ public:
     /// The attempts of one request with the current leader.
     struct attempts {
         bool any() const noexcept { return timeout.ns != 0; }
+        bool has_timed_out() const noexcept { return back_off > 1; }
         bool is_unanswered() const noexcept { return bytes != 0; }
 
         instant first_at{};
@@ -67,9 +68,13 @@ public:
     /// a queue and is not lost, so its timeout starts again with each response.
     instant queued_until(u64 number, const attempts& of,
                          const core::options& options) const noexcept {
-        if (!of.is_unanswered() || number <= last_answered_) return {};
-        return last_answered_at_ + std::max(of.timeout, responses_.timeout(options));
+        if (!of.is_unanswered()) return {};
+        if (number <= last_answered_) return excused_until_;
+        const duration timeout = std::max(of.timeout, responses_.timeout(options));
+        return std::max(last_answered_at_ + timeout, excused_until_);
     }
+    /// Lets no attempt time out before `until`.
+    void excuse_until(instant until) noexcept { excused_until_ = std::max(excused_until_, until); }
     void on_new_leader() noexcept {
         responses_ = {};
         last_answered_ = ~u64{0};
@@ -95,7 +100,7 @@ private:
     u64 bytes_ = 0, large_bytes_ = 0, added_ = 0;
     response_timer responses_;
     u64 last_answered_ = ~u64{0};
-    instant last_answered_at_{};
+    instant last_answered_at_{}, excused_until_{};
 };
 
 }  // namespace detail

@@ -90,6 +90,12 @@ public:
         }
     }
 
+    /// Reports that the state machine has just been busy for `time`. The leader has probably spent
+    /// that time on the same entries, so the wait for its answers does not count it.
+    void on_long_step(duration time) {
+        if (time >= state_.options.heartbeat_interval / 2) window_.excuse_until(state_.now + time);
+        advance();
+    }
     void advance() {
         advance_if_due();
         this->flush();
@@ -101,10 +107,14 @@ public:
                     bool is_applying) {
         if (!record_response(from, number)) return;
         open_request& request = open_[number];
-        const bool was_executed = outcome_of(status.code) == outcome::done;
+        const bool was_executed = !status || status.code == errc::reply_lost;
         was_executed ? stream_.on_executed(request.sequence) : stream_.abandon(request.sequence);
-        if (request.forwarded.any() && from == leader_)
+        if (request.forwarded.any() && from == leader_) {
             window_.on_decided(number, request.forwarded, state_.now, state_.options);
+            // If the attempt was only late, the answers to the following ones are about to arrive.
+            if (request.forwarded.has_timed_out())
+                session_resumes_at_ = state_.now + state_.options.heartbeat_interval / 2;
+        }
         if (request.copy) {
             discard_copy(request, true);
             return pop_completed();
@@ -377,8 +387,10 @@ private:
     }
 
     void complete_decided(open_request& request) noexcept {
-        if (request.forwarded.any())
-            is_current_until_ = request.forwarded.first_at + state_.options.heartbeat_interval;
+        if (request.forwarded.any()) {
+            const instant latest = request.forwarded.first_at + state_.options.election_timeout_min;
+            is_current_until_ = earliest(latest, state_.now + state_.options.heartbeat_interval);
+        }
         proposal& submitted = release(request, true);
         state_.count_completion(submitted, request.status);
         applier_.finish(submitted, request.status, std::move(request.reply));
@@ -485,7 +497,7 @@ private:
         copy->large = buffer::copy_of(command_of(*request.submitted));
         return copy->large.valid() ? std::move(copy) : owned<proposal>();
     }
-    void discard_copy(open_request& request, bool was_decided) noexcept {
+    [[gnu::noinline]] void discard_copy(open_request& request, bool was_decided) noexcept {
         abandon(request);
         release(request, was_decided);
         request.copy.reset();
@@ -513,6 +525,10 @@ private:
         proposer_.submit(plain);
     }
 
+    bool can_still_succeed(u64 bytes, instant deadline) const noexcept {
+        if (leader_ == state_.self.self) return overload_.admits_again(bytes, deadline);
+        return overload_.may_forward(stream_.size(), stream_.is_limited(), deadline);
+    }
     void send_attempt(u64 number, open_request& request) {
         const proposal& submitted = *request.submitted;
         const byte_span command = command_of(submitted);
@@ -523,7 +539,7 @@ private:
         // The request may have waited since it was admitted. After it has got its number, its
         // rejection would fail its successors too.
         const bool is_first = needs_id(request);
-        if (is_first && !overload_.admits_again(bytes, stream_.size(), submitted.deadline))
+        if (is_first && !can_still_succeed(bytes, submitted.deadline))
             return fail(request, overload_.reject(bytes));
         instant deadline = submitted.deadline;
         if (!is_first && request.is_in_doubt())

@@ -23,8 +23,9 @@ public:
     class range_budget {
     public:
         bool take(u64 bytes, instant deadline) noexcept {
-            due_ = due_ + std::max(per_entry_, per_byte_ * static_cast<i64>(bytes));
-            return due_ < std::min(deadline, due_max_);
+            // The times are capped, and a range ends when `due_` is an hour away.
+            due_.ns += per_entry_.ns + per_byte_.ns * static_cast<i64>(bytes);
+            return due_ < deadline && due_ < due_max_;
         }
 
     private:
@@ -59,11 +60,18 @@ public:
     bool should_hold(u64 bytes, instant deadline) const noexcept {
         return rule_.is_premature(predict(bytes), state_.now, deadline);
     }
-    /// Returns whether an admitted request that may have waited or travelled can still succeed.
-    /// `sent` is the number of requests that a follower has forwarded before it.
-    bool admits_again(u64 bytes, u64 sent, instant deadline) const noexcept {
-        const delay_prediction delay =
-            leads_ ? predict(bytes) : meter_.predict(sent, 1, state_.now);
+    /// Returns whether a request that was admitted earlier or elsewhere can still succeed on this
+    /// leader.
+    bool admits_again(u64 bytes, instant deadline) const noexcept {
+        return admission_rule::fits_timeout(predict(bytes), state_.now, deadline);
+    }
+    /// Returns whether a follower should still forward a request, behind `sent` others. If it
+    /// `has_waited`, it also needs time for the queue of an overloaded leader. Otherwise the session
+    /// would keep sending only its oldest requests, which the leader rejects.
+    bool may_forward(u64 sent, bool has_waited, instant deadline) const noexcept {
+        delay_prediction delay = meter_.predict(sent, 1, state_.now);
+        if (has_waited && meter_.capacity(state_.now).units != 0)
+            delay.total = std::max(delay.total, admission_rule::short_delay * 3 / 2);
         return admission_rule::fits_timeout(delay, state_.now, deadline);
     }
     /// Records a rejection, and returns its error.
@@ -74,19 +82,22 @@ public:
 
     range_budget begin_range() const noexcept {
         const auto with_margin = [](duration time) { return time + time / 3; };
+        const auto unit_time = [&](work_sample rate) {
+            return with_margin(std::min(rate.time_for(1), seconds(10)));
+        };
         const delay_prediction delay = predict(0);
         const work_sample replication = meter_.capacity(state_.now);
         range_budget budget;
         budget.due_ = state_.now + with_margin(delay.total);
         budget.due_max_ = rule_.is_overloaded(state_.now)
                               ? state_.now + with_margin(admission_rule::short_delay / 2)
-                              : never;
-        budget.per_entry_ = with_margin(state_.apply_cost.time_for(1));
+                              : state_.now + minutes(60);
+        budget.per_entry_ = unit_time(state_.apply_cost);
         if (!leads_) {
-            budget.per_entry_ = std::max(budget.per_entry_, with_margin(replication.time_for(1)));
+            budget.per_entry_ = std::max(budget.per_entry_, unit_time(replication));
         } else if (replication.units != 0) {
-            budget.per_byte_ = with_margin(replication.time_for(1)) + nanoseconds(1);
-            budget.per_entry_ = std::max(budget.per_entry_, budget.per_byte_ * entry_overhead);
+            budget.per_byte_ = unit_time(replication) + nanoseconds(1);
+            budget.per_entry_ = budget.per_entry_ + budget.per_byte_ * entry_overhead;
         }
         return budget;
     }

@@ -143,7 +143,8 @@ public:
             add_all([&](operation& request, byte_span frame, byte_span command) {
                 const u64 bytes = frame.size() + command.size();
                 if (state_.operations >= state_.options.operations_max ||
-                    !is_covered(request, bytes) || !budget.take(bytes, request.deadline) ||
+                    !admission_.is_reserved(bytes) || !budget.take(bytes, request.deadline) ||
+                    request.cancel_asked.load(std::memory_order_relaxed) ||
                     check_command(command, state_.agreed_commands))
                     return index_t{};
                 const index_t at = append(frame, command);
@@ -198,7 +199,7 @@ public:
         const u64 bytes = frame.size() + command.size();
         if (!has_resources(attempt, bytes, local)) return {};
         // The node to which the request was submitted has admitted it.
-        if (state_.leads() && !overload_.admits_again(bytes, 0, attempt.deadline)) {
+        if (state_.leads() && !overload_.admits_again(bytes, attempt.deadline)) {
             state_.reject(attempt, overload_.reject(bytes));
             return {};
         }

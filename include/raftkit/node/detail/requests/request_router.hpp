@@ -25,6 +25,7 @@ struct no_idempotent_requests {
     static void on_disconnected(node_id) noexcept {}
     static void begin(proposal&) noexcept {}
     static void begin_range(const operation&, operation*&) noexcept {}
+    static void on_long_step(duration) noexcept {}
     static void advance() noexcept {}
     static void flush() noexcept {}
     static void on_applied() noexcept {}
