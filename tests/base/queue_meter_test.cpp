@@ -50,6 +50,17 @@ TEST_CASE_FIXTURE(pipeline, "a group commit shows the capacity if its size expla
     }
 }
 
+TEST_CASE_FIXTURE(pipeline, "rejections do not keep an estimate while nothing completes") {
+    add(100);
+    while (backlog != 0) pass(milliseconds(4), 1, 0);
+    for (int each = 0; each < 30; ++each) {
+        pass(milliseconds(100), 0, 1);
+        meter.on_rejected(now);
+        meter.update(0, backlog = 0, now);
+    }
+    CHECK(predicted_ms() == 0);
+}
+
 TEST_CASE_FIXTURE(pipeline, "a stall shows no capacity") {
     add(1);
     pass(milliseconds(1), 1, 2);

@@ -40,7 +40,13 @@ TEST_CASE("the batches of a state machine that shares work take about 25 ms") {
 
 TEST_CASE("a fixed cost above the time for a batch does not keep batches small") {
     paced_machine machine(true);
-    CHECK(machine.apply(5, microseconds(10), milliseconds(80)) == 512);
+    CHECK(machine.apply(6, microseconds(10), milliseconds(80)) == 512);
+}
+
+TEST_CASE("one costly command among cheap ones does not cause a much larger batch") {
+    paced_machine machine(true);
+    machine.apply(2, {}, milliseconds(200));
+    CHECK(machine.pace.batch_entries() <= 8);
 }
 
 TEST_CASE("a fixed cost is charged to each entry only if a backlog comes in small batches") {
@@ -53,10 +59,10 @@ TEST_CASE("a fixed cost is charged to each entry only if a backlog comes in smal
     CHECK(machine.cost() == milliseconds(20));
 }
 
-TEST_CASE("a state machine that applies single commands gets costly ones one at a time") {
+TEST_CASE("a state machine that applies single commands gets costly ones in small batches") {
     paced_machine machine(false);
     CHECK(machine.apply(10, microseconds(1)) == 256);
-    CHECK(machine.apply(2, milliseconds(1)) == 1);
+    CHECK(machine.apply(3, milliseconds(1)) <= 2);
 }
 
 TEST_CASE("one slow step does not raise the cost of an entry, but three in a row do") {

@@ -35,10 +35,12 @@ public:
         if (completed != 0) end_round(now);
         begin_round(backlog, now, false);
     }
-    /// Keeps the estimate while rejections hold the queue below the threshold of saturation. An
-    /// empty pipeline takes no measurements, so its estimate must expire.
+    /// Keeps the estimate while rejections hold the queue below the threshold of saturation. It
+    /// still expires if nothing completes, because the rejections might prevent new measurements.
     void on_rejected(instant now) noexcept {
-        if (round_size_ != 0 && is_saturated(now) && last_round_.time > latency_ + latency_ / 2)
+        const bool is_measuring =
+            round_size_ != 0 && now < completed_at_ + memory + last_round_.time;
+        if (is_measuring && is_saturated(now) && last_round_.time > latency_ + latency_ / 2)
             mark_saturated(now);
     }
 
@@ -86,13 +88,15 @@ private:
         if (is_saturated(now) && round_.time > long_round()) mark_saturated(now);
         if (steady.time > long_round()) report_saturation(steady, now);
         if (is_long_for_its_size(round_)) report_saturation(round_, now);
-        progress_at_ = now;
+        completed_at_ = progress_at_ = now;
     }
     // A group commit completes most of a round at once, so its longest wait may be no stall. Unlike
-    // a stall, it takes about as long for each unit as the round before it did.
+    // a stall, it takes about as long for each unit as the round before it did. A much smaller round
+    // gives only a rough idea of that time.
     bool is_long_for_its_size(work_sample round) const noexcept {
+        const i64 tolerance = round.units >= last_round_.units * 4 ? 8 : 2;
         return round.time > std::clamp(latency_ * 3, milliseconds(20), long_round()) &&
-               round.time <= last_round_.time_for(round.units) * 2;
+               round.time <= last_round_.time_for(round.units) * tolerance;
     }
 
     void begin_round(u64 backlog, instant now, bool was_idle) noexcept {
@@ -131,7 +135,7 @@ private:
     bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
     duration latency_ = milliseconds(10);
-    instant progress_at_{}, saturated_until_{-memory.ns * 10};
+    instant progress_at_{}, completed_at_{}, saturated_until_{-memory.ns * 10};
 };
 
 }  // namespace detail

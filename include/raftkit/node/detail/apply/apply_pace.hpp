@@ -47,7 +47,9 @@ public:
         if (shares_work_) {
             single_ = batch.units == 1 ? batch.time : std::min(single_, batch.time * 4);
             const work_sample full = full_batch(batch, slice);
-            fitting = batch.units == 1 ? batch.units_in(full.time) : full.units;
+            // The fixed cost may really be one costly command, so the size does not rely on it much.
+            fitting = batch.units_in(full.time);
+            if (batch.units > 1) fitting = std::min(full.units, 2 * fitting);
             if (may_grow) batch.time = std::min(batch.time, full.time_for(batch.units));
         } else {
             fitting = std::min(batch.units_in(slice), plain_max_);

@@ -69,11 +69,13 @@ public:
     instant queued_until(u64 number, const attempts& of,
                          const core::options& options) const noexcept {
         if (!of.is_unanswered()) return {};
-        if (number <= last_answered_) return excused_until_;
+        const instant excused =
+            earliest(excused_until_, of.first_at + options.election_timeout_max);
+        if (number <= last_answered_) return excused;
         const duration timeout = std::max(of.timeout, responses_.timeout(options));
-        return std::max(last_answered_at_ + timeout, excused_until_);
+        return std::max(last_answered_at_ + timeout, excused);
     }
-    /// Lets no attempt time out before `until`.
+    /// Lets no attempt time out before `until`, unless its request is older than an election timeout.
     void excuse_until(instant until) noexcept { excused_until_ = std::max(excused_until_, until); }
     void on_new_leader() noexcept {
         responses_ = {};
