@@ -73,8 +73,9 @@ raftkit::error call(const open_loop::sender& send) {
     return reply->get_future().get();
 }
 
-/// Returns the commands of weight 1 that the leader completes per second. They are all sent at once. With a
-/// fixed number in flight, the leader would be idle while its followers apply the previous batch.
+/// Returns the commands of weight 1 that the leader completes per second. They are all sent at
+/// once. With a fixed number in flight, the leader would be idle while its followers apply the
+/// previous batch.
 double measure_capacity(const testbed& cluster) {
     const double capacity = cluster.leader().run([](const participant& own) {
         constexpr int commands = 400;

@@ -185,6 +185,8 @@ TEST_CASE("log_bytes are the sizes of the log's files, from the start on and whe
     CHECK(c.node(1).status().log_bytes == on_disk());
     REQUIRE(c.drive(1).start());
     REQUIRE(c.leader() == 1);
+    const auto has_replayed = [&] { return c.node(1).status().phase == node_phase::serving; };
+    REQUIRE(loop_cluster::eventually(has_replayed));
     awaited<snapshot_ticket> ticket;
     c.node(1).snapshot_now(ticket);
     REQUIRE(ticket.wait().code == errc::ok);

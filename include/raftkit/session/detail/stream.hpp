@@ -79,8 +79,8 @@ public:
     void slow_down() noexcept {
         if (!awaits_attempts_) window_ = std::max<u64>(std::min(window_, in_flight_) / 2, 1);
     }
-    /// Allows only one attempt in flight. Call it if an attempt has got no answer. It may be waiting
-    /// in a queue, which copies of all commands would only lengthen.
+    /// Allows only one attempt in flight. Call it if an attempt has got no answer. It may be
+    /// waiting in a queue, which copies of all commands would only lengthen.
     void restart_slowly() noexcept { window_ = 1; }
     void on_new_leader() noexcept { window_ = unlimited; }
 

@@ -46,7 +46,7 @@ public:
     }
     /// Returns true if a command does not fit its timeout, but the queue is so new that the
     /// prediction still rests on earlier commands, which may have been more costly. A caller that
-    /// can hold the command should ask again shortly.
+    /// can hold the command should check it again shortly.
     bool is_premature(delay_prediction delay, instant now, instant deadline) const noexcept {
         return !fits_timeout(delay, now, deadline) && !is_overloaded(now) &&
                now - queued_since_ <

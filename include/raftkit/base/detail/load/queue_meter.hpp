@@ -91,8 +91,8 @@ private:
         completed_at_ = progress_at_ = now;
     }
     // A group commit completes most of a round at once, so its longest wait may be no stall. Unlike
-    // a stall, it takes about as long for each unit as the round before it did. A much smaller round
-    // gives only a rough idea of that time.
+    // a stall, it takes about as long for each unit as the round before it did. A much smaller
+    // round gives only a rough idea of that time.
     bool is_long_for_its_size(work_sample round) const noexcept {
         const i64 tolerance = round.units >= last_round_.units * 4 ? 8 : 2;
         return round.time > std::clamp(latency_ * 3, milliseconds(20), long_round()) &&
@@ -108,7 +108,7 @@ private:
 
     void update_capacity() noexcept {
         const duration expected = capacity_.time_for(round_.units);
-        // One round that its size does not explain has stalled. A second one in a row is a slowdown.
+        // One round that its size does not explain has stalled. Two in a row are a slowdown.
         was_stall_ = !was_stall_ && round_.time > std::max(long_round(), expected * 4);
         if (was_stall_) return;
         // A larger and much faster round shows that the earlier ones did not fill the pipeline.

@@ -47,7 +47,7 @@ public:
         if (shares_work_) {
             single_ = batch.units == 1 ? batch.time : std::min(single_, batch.time * 4);
             const work_sample full = full_batch(batch, slice);
-            // The fixed cost may really be one costly command, so the size does not rely on it much.
+            // The fixed cost may really be one costly command, so it only doubles the size.
             fitting = batch.units_in(full.time);
             if (batch.units > 1) fitting = std::min(full.units, 2 * fitting);
             if (may_grow) batch.time = std::min(batch.time, full.time_for(batch.units));

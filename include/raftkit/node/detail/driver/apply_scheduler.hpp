@@ -66,7 +66,9 @@ public:
             const mailbox::callback_scope callbacks(state_.inbox);
             unfinished_ = applier_.template step<Expected>(state_.clocks.monotonic,
                                                            state_.options.apply_slice);
-            time_used_ = time_used_ + applier_.progress().took;
+            // A short replay completes within the poll() that elects its node.
+            if (state_.phase == node_phase::serving)
+                time_used_ = time_used_ + applier_.progress().took;
             slice_used_ =
                 unfinished_ || (time_used_.ns != 0 && time_used_ >= state_.options.apply_slice);
             return true;

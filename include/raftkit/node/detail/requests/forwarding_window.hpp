@@ -75,7 +75,7 @@ public:
         const duration timeout = std::max(of.timeout, responses_.timeout(options));
         return std::max(last_answered_at_ + timeout, excused);
     }
-    /// Lets no attempt time out before `until`, unless its request is older than an election timeout.
+    /// Lets no attempt time out before `until`, unless it began an election timeout ago.
     void excuse_until(instant until) noexcept { excused_until_ = std::max(excused_until_, until); }
     void on_new_leader() noexcept {
         responses_ = {};

@@ -66,8 +66,8 @@ public:
         return admission_rule::fits_timeout(predict(bytes), state_.now, deadline);
     }
     /// Returns whether a follower should still forward a request, behind `sent` others. If it
-    /// `has_waited`, it also needs time for the queue of an overloaded leader. Otherwise the session
-    /// would keep sending only its oldest requests, which the leader rejects.
+    /// `has_waited`, it also needs time for the queue of an overloaded leader. Otherwise the
+    /// session would keep sending only its oldest requests, which the leader rejects.
     bool may_forward(u64 sent, bool has_waited, instant deadline) const noexcept {
         delay_prediction delay = meter_.predict(sent, 1, state_.now);
         if (has_waited && meter_.capacity(state_.now).units != 0)
