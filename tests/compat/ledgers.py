@@ -54,13 +54,19 @@ def check_ledger(name):
             assert (node.ask("history"), node.ask("divergences")) == (expected["history"], "0")
         return nodes
 
-    diverged = None
+    def open_diverged():
+        node = Ledger(kind, place, expected["diverged"], expected["diverged"], peers)
+        node.check_contained()
+        return node
+
+    # The diverged node is down during elections. If it won one, the others would count its digest as a divergence.
     if "diverged" in expected:  # This node starts alone, so only its directory can hold the verdict.
-        diverged = Ledger(kind, place, expected["diverged"], expected["diverged"], peers)
-        diverged.check_contained()
+        diverged = open_diverged()
         assert diverged.ask("diverged") == expected["diverged at"]
+        diverged.stop()
     # The replay compares the digests of 0.5 in the log with those of the current version.
     nodes = open_and_compare(expected["rows"])
+    all_nodes = ([open_diverged()] if "diverged" in expected else []) + nodes
     assert {node.ask("stored") for node in nodes} == {expected["stored"]}
     if "crashed at" in expected:
         assert re.search(rf"entr\w+ {expected['crashed at']}\b", errors_in(place))
@@ -70,11 +76,11 @@ def check_ledger(name):
     for node in nodes:
         wait_until(lambda: int(node.ask("confirmed")) >= applied - 2, "a majority to confirm the digest")
         assert node.ask("snapshot") == "ok"
-    for node in nodes:
+    for node in all_nodes:
         node.stop()
     open_and_compare(expected["rows"] | {"later": "1"})
-    if diverged:
-        diverged.check_contained()
+    if "diverged" in expected:
+        open_diverged()
     assert Ledger(kind, place, "restored", 1, addresses(1), backup="backup").rows() == expected["backup"]
 
 
