@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(pipeline, "a group commit shows the capacity if its size expla
     add(1);
     pass(milliseconds(1), 1, 40);
     pass(milliseconds(30), 0, 1200);
-    CHECK(predicted_ms() == 750);  // The commit in progress already counts.
+    CHECK(predicted_ms() == 735);  // The commit in progress already counts.
     pass(milliseconds(10), 40, 400);
     CHECK(predicted_ms() == 1000);
     SUBCASE("a much faster round replaces the estimate") {

@@ -260,7 +260,8 @@ TEST_CASE("a burst that arrives before any prediction causes no election") {
         cluster.complete(calm, seconds(10));
         const double recovery_ms = in_milliseconds(calm.time_to_recover());
         cluster.note("recovery", recovery_ms);
-        CHECK(recovery_ms <= 1000 * 1000 / cluster.capacity + 3000);
+        // The commands that are admitted before the first commit add to the burst's backlog.
+        CHECK(recovery_ms <= 2 * 1000 * 1000 / cluster.capacity);
         cluster.check_timeouts(burst);
         cluster.check_leader_is_stable();
     };

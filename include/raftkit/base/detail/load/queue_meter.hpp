@@ -47,7 +47,7 @@ public:
     /// Returns the recent work of a saturated pipeline, and an empty sample otherwise.
     work_sample capacity(instant now) const noexcept {
         if (is_saturated(now)) return capacity_ + round_;
-        // A large round that is still under way is at best about to end.
+        // The wait for a large round gives an upper bound for the capacity.
         const work_sample unfinished{round_size_, round_.time + (now - progress_at_)};
         return round_size_ > small_backlog_ && is_long_for_its_size(unfinished) ? unfinished
                                                                                 : work_sample{};
@@ -59,6 +59,8 @@ public:
         if (backlog == 0) return {};
         const work_sample rate = capacity(now);
         if (rate.units == 0) return {};
+        // A round that is still under way may be about to end, so only half of it counts.
+        if (!is_saturated(now)) backlog -= std::min(backlog, round_size_ - round_.units) / 2;
         const duration own = rate.time_for(units);
         // A short measurement says little about a delay that is many times as long.
         const duration measured = rate.time + (now - progress_at_);

@@ -107,14 +107,13 @@ public:
                     bool is_applying) {
         if (!record_response(from, number)) return;
         open_request& request = open_[number];
+        // If an attempt was only late, the answers to the following ones are about to arrive.
+        if (request.forwarded.has_timed_out() && !stream_.is_in_flight(request.sequence))
+            session_resumes_at_ = state_.now + state_.options.heartbeat_interval / 2;
         const bool was_executed = !status || status.code == errc::reply_lost;
         was_executed ? stream_.on_executed(request.sequence) : stream_.abandon(request.sequence);
-        if (request.forwarded.any() && from == leader_) {
+        if (request.forwarded.any() && from == leader_)
             window_.on_decided(number, request.forwarded, state_.now, state_.options);
-            // If the attempt was only late, the answers to the following ones are about to arrive.
-            if (request.forwarded.has_timed_out())
-                session_resumes_at_ = state_.now + state_.options.heartbeat_interval / 2;
-        }
         if (request.copy) {
             discard_copy(request, true);
             return pop_completed();
