@@ -165,7 +165,8 @@ def test_kvload_command_line():
         nodes = ["--nodes", cluster.addresses()]
         done = kvload(*nodes, "--keys", "200", "--acknowledged", book, "--value-bytes", "300")
         assert done.returncode == 0 and done.stdout.split("\n")[-2].startswith("200 keys acknowledged"), done
-        assert kvload(*nodes, "--verify", book).stdout == "200 acknowledged keys: 0 missing, 0 wrong, 0 not read\n"
+        done = kvload(*nodes, "--verify", book)  # On a busy host, a line of progress may come first.
+        assert done.stdout.splitlines()[-1] == "200 acknowledged keys: 0 missing, 0 wrong, 0 not read", done
         node = cluster.leader()
         assert node.ask("DEL", "load:0:0") == 1
         done = kvload(*nodes, "--verify", book)

@@ -78,7 +78,7 @@ GROUPS = [
 
 # Source files with these constructs cannot be put into a namespace, or would affect the files after them.
 NEEDS_OWN_UNIT = re.compile(r"operator new|RTLD_NEXT|^#define (?!RAFTKIT_(IMPL|COMPILED|INLINE))"
-                            r"|^RAFTKIT_NAMESPACE_BEGIN|^namespace (raftkit|std|doctest)\b", re.M)
+                            r"|^RAFTKIT_NAMESPACE_BEGIN|^namespace (raftkit|std|doctest|bench::overload)\b", re.M)
 INCLUDE = re.compile(r"#\s*include\b")
 CONDITIONAL = re.compile(r"#\s*(if|ifdef|ifndef|elif|else|endif)\b")
 
