@@ -68,8 +68,10 @@ struct mock_node : node_ref {
             if (each.what == propose || each.what == propose_keyed) {
                 const auto& call = static_cast<any_member::write&>(each);
                 const u16 id = byte_reader(call.command).take_u16();
-                FUZZ_PROPERTY(id >= 1 && id <= 3 && call.key.session.size() == 16 &&
-                              !call.key.settles);
+                const bool is_command = id >= 1 && id <= 3 && !call.key.settles;
+                const bool is_release =
+                    raftkit::detail::is_release(call.key) && call.command.empty();
+                FUZZ_PROPERTY((is_command || is_release) && call.key.session.size() == 16);
             }
             each.what == listen ? listeners.push_back(&each) : each.finish(each, {}, {});
         }
