@@ -223,6 +223,10 @@ TEST_CASE("founders with different start rules keep one history id after their f
     CHECK(run_or_tell(draw_swarm(94'003'359)).ok);
 }
 
+TEST_CASE("a quorum with a witness recovers once a slow leader has sent its snapshot") {
+    CHECK(run_or_tell(with_snapshot_chains(94'002'405)).ok);
+}
+
 TEST_CASE("a voter that has caught up by snapshot ranks above one with a backlog") {
     CHECK(run_or_tell(with_snapshot_chains(112'004'229)).ok);
 }
