@@ -88,7 +88,7 @@ open_loop::sender sender_for(const workload& work, std::vector<Target*> targets)
     };
 }
 
-/// What one process of the benchmark runs.
+/// The part of the benchmark that runs in one process.
 struct participant {
     open_loop::sender send;
     std::function<raftkit::node_status()> status;  ///< Empty in the process of the clients.

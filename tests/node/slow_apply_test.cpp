@@ -62,7 +62,7 @@ struct timed_cluster : basic_cluster<slow_host<Machine, Inner>> {
         for (u64 id = 1; id <= 3; ++id) this->crash(id);
     }
 
-    // Returns a new command, which sets a register of its own.
+    // Returns a new command, which sets a register that no other command uses.
     set_command& add(instant deadline = never) {
         set_command& added = commands.emplace_back(static_cast<u32>(commands.size()), 1);
         added.deadline = deadline;
