@@ -52,6 +52,7 @@ void session::on_ready(raftkit::u32 events) {
 
 void session::take_input() {
     if ((interest_ & raftkit::poll_in) == 0) return;
+    if (server_->busy()) begin_window_wait();
     if (no_room()) return update_interest(false);
     if (who.is_unauthenticated() && !server_->has_time()) return;  // the poller tells again
     // All share it: thousands of clients with a short request each need no more than that.
@@ -75,16 +76,18 @@ void session::take_input() {
     server_->flush_later(*this);
 }
 
-// An idle connection has not waited, although the window was full.
+void session::begin_window_wait() {
+    if (!waits_for_window()) window_wait_began_ = raftkit::monotonic_now();
+}
+
 void session::end_window_wait() {
     const raftkit::instant began = std::exchange(window_wait_began_, raftkit::never);
-    if (parser_.buffered() != 0 || serving::has_input(link_.socket()))
-        window_wait_ = window_wait_ + (raftkit::monotonic_now() - began);
+    window_wait_ = window_wait_ + (raftkit::monotonic_now() - began);
 }
 
 void session::process() {
     if (processing_ || gone_) return;
-    if (window_wait_began_ != raftkit::never && !server_->busy()) end_window_wait();
+    if (waits_for_window() && !server_->busy()) end_window_wait();
     processing_ = true;
     http_deferred_ = false;
     while ((!closing_ || parsed_) && !asked_apart()) {
@@ -105,6 +108,8 @@ void session::process() {
             if (parser_.for_stranger && requests_.size() >= stranger_requests_max) break;
             const request_parser::step step = parser_.next();
             if (step == request_parser::step::more) {
+                // The input that waited was no complete request, so the next one has not waited.
+                if (window_wait_.ns != 0 && !serving::has_input(link_.socket())) window_wait_ = {};
                 closing_ |= end_of_input_;
                 break;
             }
@@ -118,6 +123,7 @@ void session::process() {
                      std::to_string(server_->values().value_bytes_max) +
                      " bytes (--value-bytes-max)");
                 transaction_failed_ = true;
+                window_wait_ = {};
                 continue;
             }
             ++server_->commands_seen;
@@ -396,10 +402,11 @@ bool session::send_out() {
 void session::update_interest(bool flush_follows) {
     if (gone_) return;
     if ((held_back_ || no_room()) && !std::exchange(parked_, true)) server_->park(*this);
-    if (server_->busy() && window_wait_began_ == raftkit::never)
-        window_wait_began_ = raftkit::monotonic_now();
+    if (server_->busy() && parser_.buffered() != 0) begin_window_wait();
+    // While the window is full, a session polls until input arrives, which is when its wait begins.
+    const bool paused = server_->busy() ? waits_for_window() : no_room();
     const bool later = parsed_ || closing_ || end_of_input_ || requests_.size() >= requests_max ||
-                       full() || no_room() || asked_apart() || http_deferred_;
+                       full() || paused || asked_apart() || http_deferred_;
     const bool left_for_later = !requests_.empty() && requests_.front()->confirmed && !held_back_;
     const bool waits_to_send = (has_output() || left_for_later || http_deferred_) && !flush_follows;
     const raftkit::u32 wanted =

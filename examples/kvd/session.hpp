@@ -155,6 +155,8 @@ private:
     enum class flow : unsigned char { on, wait };
 
     void take_input();
+    bool waits_for_window() const { return window_wait_began_ != raftkit::never; }
+    void begin_window_wait();
     void end_window_wait();
     flow dispatch(words args);
     bool permits(const command_row& row, words args);
@@ -241,7 +243,7 @@ private:
     raftkit::u32 interest_ = raftkit::poll_in;
     bool closing_ = false, gone_ = false, parsed_ = false, processing_ = false,
          end_of_input_ = false, parked_ = false, sent_away_ = false, held_back_ = false;
-    // When the session stopped reading because the write window was full, or else `never`.
+    // When input began to wait because the write window was full, or else `never`.
     raftkit::instant window_wait_began_ = raftkit::never;
     raftkit::duration window_wait_{};   // How long the current command has waited for the window.
     raftkit::instant redirected_at_{};  // for the first time in the last minute
