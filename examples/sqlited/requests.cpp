@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -157,14 +158,15 @@ http_reply look_up(const database& in, const statement_call& call, raftkit::inst
     return node_stops_reply();
 }
 
-void query_now(session& from, const statement_call& call) {
+void query_now(session& from, const statement_call& call, raftkit::instant deadline) {
     server& host = from.host();
     if (host.removed()) return from.answer(503, error_json(host.removal_text()));
-    auto made = std::make_shared<http_reply>(node_stops_reply());
-    const raftkit::instant deadline = raftkit::monotonic_now() + host.values().request;
+    auto made = std::make_shared<std::optional<http_reply>>();
     const bool level_raised = host.has_agreed_on(1);
-    host.read_apart([=, &host] { *made = look_up(host.data(), call, deadline, level_raised); },
-                    after_work(from, [made](session& to) { respond(to, *made); }));
+    host.run_query(
+        deadline, [=, &host] { *made = look_up(host.data(), call, deadline, level_raised); },
+        after_work(from,
+                   [made](session& to) { *made ? respond(to, **made) : answer_overloaded(to); }));
 }
 
 std::string level_or(const request& asked, const char* default_level) {
@@ -390,7 +392,12 @@ void metrics(session& from, request&) {
         "sqlited_results_info{sqlite=\"" +
         std::string(sqlite3_libversion()) + "\",math=\"" + here.math + "\",text=\"" + here.text +
         "\",build=\"" + here.build + "\"} 1";
-    from.answer(200, from.host().metrics() + results, "text/plain; version=0.0.4");
+    const std::string rejections =
+        "# HELP sqlited_rejected_queries_total Queries that were rejected because of overload.\n"
+        "# TYPE sqlited_rejected_queries_total counter\n"
+        "sqlited_rejected_queries_total " +
+        std::to_string(from.host().rejected_queries()) + "\n";
+    from.answer(200, from.host().metrics() + rejections + results, "text/plain; version=0.0.4");
 }
 
 void overview(session& from, request& asked) {
@@ -496,7 +503,9 @@ void query_statements(session& from, const request& asked, const std::string& le
     if (const std::string why = admit_statements(call.statements, statement_use::query);
         !why.empty())
         return respond(from, call.format(why));
-    at_level(from, asked, level, [call = std::move(call)](session& to) { query_now(to, call); });
+    const raftkit::instant deadline = raftkit::monotonic_now() + from.host().values().request;
+    at_level(from, asked, level,
+             [call = std::move(call), deadline](session& to) { query_now(to, call, deadline); });
 }
 
 std::string take_query_from_url(request& asked) {
@@ -533,6 +542,7 @@ json status_json(const server& host) {
             {"bottleneck", name_of(now.load.limited_by)},
             {"rejected_commands", now.load.rejected_commands},
             {"expired_commands", now.load.expired_commands},
+            {"rejected_queries", host.rejected_queries()},
             {"commit_index", now.commit.value},
             {"applied_index", now.applied.value},
             {"first_log_index", now.first.value},

@@ -3,6 +3,7 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <optional>
 #include <thread>
 
@@ -23,7 +24,6 @@ using raftkit::error;
 namespace {
 
 constexpr raftkit::u64 command_bytes_max = 4u << 20;
-constexpr std::size_t reader_count = 4;
 constexpr raftkit::duration stop_patience = raftkit::seconds(2);  // with a statement that runs
 
 // A statement may take its time: the applier has a thread of its own, so that a long one costs
@@ -319,10 +319,41 @@ void server::snapshot(raftkit::u64 trailing, std::function<void(error, opened&)>
 }
 
 void server::read_apart(std::function<void()> work, after_work then) {
-    run_on(next_reader_++ % reader_count, std::move(work), std::move(then));
+    const auto reader =
+        static_cast<std::size_t>(std::ranges::min_element(reader_jobs_) - reader_jobs_.begin());
+    ++reader_jobs_.at(reader);
+    run_on(reader, std::move(work),
+           [this, reader, then = std::move(then)](const std::exception_ptr& failure) {
+               --reader_jobs_.at(reader);
+               then(failure);
+           });
 }
 void server::look_apart(std::function<void()> work, after_work then) {
     run_on(reader_count, std::move(work), std::move(then));
+}
+
+// The prediction rests on earlier queries, so it may admit too many. A query that has waited for
+// three quarters of its time is therefore rejected as well, instead of being interrupted later.
+void server::run_query(raftkit::instant deadline, std::function<void()> work, after_work then) {
+    const raftkit::instant now = raftkit::monotonic_now();
+    if (!queries_.admit(now, deadline)) {
+        ++rejected_queries_;
+        return then(nullptr);
+    }
+    const bool must_wait = std::ranges::min(reader_jobs_) != 0;
+    const raftkit::instant start_by = must_wait ? deadline - (deadline - now) / 4 : raftkit::never;
+    const auto started = std::make_shared<bool>(false);
+    read_apart(
+        [started, start_by, work = std::move(work)] {
+            *started = raftkit::monotonic_now() < start_by;
+            if (*started) work();
+        },
+        [this, started, deadline, then = std::move(then)](const std::exception_ptr& failure) {
+            const raftkit::instant ended = raftkit::monotonic_now();
+            queries_.on_completed(*started && ended < deadline, ended);
+            if (!*started) ++rejected_queries_;
+            then(failure);
+        });
 }
 
 void server::run_on(std::size_t reader, std::function<void()> work, after_work then) {

@@ -6,6 +6,7 @@
 //
 // What a request needs of another thread is asked for here; `then` always comes back on the loop.
 
+#include <array>
 #include <exception>
 #include <functional>
 #include <future>
@@ -16,6 +17,7 @@
 #include <raftkit/node/status.hpp>
 #include <raftkit/remote/monitoring/overview.hpp>
 #include <raftkit/remote/monitoring/readiness.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/snapshot/opened_snapshot.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <serving/clients/write_window.hpp>
@@ -73,6 +75,11 @@ public:
     void read_apart(std::function<void()> work, after_work then);
     // The same for what is quick, and must not wait behind somebody's long query.
     void look_apart(std::function<void()> work, after_work then);
+    /// Works as read_apart(), but calls `then` without running `work` if the readers are too busy
+    /// to finish it by `deadline`.
+    void run_query(raftkit::instant deadline, std::function<void()> work, after_work then);
+    /// Returns the number of queries that run_query() has rejected.
+    raftkit::u64 rejected_queries() const { return rejected_queries_; }
 
     const options& values() const { return options_; }
     const std::vector<std::string>& names();  // by which browsers may ask
@@ -120,6 +127,8 @@ public:
     void count_bytes(session& who);
 
 private:
+    static constexpr std::size_t reader_count = 4;
+
     struct host;
     struct back_on_loop;
     struct proposed;
@@ -139,7 +148,9 @@ private:
     host_checksums results_;
     std::future<std::string> own_name_;  // invalid: it is among the names
     serving::write_window writes_;
-    raftkit::u64 next_reader_ = 0;
+    std::array<std::size_t, reader_count> reader_jobs_{};  // The unfinished jobs of each reader.
+    raftkit::server_tools::queue_admission queries_{reader_count};
+    raftkit::u64 rejected_queries_ = 0;
     std::multimap<raftkit::instant, proposed*> waiting_;  // by when they are late
     bool alarm_set_ = false;
     bool was_corrupt_ = false;

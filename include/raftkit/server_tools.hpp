@@ -3,6 +3,7 @@
 // treat addresses, secrets and log lines in the same way as the library does. Unless its comment
 // says otherwise, a function is thread-safe and does not block, and a class is not thread-safe.
 
+#include <raftkit/base/detail/load/queue_meter.hpp>
 #include <raftkit/base/detail/typed_lines.hpp>
 #include <raftkit/core/detail/history.hpp>
 #include <raftkit/io/detail/error_output.hpp>
@@ -108,6 +109,35 @@ using detail::member_edit;
 using detail::member_request;
 /// Returns `invalid_change` unless other nodes can dial the given address over TCP.
 using detail::check_member_address;
+
+/// Applies the rule by which a node admits commands to a queue of the application, such as that of
+/// its queries. The delay is predicted from the rate at which jobs complete.
+class queue_admission {
+public:
+    /// `workers` is the number of jobs that run at once. Jobs within that number are all admitted.
+    explicit queue_admission(u64 workers) noexcept : workers_(workers), meter_(workers) {}
+
+    /// Returns whether a new job may be queued. If so, call on_completed() for it later.
+    bool admit(instant now, instant deadline) noexcept {
+        const detail::delay_prediction delay = meter_.predict(open_ < workers_ ? 0 : open_, 1, now);
+        if (!rule_.admits(delay, now, deadline) && !rule_.is_premature(delay, now, deadline)) {
+            rule_.on_rejected(delay, now);
+            meter_.on_rejected(now);
+            return false;
+        }
+        meter_.update(0, ++open_, now);
+        return true;
+    }
+    /// Records that a job has left the queue. `was_executed` is false if it was dropped or aborted.
+    void on_completed(bool was_executed, instant now) noexcept {
+        meter_.update(u64{was_executed}, --open_, now);
+    }
+
+private:
+    u64 workers_, open_ = 0;
+    detail::queue_meter meter_;
+    detail::admission_rule rule_;
+};
 
 /// Returns the status of the least ready replica of a drive::shared_loop. Thread-safe.
 using detail::assess_host;

@@ -1,26 +1,32 @@
-"""kvd and sqlited under more writes than they can execute: rejections, goodput, and the order of the replies."""
+"""kvd and sqlited under more requests than they can execute: rejections, goodput, and the order of the replies."""
 
 import asyncio
+import contextlib
 import http.client
 import io
 import json
+import select
 import signal
 import time
 import urllib.request
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
 import transient
 from sqlited import SqlCluster
 from sqlited_rqlite import RQLITE, RqliteCluster
-from support import DEADLINE, Cluster, NotRun, alone, encode, free_port, is_accepted, retry, run, tests_of, wait_until
+from support import (DEADLINE, Cluster, Connection, NotRun, alone, encode, free_port, is_accepted, retry, run, tests_of,
+                     wait_until)
 from wires import PROXY, lay_wires
 
 TOO_BUSY = "CLUSTERDOWN the leader is too busy to commit the write in time, try again"
+TIMED_OUT = "UNKNOWN outcome: timed out"
+SMALL_WRITE = encode("SET", "small", "x")
 
 # SQLite needs about 10 ms for this statement.
-COSTLY_INSERT = ("INSERT INTO t WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n LIMIT 40000) "
-                 "SELECT max(?) FROM n")
+COSTLY_SELECT = "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n LIMIT 40000) SELECT max(?) FROM n"
+ENDLESS_SELECT = "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n) SELECT max(k) FROM n"
 
 
 @dataclass(frozen=True)
@@ -29,15 +35,16 @@ class Response:
     status: int
     headers: http.client.HTTPMessage
     body: dict[str, Any]
+    sent_at: float
     received_at: float
 
 
-class Writers:
-    """Sends costly writes to one sqlited. Each write inserts its own number, and returns it."""
+class Clients:
+    """Sends requests to one sqlited. Each request passes its own number to a costly statement, and returns it."""
 
-    def __init__(self, node: Any) -> None:
+    def __init__(self, node: Any, path: str = "/db/execute", statement: str = "INSERT INTO t " + COSTLY_SELECT) -> None:
         retry(transient.IDEMPOTENT, node.request, "POST", "/db/execute", '["CREATE TABLE IF NOT EXISTS t(number)"]')
-        self.port = node.client
+        self.port, self.path, self.statement = node.client, path, statement
         self.sent = 0
         self.responses: list[Response] = []
 
@@ -46,19 +53,20 @@ class Writers:
         numbers = range(self.sent, self.sent + length)
         self.sent += length
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
+        sent_at = time.monotonic()
         for number in numbers:
-            body = json.dumps([[COSTLY_INSERT, number], ["SELECT ?", number]]).encode()
-            writer.write(b"POST /db/execute HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
-                         b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+            body = json.dumps([[self.statement, number], ["SELECT ?", number]]).encode()
+            writer.write(b"POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+                         b"Content-Length: %d\r\n\r\n%s" % (self.path.encode(), len(body), body))
         for number in numbers:
             status = int((await reader.readline()).split()[1])
             headers = http.client.parse_headers(io.BytesIO(await reader.readuntil(b"\r\n\r\n")))
             content = json.loads(await reader.readexactly(int(headers["Content-Length"])))
-            self.responses.append(Response(number, status, headers, content, time.monotonic()))
+            self.responses.append(Response(number, status, headers, content, sent_at, time.monotonic()))
         writer.close()
 
     def offer(self, connections: int, seconds: float, length: int = 1) -> list[Response]:
-        """Opens connections at a fixed rate, whatever the responses, and pipelines `length` writes on each."""
+        """Opens connections at a fixed rate, whatever the responses, and pipelines `length` requests on each."""
         async def run_all() -> None:
             each = (self.pipeline(seconds * index / connections, length) for index in range(connections))
             await asyncio.wait_for(asyncio.gather(*each), DEADLINE)
@@ -77,7 +85,7 @@ def test_sqlited_goodput() -> None:
     """at 2.5 times its capacity, sqlited answers in order, executes at 0.8 of its capacity, and rejects the rest"""
     with SqlCluster(1, ["--request-ms", 1000]) as cluster:
         node = cluster.leader()
-        writers = Writers(node)
+        writers = Clients(node)
         query = '["SELECT number FROM t"]'
 
         # The capacity changes with the host's other work, so each round measures it again.
@@ -107,10 +115,70 @@ def test_sqlited_goodput() -> None:
         assert node.raft()["rejected_commands"] > 0
 
 
+@alone
+def test_sqlited_query_goodput() -> None:
+    """at 2.5 times its capacity for queries, sqlited serves 0.8 of it, rejects the rest at once, and recovers"""
+    with SqlCluster(1, ["--request-ms", 1000]) as cluster:
+        node = cluster.leader()
+        readers = Clients(node, "/db/query", COSTLY_SELECT)
+
+        # The capacity changes with the host's other work, so each round measures it again.
+        def has_goodput() -> bool:
+            began = time.monotonic()
+            if any(each.status != 200 for each in readers.offer(8, seconds=0, length=8)):
+                return False
+            capacity = 64 / (time.monotonic() - began)
+            began = time.monotonic()
+            responses = readers.offer(round(2.5 * capacity * 4), seconds=4)
+            steady = [each for each in responses if 2 <= each.received_at - began < 4]
+            goodput = sum(each.status == 200 for each in steady) / 2
+            prompt = sum(each.status == 503 and each.received_at - each.sent_at < 0.25 for each in steady)
+            slow = sum(each.status != 200 for each in steady) - prompt
+            print(f"capacity {capacity:.0f}/s, goodput {goodput:.0f}/s, {prompt} rejected at once, {slow} failed later",
+                  flush=True)
+            has_recovered = all(each.status == 200 for each in readers.offer(round(0.4 * capacity), seconds=1))
+            return goodput >= 0.8 * capacity and prompt > 10 * slow and has_recovered
+        wait_until(has_goodput, "a goodput of 0.8 of the capacity")
+
+        rejected = [each for each in readers.responses if each.status not in (200, 504)]
+        for each in rejected:
+            check_rejection(each)
+        assert node.raft()["rejected_queries"] == len(rejected)
+        assert f"\nsqlited_rejected_queries_total {len(rejected)}\n" in node.http("GET", "/metrics")[2].decode()
+
+
+def start_endless_queries(node: Any, count: int) -> list[http.client.HTTPConnection]:
+    connections = [http.client.HTTPConnection("127.0.0.1", node.client) for _ in range(count)]
+    for each in connections:
+        each.request("POST", "/db/query?level=none", json.dumps([ENDLESS_SELECT]))
+    node.raft()  # The server has read the queries when it answers a later connection.
+    return connections
+
+
+def test_sqlited_long_query() -> None:
+    """queries do not wait behind a long query while another reader thread is idle"""
+    with SqlCluster(1) as cluster:
+        node = cluster.leader()
+        connection, = start_endless_queries(node, 1)
+        for number in range(8):
+            assert node.rows(f"SELECT {number}") == [[number]]
+        assert not select.select([connection.sock], [], [], 0)[0]
+
+
+def test_sqlited_query_that_cannot_start() -> None:
+    """sqlited rejects a query that has spent most of its timeout waiting for a reader thread"""
+    with SqlCluster(1, ["--request-ms", 1000]) as cluster:
+        node = cluster.leader()
+
+        def is_fifth_rejected() -> bool:  # On a busy host, the fifth query may arrive much later than the first.
+            return sorted(each.getresponse().status for each in start_endless_queries(node, 5)) == [503] + [504] * 4
+        wait_until(is_fifth_rejected, "a rejection")
+
+
 def test_sqlited_forwards_rejections() -> None:
     """a follower relays the rejection of an overloaded leader, with its Retry-After"""
     with RqliteCluster(2, RQLITE + ["--request-ms", "500", "--inexact-functions", "refuse"]) as cluster:
-        leader, writers = cluster.leader(), Writers(cluster.followers()[0])
+        leader, writers = cluster.leader(), Clients(cluster.followers()[0])
 
         def relayed_rejections() -> list[Response]:
             return [each for each in writers.offer(50, 0.3) if each.status == 503 and "Retry-After" in each.headers]
@@ -136,7 +204,7 @@ def test_kvd_pipeline() -> None:
             one.send(b"".join(encode("SET", each, "x" * each) + encode("STRLEN", each) for each in lengths))
             for each in lengths:
                 reply = replies[each] = one.read()
-                possible = {"OK": [each], TOO_BUSY: [0], "UNKNOWN outcome: timed out": [0, each]}[reply]
+                possible = {"OK": [each], TOO_BUSY: [0], TIMED_OUT: [0, each]}[reply]
                 length = one.read()
                 assert not is_accepted(length, transient.EXPIRED) or length in possible, (each, reply, length)
             return any(replies[each - 1] != TOO_BUSY and replies[each] == TOO_BUSY for each in lengths[1:])
@@ -151,8 +219,9 @@ def test_kvd_pipeline() -> None:
         assert leader.raft()["rejected_commands"] > 0
 
 
-def test_kvd_write_window() -> None:
-    """the time for which kvd leaves a write unread, because too many bytes are in progress, counts for its timeout"""
+@contextlib.contextmanager
+def stalled_write_window(pipelined: bytes) -> Iterator[tuple[Any, Connection]]:
+    """Fills kvd's write window with six writes, which `pipelined` follows. Pauses all nodes beyond their timeout."""
     cluster = Cluster(3, ["--request-ms", 2000], start=False)
     ports = {node: free_port() for node in cluster.nodes}
     for node, port in ports.items():
@@ -169,14 +238,42 @@ def test_kvd_write_window() -> None:
         for follower in cluster.followers():
             follower.pause()
         with leader.connect() as one:
-            full = last_index() + 5
-            one.send(encode("SET", "large", "x" * 1_000_000) * 5 + encode("SET", "small", "x"))
-            wait_until(lambda: last_index() == full, "five writes in the log")
+            full = last_index() + 6
+            # The small write shows the leader a stall. It could not tell a large first write from a slow link.
+            one.send(SMALL_WRITE + encode("SET", "large", "x" * 1_000_000) * 5 + pipelined)
+            wait_until(lambda: last_index() == full, "six writes in the log")
             leader.pause()
             time.sleep(2.1)
-            leader.process.send_signal(signal.SIGCONT)
-            replies = [one.read() for _ in range(6)]
-            assert replies == ["UNKNOWN outcome: timed out"] * 5 + [TOO_BUSY], replies
+            yield leader, one
+
+
+def test_kvd_write_window() -> None:
+    """the time for which kvd leaves a write unread, because too many bytes are in progress, counts for its timeout"""
+    with stalled_write_window(SMALL_WRITE) as (leader, one):
+        leader.process.send_signal(signal.SIGCONT)
+        replies = [one.read() for _ in range(7)]
+        assert replies == [TIMED_OUT] * 6 + [TOO_BUSY], replies
+
+
+def test_kvd_idle_during_stall() -> None:
+    """a write that arrives at the end of a stall gets its whole timeout"""
+    with stalled_write_window(b"") as (leader, one):
+        sent_at = time.monotonic()
+        one.send(SMALL_WRITE)
+        leader.process.send_signal(signal.SIGCONT)
+        replies = [one.read() for _ in range(7)]
+        assert replies == [TIMED_OUT] * 7 and time.monotonic() - sent_at >= 2, replies
+
+
+def test_kvd_incomplete_input_during_stall() -> None:
+    """a write gets its whole timeout although the empty line before it has waited through a stall"""
+    with stalled_write_window(b"\r\n") as (leader, one):
+        leader.process.send_signal(signal.SIGCONT)
+        assert [one.read() for _ in range(6)] == [TIMED_OUT] * 6
+        sent_at = time.monotonic()
+        one.send(SMALL_WRITE)
+        reply = one.read()
+        assert reply == TIMED_OUT and time.monotonic() - sent_at >= 2, reply
 
 
 if __name__ == "__main__":
