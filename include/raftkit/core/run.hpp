@@ -155,16 +155,16 @@ namespace detail {
     u64 index = first.value;
     for (u32 left = count; left > 0; --left, ++index) {
         if (check_record(bytes) != record_check::good) return seen;
-        const entry_view entry = view_record(bytes.data());
-        if (entry.at.index.value != index || entry.at.term != term) return seen;
-        if (entry.kind != entry_kind::command) {
-            if (!is_entry(static_cast<u8>(entry.kind))) return seen;
-            const bool members = entry.kind == entry_kind::membership;
-            if (members && !detail::names_members(entry.body)) return seen;
+        const record_header header = load_record_header(bytes.data());
+        if (header.at.index.value != index || header.at.term != term) return seen;
+        if (const auto kind = static_cast<entry_kind>(header.kind); kind != entry_kind::command) {
+            if (!is_entry(header.kind)) return seen;
+            const bool members = kind == entry_kind::membership;
+            if (members && !detail::names_members(view_record(bytes.data()).body)) return seen;
             seen.has_members |= members;
             seen.commands_only = false;
         }
-        bytes = bytes.subspan(record_bytes(load_le<u32>(bytes.data() + 4)));
+        bytes = bytes.subspan(record_bytes(header.payload_bytes));
     }
     seen.sound = bytes.empty();
     return seen;
