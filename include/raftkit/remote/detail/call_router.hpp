@@ -3,11 +3,8 @@
 // simulation of one.
 //
 // Each group has a route, which sends calls only to a confirmed leader. After a temporary failure,
-// one search finds the leader for all waiting calls, which are then sent in their original order.
-//
-//   searching: locate ─▶ redirect, or next server; client::caller paces these ─▶ located ─▶ sending
-//       ▲                                                                                     │
-//       └───────────────────────── temporary failure, or lost connection ─────────────────────┘
+// its leader_search finds the leader for all waiting calls, which are then sent in their original
+// order.
 //
 // A route_admission admits each command before the session_stream numbers it, because a later
 // rejection would fail its successors too.
@@ -17,18 +14,14 @@
 // the deduplication table.
 
 #include <algorithm>
-#include <cstdio>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include <raftkit/core/detail/history.hpp>
+#include <raftkit/remote/detail/leader_search.hpp>
 #include <raftkit/remote/detail/pending_calls.hpp>
 #include <raftkit/remote/detail/route_admission.hpp>
-#include <raftkit/remote/detail/server_list.hpp>
-#include <raftkit/session/caller.hpp>
 #include <raftkit/session/detail/stream.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -56,10 +49,9 @@ public:
         if (calls_left_ == 0) call.invalid = {errc::busy, 0, remote_errors.too_many_calls};
         if (call.invalid) return call.finish(call, call.invalid, {});
         --calls_left_;
-        const auto [place, is_new] = routes_.try_emplace(call.group);
-        route& path = place->second;
-        // This group's history is unknown, but another group's leader is in the right cluster.
-        if (is_new) path.target = path.rotation = last_leader_;
+        // A new group's history is unknown, but another group's leader is in the right cluster.
+        route& path =
+            routes_.try_emplace(call.group, servers_, random_, last_leader_).first->second;
         path.calls.push_back(call);
         path.expiry = earliest(path.expiry, call.deadline);
     }
@@ -99,19 +91,21 @@ public:
             if (now >= path.expiry) expire(path);
             admit_new_commands(path);
             path.next_unsent = std::max(path.next_unsent, path.calls.first());
-            if (path.has_leader && now >= path.awaited_since + stall_timeout) {
+            if (path.search.has_leader() && now >= path.awaited_since + stall_timeout) {
                 path.is_stalled = true;
-                retarget(path, timed_out);
+                path.search.retarget(timed_out, now_);
             }
-            if (path.has_leader && now >= path.abandon_at) abandon_other_servers(path, true);
-            if (path.has_leader && path.calls.waiting() != 0) probe(group, path);
-            if (path.has_leader) report_rejections(group, path);
+            if (path.search.has_leader() && now >= path.abandon_at)
+                abandon_other_servers(path, true);
+            if (path.search.has_leader() && path.calls.waiting() != 0) probe(group, path);
+            if (path.search.has_leader()) report_rejections(group, path);
             if (path.next_unsent != path.calls.end() || (path.is_stalled && path.in_flight != 0) ||
-                (!path.has_leader && path.calls.waiting() != 0)) {
+                (!path.search.has_leader() && path.calls.waiting() != 0)) {
                 // Other clients may have advanced the log's time beyond the `until` of this route.
                 if (path.until.ns != 0 && now >= path.until_at + path.window / 4)
-                    path.has_leader = false;
-                due = earliest(due, path.has_leader ? send_calls(path) : search(group, path));
+                    path.search.forget_leader();
+                due = earliest(
+                    due, path.search.has_leader() ? send_calls(path) : find_leader(group, path));
             }
             due = earliest(due, path.expiry);
         }
@@ -128,7 +122,7 @@ public:
     /// is connected. `link` leads to the last known leader, or else to another server.
     void for_each_session(const auto& visit) {
         for (auto& [group, path] : routes_) {
-            known_server* const server = servers_.ready_server(path.confirmed_target);
+            known_server* const server = servers_.ready_server(path.search.last_leader());
             if (path.session.answered() > 1 && server != nullptr)
                 visit(group, servers_.connect(*server));
         }
@@ -138,7 +132,6 @@ private:
     // By default, the deduplication table stores this many replies for a session.
     static constexpr u64 in_flight_max = 16'384;
     static constexpr u64 unsent_bytes_max = 4U << 20;
-    static constexpr duration locate_timeout = locate_hold_max + milliseconds(300);
     // A server keeps sending heartbeats if its node hangs or is cut off from the other members.
     // After this time without a reply, the route therefore checks whether another member leads.
     static constexpr duration stall_timeout = seconds(1);
@@ -147,6 +140,10 @@ private:
     static constexpr error wait_expired{errc::timed_out, 0, remote_errors.wait_expired};
 
     struct route {
+        route(server_list<Network>& servers, prng& random, u64 first) noexcept
+            : search(servers, random, first) {}
+
+        leader_search<Network> search;
         pending_calls calls;
         u64 next_unsent = 1, in_flight = 0;  // Without waiting queries.
         u64 next_query = 1;                  // No unsent query has a lower tag.
@@ -159,20 +156,6 @@ private:
         // The leader's replies would hide the silence of a former leader, so the attempts at other
         // servers are abandoned `stall_timeout` after the route has moved.
         instant abandon_at = never;
-        u64 confirmed_target = 0;
-
-        u64 target = 1, rotation = 1;  // The server in use, and the last one tried without a hint.
-        bool has_leader = false, is_locating = false;
-        instant search_at{};  // The end of a pause, or when to give up on the last `locate`.
-        instant searching_since = never;
-        std::optional<client::caller> back_off;
-        node_id unreachable;
-        error obstacle;  // The best explanation for a call that expires before it is sent.
-        instant obstacle_at{};
-
-        u64 cluster = 0, history = 0;
-        // The original of a restored cluster may still run, and the route must not return to it.
-        std::vector<u64> former_histories;
         instant until{}, until_at{};  // `until` is 0 if the group takes no request ids.
         duration window{};
     };
@@ -182,128 +165,42 @@ private:
     // A waiting query gets no reply that would show whether its server still leads.
     void probe(u64 group, route& path) {
         if (path.awaited_since != never || now_ < path.until_at + stall_timeout) return;
-        append(servers_.connect(servers_.at_or_after(path.target)).output(), locate{group});
+        append(servers_.connect(path.search.server()).output(), locate{group});
         path.awaited_since = now_;
     }
 
-    instant search(u64 group, route& path) {
-        if (path.is_locating && now_ >= path.search_at) {
-            const known_server& slow = servers_.at_or_after(path.target);
-            path.unreachable = slow.node;
-            const auto& cause =
-                servers_.is_resolving(slow) ? remote_errors.slow_lookup : remote_errors.silent;
-            retarget(path, about({errc::timed_out, 0, cause}, slow.address));
-        }
-        if (now_ < path.search_at) return path.search_at;
-        path.searching_since = earliest(path.searching_since, now_);
-        if (now_ >= std::max(path.searching_since, redialled_at_) + redial_period) redial();
-        known_server& server = servers_.at_or_after(path.target);
-        append(servers_.connect(server).output(), locate{group, path.unreachable});
-        path.target = server.id;
-        path.is_locating = true;
-        return path.search_at = now_ + locate_timeout;
+    instant find_leader(u64 group, route& path) {
+        return path.search.advance(group, now_, [this](instant searching_since) {
+            if (now_ >= std::max(searching_since, redialled_at_) + redial_period) redial();
+        });
     }
     // A connection may lead to another cluster, at an address that is correct again by now.
     void redial() {
         redialled_at_ = now_;
         std::set<u64> in_use;
         for (auto& [group, path] : routes_) {
-            if (path.has_leader) in_use.insert(path.target);
+            if (path.search.has_leader()) in_use.insert(path.search.target());
             path.calls.for_each([&](u64, const client_call& call) { in_use.insert(call.server); });
         }
         servers_.disconnect_except(in_use);
     }
 
-    // Chooses the next server and the pause, after the target has failed with `why`. A step to
-    // another server counts as a redirect, so the pause grows only once per round of all servers.
-    void retarget(route& path, error why) {
-        record_obstacle(path, why);
-        if (!path.back_off) {
-            std::vector<node_id> ids{{servers_.at_or_after(path.target).id}};
-            for (u64 id = 0; (id = servers_.at_or_after(ids.back().value + 1).id) != ids[0].value;)
-                ids.push_back({id});
-            path.back_off.emplace(std::move(ids), never, true, random_.next());
-        }
-        u64 in_turn = 0;  // The next server of the rotation, if there is no hint.
-        if (why.code != errc::busy || !servers_.at_or_after(path.target).is_ready) {
-            const known_server* next = servers_.redirect_target(
-                servers_.at_or_after(path.target), {why.code == errc::not_leader ? why.detail : 0});
-            if (next == nullptr) {
-                next = &servers_.at_or_after(path.rotation + 1);
-                if (next->id == path.target) next = &servers_.at_or_after(next->id + 1);
-                in_turn = next->id;
-            }
-            why.code = errc::not_leader;
-            why.detail = next->id;
-        }
-        const client::next step = path.back_off->answered(why, now_);
-        path.target = step.member.value;
-        // A round may end before a server's turn. That server keeps its turn, or else the
-        // redirects of another cluster could make every round skip it.
-        if (in_turn != 0 && path.target == in_turn) path.rotation = in_turn;
-        path.search_at = step.at;
-        path.has_leader = path.is_locating = false;
-    }
-    // A busy leader is still the leader, so the route sends to it again without a search. The
-    // rejections of one burst share a pause.
-    void pause(route& path, error why) {
-        record_obstacle(path, why);
-        if (now_ < path.search_at) return;
-        retarget(path, why);
-        path.has_leader = path.target == path.confirmed_target;
-    }
-    // For a few seconds, a refusal outranks a member's answer, which outranks an absent server.
-    void record_obstacle(route& path, error why) const {
-        const auto rank = [](error each) {
-            if (is_refusal(each) || is_caused_by(each, remote_errors.too_many_clients)) return 3;
-            if (each.code == errc::not_member) return 1;
-            return each.code == errc::not_leader || each.code == errc::busy ? 2 : 0;
-        };
-        if (outcome_of(why.code) != outcome::not_done) return;
-        if (rank(why) < rank(path.obstacle) && now_ < path.obstacle_at + seconds(3)) return;
-        if (why.code == errc::not_leader && why.detail != 0)
-            why = {errc::not_leader, 0, remote_errors.leader_unreachable, why.detail};
-        path.obstacle = why;
-        path.obstacle_at = now_;
-    }
-    // Returns an error unless `leader` continues the history that the route has used. A provisional
-    // history id may still change.
-    error check_history(const route& path, known_server& server, const located& leader) const {
-        const error other_cluster{errc::foreign, 0, remote_errors.other_cluster};
-        if (path.cluster == 0)
-            return server.is_foreign ? about(other_cluster, server.address) : error{};
-        if (leader.cluster == path.cluster) {
-            const bool may_change = follows_new_history_ || (path.history & final_history_bit) == 0;
-            if (leader.history == path.history ||
-                (may_change && std::ranges::count(path.former_histories, leader.history) == 0))
-                return {};
-            // The recovery of one group changes the cluster id, and leaves the other groups valid.
-            server.is_foreign = true;
-        }
-        char ids[80];
-        (void)std::snprintf(ids, sizeof ids, ", with the history %012llx instead of %012llx,",
-                            static_cast<unsigned long long>(leader.history),
-                            static_cast<unsigned long long>(path.history));
-        return about(other_cluster, server.address + ids);
-    }
-
     // An answer counts even if the search has moved on, or else a distant leader is never found.
     void on_located(route& path, known_server& server, const located& leader) {
-        const bool ends_probe = path.target == server.id && path.in_flight == 0;
-        if ((path.has_leader && !ends_probe) || leader.cluster == 0) return;
-        if (const error why = check_history(path, server, leader)) return retarget(path, why);
-        path.cluster = leader.cluster;
+        const bool ends_probe = path.search.target() == server.id && path.in_flight == 0;
+        if ((path.search.has_leader() && !ends_probe) || leader.cluster == 0) return;
+        if (const error why = path.search.check_history(server, leader, follows_new_history_))
+            return path.search.retarget(why, now_);
+        const bool had_leader = path.search.has_leader();
+        const bool has_moved = path.search.last_leader() != server.id;
         // A cluster that was restored has forgotten requests, and its log has another time.
-        if (leader.history != 0 && leader.history != path.history) {
-            if (path.history != 0) path.former_histories.push_back(path.history);
-            path.history = leader.history;
+        if (path.search.confirm(server, leader)) {
             path.calls.for_each([&](u64 tag, const client_call& call) {
                 if (path.session.holds(call.number))
                     fail(path, tag, {errc::foreign, 0, remote_errors.restored});
             });
         }
-        path.target = server.id;
-        if (std::exchange(path.confirmed_target, server.id) != server.id) {
+        if (has_moved) {
             path.abandon_at = now_ + stall_timeout;
             path.session.on_new_leader();
             path.admission.on_new_leader();
@@ -314,19 +211,10 @@ private:
             });
         }
         const bool was_stalled = std::exchange(path.is_stalled, false);
-        if (was_stalled || (!path.has_leader && path.calls.waiting() != 0))
+        if (was_stalled || (!had_leader && path.calls.waiting() != 0))
             abandon_other_servers(path, was_stalled);
         path.awaited_since = path.in_flight != 0 ? now_ : never;
-        path.has_leader = true;
-        path.is_locating = false;
-        path.search_at = {};
-        path.searching_since = never;
-        servers_.confirm(server);
         last_leader_ = server.id;
-        path.unreachable = {};
-        if (path.obstacle.code != errc::busy ||
-            is_caused_by(path.obstacle, remote_errors.too_many_clients))
-            path.obstacle = {};
         path.until = leader.until;
         path.until_at = now_;
         path.window = leader.window;
@@ -335,7 +223,7 @@ private:
     // ---- admission
 
     void admit_new_commands(route& path) {
-        path.admission.update(path.has_leader, now_);
+        path.admission.update(path.search.has_leader(), now_);
         const u64 first = std::max(path.next_new, path.calls.first());
         for (u64 tag = first; tag != path.calls.end(); ++tag) {
             client_call* const call = path.calls.find(tag);
@@ -344,11 +232,11 @@ private:
             if (!call->is_admitted) fail(path, tag, overload_error);
         }
         path.next_new = path.calls.end();
-        path.admission.update(path.has_leader, now_);
+        path.admission.update(path.search.has_leader(), now_);
     }
     void report_rejections(u64 group, route& path) {
         if (const u64 count = path.admission.take_report(now_))
-            append(servers_.connect(servers_.at_or_after(path.target)).output(),
+            append(servers_.connect(path.search.server()).output(),
                    locate{group, {rejection_report + count}});
     }
 
@@ -358,7 +246,7 @@ private:
     void abandon_other_servers(route& path, bool all) {
         if (all) path.abandon_at = never;
         path.calls.for_each([&](u64 tag, const client_call& call) {
-            if (call.server != 0 && call.server != path.target && !call.is_running &&
+            if (call.server != 0 && call.server != path.search.target() && !call.is_running &&
                 (all || call.may_wait))
                 on_attempt_failed(path, tag, unknown_after(path, call, {errc::leader_changed}));
         });
@@ -366,7 +254,7 @@ private:
     }
 
     instant send_calls(route& path) {
-        if (now_ < path.search_at) return path.search_at;
+        if (now_ < path.search.resumes_at()) return path.search.resumes_at();
         const instant due = send_from(path, path.next_unsent, false);
         // Commands may be waiting for one that cannot commit, while the leader still serves reads.
         path.next_query = std::max(path.next_query, path.next_unsent);
@@ -374,7 +262,7 @@ private:
     }
     // Advances `tag` to the first call that cannot be sent yet.
     instant send_from(route& path, u64& tag, bool only_queries) {
-        known_server& server = servers_.at_or_after(path.target);
+        known_server& server = path.search.server();
         auto& link = servers_.connect(server);
         for (; tag != path.calls.end(); ++tag) {
             client_call* call = path.calls.find(tag);
@@ -414,7 +302,7 @@ private:
             call.number = session.add(deadline);
             call.until = path.until;
         }
-        call.server = path.target;
+        call.server = path.search.target();
         call.is_running = false;
         if (call.may_wait) {
             path.calls.set_aside(tag);
@@ -447,9 +335,9 @@ private:
         return {};
     }
     void on_reply(route& path, const known_server& server, const reply& answer) {
-        const bool from_target = path.target == server.id;
+        const bool from_target = path.search.target() == server.id;
         client_call* const call = path.calls.find(answer.tag);
-        const bool ends_locate = answer.tag == 0 && from_target && path.is_locating;
+        const bool ends_locate = answer.tag == 0 && from_target && path.search.is_locating();
         if (!ends_locate && (call == nullptr || call->server != server.id)) return;
         if (!ends_locate && answer.code == errc::busy &&
             as_text(answer.body.bytes()) == still_running) {
@@ -458,16 +346,15 @@ private:
         }
         if (!ends_locate && !call->may_wait) path.awaited_since = path.in_flight > 1 ? now_ : never;
         if (answer.code == errc::ok && !ends_locate) {
-            if (from_target && path.has_leader) {
-                path.back_off.reset();
-                if (!call->is_query || path.admission.open_commands() == 0) path.obstacle = {};
+            if (from_target && path.search.has_leader()) {
+                path.search.on_success(!call->is_query || path.admission.open_commands() == 0);
                 path.until = {static_cast<i64>(answer.value)};
                 path.until_at = now_;
             }
             return complete(path, answer.tag, {}, answer.body.bytes());
         }
         const error why = error_in(answer);
-        if (ends_locate) return retarget(path, why);
+        if (ends_locate) return path.search.retarget(why, now_);
         // A retry would have even less time, and no other server would do better.
         const bool is_overload = is_caused_by(why, request_errors.overloaded);
         if (is_overload && !call->may_have_executed) {
@@ -483,10 +370,10 @@ private:
              call->deadline <= now_ + milliseconds(50));
         if (why.code == errc::busy && !is_harmless && path.session.holds(call->number))
             path.session.slow_down();
-        if (!on_attempt_failed(path, answer.tag, why) || !from_target || !path.has_leader ||
-            is_harmless)
+        if (!on_attempt_failed(path, answer.tag, why) || !from_target ||
+            !path.search.has_leader() || is_harmless)
             return;
-        why.code == errc::busy ? pause(path, why) : retarget(path, why);
+        why.code == errc::busy ? path.search.pause(why, now_) : path.search.retarget(why, now_);
     }
     static error error_in(const reply& answer) {
         const std::string_view text = as_text(answer.body.bytes());
@@ -528,14 +415,7 @@ private:
                     on_attempt_failed(path, tag, unknown_after(path, call, why));
             });
             if (all_refuse) fail_all(path, why);
-            if (path.target != server.id || !(path.has_leader || path.is_locating)) continue;
-            // If only the connection was lost, the same server is still the leader.
-            if (std::exchange(path.has_leader, false) && why.code == errc::io && !path.back_off) {
-                record_obstacle(path, why);
-                continue;
-            }
-            if (server.node) path.unreachable = server.node;
-            retarget(path, why);
+            path.search.on_closed(server, why, now_);
         }
     }
 
@@ -557,15 +437,15 @@ private:
     bool expire_if_due(route& path, u64 tag) {
         client_call& call = *path.calls.find(tag);
         if (call.deadline > now_) return false;
-        const bool is_blocked = call.server == 0 && path.obstacle;
-        const bool has_waited = call.may_wait && path.has_leader;
+        const bool is_blocked = call.server == 0 && path.search.obstacle();
+        const bool has_waited = call.may_wait && path.search.has_leader();
         const instant needed_until =
             is_in_doubt(call) ? path.session.needed_until(call.number) : instant{};
         if (needed_until > now_) {
             leave_copy(path, tag, needed_until);
         } else {
             fail(path, tag,
-                 is_blocked && !call.may_have_executed ? path.obstacle
+                 is_blocked && !call.may_have_executed ? path.search.obstacle()
                  : has_waited                          ? wait_expired
                                                        : timed_out);
         }
