@@ -43,6 +43,7 @@ public:
         (void)parts_.inbox.take_wake();
         status_.set_polling_thread(detail::this_thread());
         parts_.now = std::max(parts_.now, now);
+        is_published_ = false;
         if (stopped()) {
             (void)requests_.begin_submitted();  // A stopped node rejects new requests.
             drain_applier();
@@ -86,8 +87,8 @@ public:
         }
         report_to_host();
         status_.report_commit();
-        poll_has_published_ = status_.publish_is_due();
-        if (poll_has_published_) publish();
+        is_published_ = status_.publish_is_due();
+        if (is_published_) publish();
         const instant next = deadline();
         status_.expect_poll_by(next);
         return next;
@@ -106,11 +107,13 @@ public:
     }
 
     void propose(byte_span command, operation& request) noexcept {
+        is_published_ = false;
         request.what = operation::kind::propose;
         ++parts_.operations;
         requests_.proposals.propose_bytes(command, request);
     }
     void replace_state(auto& snapshot, operation& request) noexcept {
+        is_published_ = false;
         request.what = operation::kind::propose;  // It completes like a proposal.
         ++parts_.operations;
         const error why = requests_.proposals.validate_replacement(request, snapshot.manifest());
@@ -137,11 +140,9 @@ public:
         if (failures != 0 && snapshots_) snapshots_->installer.disk_is_full();
         if (failures != 0) notify_(prepare_failed{failures});
     }
-    /// Publishes the status before the event loop sleeps. A host calls this directly after poll(),
-    /// so a status that this poll() has published is still current.
+    /// Publishes the status before the event loop sleeps, unless the last poll() has just done so.
     void publish_before_sleep() noexcept {
-        constexpr bool is_hosted = need::transport_shared<typename types::transport>;
-        if (!is_hosted || !std::exchange(poll_has_published_, false)) publish();
+        if (!std::exchange(is_published_, false)) publish();
     }
     void release_thread() noexcept { status_.set_polling_thread(nullptr); }
     /// Sets the function that runs before poll() blocks on the disk.
@@ -580,7 +581,7 @@ private:
     detail::lean_vector<event> events_;
     std::size_t next_event_ = 0;
     u32 event_budget_ = 0;
-    bool poll_has_published_ = false;
+    bool is_published_ = false;  // poll() has published the status, and no call has changed it.
     bool has_stopped_core_ = false;
     bool more_work_ = false;  // True if poll() must run another round.
 };

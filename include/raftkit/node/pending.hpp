@@ -60,7 +60,7 @@ public:
 
     void add(log_id at, operation& asked) {
         RAFTKIT_ASSERT(bool(at.index) && bool(at.term));
-        if (ring_.empty() || ring_.end() != at.index.value) make_room(at.index);
+        if (ring_.end() != at.index.value) make_room(at.index);
         ring_.push_back({at.term, &asked});
         ++count_;
         deadline_ = earliest(deadline_, asked.deadline);

@@ -160,7 +160,7 @@ public:
     /// Returns true if `key` follows the highest request of the most recently used session, and no
     /// limit is near. judge() would then return `execute`, so the caller may skip it.
     [[gnu::always_inline]] bool is_next(const request_key& key) const noexcept {
-        const u64 bytes_needed = record().bytes() + bounds_.reply_bytes;
+        const u64 bytes_needed = record::bytes_min + bounds_.reply_bytes;
         return is_last(key.session) && key.number - 1 == last_->highest() && key.number != 0 &&
                key.answered <= key.number && !key.settles && clock_.now <= key.until &&
                key.until <= latest_until() && last_->expires >= key.until + bounds_.window &&
@@ -341,7 +341,7 @@ inline auto table::mutable_record(std::string_view session, record* found) -> re
     if (found == nullptr || found->generation != generation_) {
         std::shared_ptr<record>& link =
             make_writable(make_writable(root_).buckets[bucket_of(session)]).records[last_session_];
-        if (link == nullptr) bytes_ += record().bytes();
+        if (link == nullptr) bytes_ += record::bytes_min;
         last_ = &make_writable(link);
     }
     if (changes_) changes_->touch(last_session_, *last_);
@@ -375,7 +375,7 @@ inline decision table::judge(const request_key& key) {
     if (key.in_order && !key.settles && !follows) return {verdict::out_of_order};
     const u64 room = key.settles ? bounds_.table_bytes : bytes_limit_for_sessions();
     if (known != nullptr ? !make_space_for_run(*known, key.settles)
-                         : bytes_ + record().bytes() > room)
+                         : bytes_ + record::bytes_min > room)
         return {verdict::full};
     if (!key.settles) return {verdict::execute};
     record_outcome(key, request_outcome::settled, {});
@@ -398,7 +398,7 @@ inline bool table::make_space_for_run(record& in, bool settles) {
 [[gnu::noinline]] inline void table::executed(const request_key& key, byte_span reply) {
     using raftkit::detail::request_outcome;
     const u64 cost = record::cost_of(reply.size());
-    const u64 at_most = bytes_ + record().bytes() + cost;
+    const u64 at_most = bytes_ + record::bytes_min + cost;
     const bool kept =
         reply.size() <= bounds_.reply_bytes && (cost == 0 || at_most <= bytes_limit_for_runs());
     record_outcome(key, kept ? request_outcome::replied : request_outcome::reply_lost,
@@ -498,7 +498,7 @@ inline bool table::forecast::executes(const request_key& key, i64 stamp) {
     if (key.session.empty()) return true;
     if (!is_valid_session(key.session)) return false;
     const bounds& limits = of_->bounds_;
-    const u64 worst = record().bytes() + record::run_bytes + limits.reply_bytes;
+    const u64 worst = record::bytes_min + record::run_bytes + limits.reply_bytes;
     const bool in_time = clock_.now <= key.until && key.until <= clock_.now + limits.window;
     if (key.settles || !in_time ||
         of_->bytes_ + ++requests_predicted_ * worst > of_->bytes_limit_for_sessions())

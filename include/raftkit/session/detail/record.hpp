@@ -46,6 +46,7 @@ public:
     // `runs_prepaid` runs, and a reply of up to `reply_bytes_prepaid` bytes adds nothing.
     static constexpr u64 base_bytes = 512, run_bytes = 64;
     static constexpr std::size_t runs_prepaid = 3, reply_bytes_prepaid = 15;
+    static constexpr u64 bytes_min = base_bytes + run_bytes * runs_prepaid;
     static constexpr u64 cost_of(std::size_t reply_bytes) noexcept {
         return reply_bytes > reply_bytes_prepaid ? reply_bytes : 0;
     }
@@ -79,7 +80,8 @@ public:
     [[gnu::always_inline]] u64 add_last(u64 number, request_outcome end, std::string_view reply) {
         const std::size_t earlier = runs().size();
         if (earlier != 0 && try_extend(runs_.back(), number, end, reply)) return 0;
-        count(runs_.emplace_back(number, number, end, reply));
+        runs_.emplace_back(number, number, end, reply);
+        count(end, reply.size());
         return (earlier < runs_prepaid ? 0 : run_bytes) + cost_of(reply.size());
     }
     // Appends `run` after all other runs, without merging it.
@@ -106,12 +108,12 @@ private:
         run.last = number;
         return true;
     }
-    void count(const request_run& added) noexcept {
-        replies_ += added.end == request_outcome::replied;
-        reply_bytes_ += cost_of(added.reply.size());
+    void count(request_outcome end, std::size_t reply_bytes) noexcept {
+        replies_ += end == request_outcome::replied;
+        reply_bytes_ += cost_of(reply_bytes);
     }
     [[gnu::noinline]] void insert(std::size_t at, request_run run) {
-        count(run);
+        count(run.end, run.reply.size());
         runs_.insert(runs_.begin() + static_cast<std::ptrdiff_t>(at), std::move(run));
     }
     void discard_reply(request_run& of) noexcept {
@@ -142,10 +144,12 @@ private:
 inline void session_record::forget_below(u64 number) noexcept {
     if (number <= answered_) return;
     answered_ = number;
-    std::size_t kept = head_;
-    for (; kept != runs_.size() && runs_[kept].last < number; ++kept) discard_reply(runs_[kept]);
-    if (kept != runs_.size()) runs_[kept].first = std::max(runs_[kept].first, number);
-    if (kept != head_) remove_runs_before(kept);
+    request_run* kept = runs_.begin() + head_;
+    request_run* const end = runs_.end();
+    for (; kept != end && kept->last < number; ++kept) discard_reply(*kept);
+    if (kept != end) kept->first = std::max(kept->first, number);
+    const auto head = static_cast<std::size_t>(kept - runs_.begin());
+    if (head != head_) remove_runs_before(head);
 }
 
 inline void session_record::add(u64 number, request_outcome end, std::string_view reply) {

@@ -33,7 +33,9 @@ public:
         lean_swap(size_, other.size_);
         return *this;
     }
-    ~stored_reply() { clear(); }
+    [[gnu::always_inline]] ~stored_reply() {
+        if (!is_inline()) delete[] bytes_.heap;
+    }
 
     void clear() noexcept {
         if (!is_inline()) delete[] bytes_.heap;
