@@ -8,14 +8,12 @@
 //                   └───────────────────┘ timeout, new leader, or temporary rejection
 //
 // Requests without a client-supplied id are numbered by the node's session_stream, which also says
-// when each of them may be sent. Event loop only.
+// when each of them may be sent. The open_request_list holds the requests and completes them.
+// Event loop only.
 
-#include <raftkit/base/detail/call_expected.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/prng.hpp>
-#include <raftkit/base/ring.hpp>
-#include <raftkit/node/detail/requests/open_request.hpp>
-#include <raftkit/node/detail/requests/overload_control.hpp>
+#include <raftkit/node/detail/requests/open_request_list.hpp>
 #include <raftkit/node/detail/requests/rejected_requests.hpp>
 #include <raftkit/node/detail/requests/request_forwarder.hpp>
 #include <raftkit/session/detail/stream.hpp>
@@ -36,12 +34,11 @@ public:
         : idempotent_requests::request_forwarder(state, proposer, peers, *this),
           state_(state),
           machine_(machine),
-          applier_(applier),
           proposer_(proposer),
           overload_(overload),
           peers_(peers),
           levels_(levels),
-          notify_(notify) {}
+          open_(state, applier, overload, notify) {}
 
     /// Chooses a random session and request numbers, so that the requests and replies of an earlier
     /// process cannot be mistaken for this one's.
@@ -66,11 +63,10 @@ public:
         if (proposer_.hold_for_prediction(submitted, bytes)) return;
         if (const error why = admit(submitted, bytes)) return state_.complete(submitted, why);
         const u64 number = open_.end();
-        open_request& request = add_request(submitted);
-        if (own_id && state_.now >= is_current_until_)
-            request.must_apply = state_.core->leaders_commit();
+        open_request& request = open_.add(submitted);
+        if (own_id && !open_.is_node_current()) request.must_apply = state_.core->leaders_commit();
         advance_request(number, request);
-        pop_completed();
+        open_.pop_completed();
     }
 
     /// If the first attempt of `previous` has just been appended or forwarded, sends the requests
@@ -85,7 +81,7 @@ public:
             if (!lags && !id_of(head).settles) append_range(rest);
         } else if (head.forwarded.is_unanswered() && state_.knows_leader() &&
                    peers_.can_send_ranges(leader_)) {
-            if (!lags || state_.now < is_current_until_)
+            if (!lags || open_.is_node_current())
                 forward_range(rest, head.forwarded, head.retry_at);
         }
     }
@@ -105,41 +101,31 @@ public:
     /// that the event loop is applying that entry now, so the request's callback can run at once.
     void on_decided(node_id from, u64 number, error status, index_t at, bytes_view reply,
                     bool is_applying) {
-        if (!record_response(from, number)) return;
+        if (!open_.contains(number)) return;
         open_request& request = open_[number];
+        if (!record_response(from, request)) return;
         // If an attempt was only late, the answers to the following ones are about to arrive.
         if (request.forwarded.has_timed_out() && !stream_.is_in_flight(request.sequence))
             session_resumes_at_ = state_.now + state_.options.heartbeat_interval / 2;
         const bool was_executed = !status || status.code == errc::reply_lost;
         was_executed ? stream_.on_executed(request.sequence) : stream_.abandon(request.sequence);
-        if (request.forwarded.any() && from == leader_)
+        if (!is_applying && request.forwarded.any() && from == leader_)
             window_.on_decided(number, request.forwarded, state_.now, state_.options);
         if (request.copy) {
-            discard_copy(request, true);
-            return pop_completed();
+            open_.discard_copy(request, true);
+            return open_.pop_completed();
         }
-        if (status.code == errc::reply_lost) status = explain_lost_reply(from, status);
-        if (is_applying) {
-            proposal& submitted = *std::exchange(request.submitted, nullptr);
-            overload_.on_request_ended(true);
-            pop_completed();
-            --state_.operations;
-            return submitted.finish(submitted, status, reply.bytes());
-        }
-        request.status = status;
-        request.reply = keep_reply(from, reply);
-        if (request.reply.size() != reply.size)
-            request.status = {errc::reply_lost, 0, request_errors.no_memory_for_reply};
-        request.decided_at = at;
-        if (at > state_.core->applied()) return void(decided_.push_back(number));
-        complete_decided(request);
-        pop_completed();
+        // on_applied() pops the requests of a whole step.
+        if (is_applying) return open_.complete_inside_apply(request, status, reply.bytes());
+        open_.complete_after(at, number, from, status, reply);
     }
 
     /// Handles an attempt that was rejected, or whose outcome is unknown.
     [[gnu::noinline]] void on_attempt_failed(node_id from, u64 number, error status) {
-        if (!record_response(from, number)) return;
+        open_.pop_completed();
+        if (!open_.contains(number)) return;
         open_request& request = open_[number];
+        if (!record_response(from, request)) return;
         // If a snapshot or a leader change has hidden the outcome of the attempt, a retry learns
         // the outcome from the session table.
         const bool rejected = outcome_of(status.code) == outcome::not_done;
@@ -150,7 +136,7 @@ public:
         if (from != leader_) return;
         if (request.is_permanently_rejected(from == state_.self.self)) {
             fail(request, status);
-            return pop_completed();
+            return open_.pop_completed();
         }
         const instant after_pause = state_.now + state_.options.heartbeat_interval / 2;
         due_ = earliest(due_, after_pause);
@@ -179,15 +165,8 @@ public:
     void on_disconnected(node_id peer) noexcept {
         if (peer == leader_ && window_.has_large_attempt()) forget_attempts();
     }
-    [[gnu::flatten]] void on_applied() {
-        for (; !decided_.empty(); decided_.pop_front()) {
-            if (!open_.contains(decided_.front())) continue;
-            open_request& request = open_[decided_.front()];
-            if (request.submitted == nullptr) continue;
-            if (request.decided_at > state_.core->applied()) break;
-            complete_decided(request);
-        }
-        pop_completed();
+    void on_applied() {
+        open_.on_applied();
         if (awaited_index_ != index_max && awaited_index_ <= state_.core->applied()) advance_all();
     }
     void check_cancellations() noexcept { due_ = earliest(due_, state_.now); }
@@ -201,8 +180,6 @@ public:
     instant deadline() const noexcept { return open_.empty() ? never : due_; }
 
 private:
-    // The limit for the large replies that wait until this node has applied their entries.
-    static constexpr u64 large_reply_bytes_max = 64U << 20;
     static constexpr u32 session_bytes = 8, own_frame_bytes = frame_bytes_for(session_bytes);
 
     error admit(const proposal& submitted, u64 bytes) {
@@ -213,7 +190,7 @@ private:
     }
 
     // Begins the requests at the head of `rest`, until one cannot join them. `send(submitted,
-    // frame)` makes the first attempt and returns the result of add_request(), or returns null.
+    // frame)` makes the first attempt and returns the request that it has added, or null.
     void take_range(operation*& rest, auto send) {
         const instant expiry = machine_.latest_until();
         command_frame own_frame(own_id_of(stream_.next_number(), expiry));
@@ -245,7 +222,7 @@ private:
                 if (!this->add_to_range(add, {leader_, open_.end()}, frame, submitted.command,
                                         submitted.deadline))
                     return nullptr;
-                open_request& request = add_request(submitted);
+                open_request& request = open_.add(submitted);
                 request.retry_at = never;
                 request.local_attempts = 1;
                 return &request;
@@ -265,7 +242,7 @@ private:
                 proposer_.check_command(command, agreed))
                 return nullptr;
             this->gather(leader_, open_.end(), frame, command, submitted.deadline);
-            open_request& request = add_request(submitted);
+            open_request& request = open_.add(submitted);
             request.forwarded = window_.add_to_range(head, bytes);
             request.may_have_executed = true;
             request.retry_at = retry_at;
@@ -273,9 +250,6 @@ private:
         });
     }
 
-    static byte_span command_of(const proposal& submitted) noexcept {
-        return submitted.large.valid() ? submitted.large.bytes() : submitted.command;
-    }
     error check_size(byte_span command) const noexcept {
         if (command.size() <= state_.options.command_bytes_max) return {};
         return {errc::too_large, 0, core_errors.command_too_large, command.size()};
@@ -293,12 +267,6 @@ private:
         return proposer_.check_command(command, members.commands);
     }
 
-    open_request& add_request(proposal& submitted) {
-        open_request& request = open_.emplace_back();
-        request.submitted = &submitted;
-        overload_.on_request_begun();
-        return request;
-    }
     bool needs_id(const open_request& request) const noexcept {
         return request.has_own_id() && !stream_.holds(request.sequence);
     }
@@ -331,9 +299,7 @@ private:
         if (new_leader || state_.now >= due_) advance_all();
     }
     // Ends an attempt. Returns false if its request has already been decided or has completed.
-    bool record_response(node_id from, u64 number) noexcept {
-        if (!open_.contains(number)) return false;
-        open_request& request = open_[number];
+    bool record_response(node_id from, open_request& request) noexcept {
         if (request.submitted == nullptr || request.decided_at) return false;
         request.local_attempts -= from == state_.self.self;
         if (request.forwarded.is_unanswered()) {
@@ -344,10 +310,6 @@ private:
         return true;
     }
 
-    static bool is_idempotent(const operation& request) noexcept {
-        return request.what == operation::kind::propose_once ||
-               request.what == operation::kind::propose_keyed;
-    }
     any_member::request_key id_of(const open_request& request) noexcept {
         if (!request.has_own_id()) return static_cast<any_member::write*>(request.submitted)->key;
         if (needs_id(request)) return own_id_of(stream_.next_number(), machine_.latest_until());
@@ -355,9 +317,6 @@ private:
     }
     any_member::request_key own_id_of(u64 sequence, instant expiry) const noexcept {
         return {as_text(session_), sequence, stream_.answered(), expiry, true, false};
-    }
-    void pop_completed() noexcept {
-        while (!open_.empty() && open_.front().submitted == nullptr) open_.pop_front();
     }
     void forget_attempts() noexcept {
         for (u64 number = open_.first(); number != open_.end(); ++number) {
@@ -368,31 +327,6 @@ private:
             if (stream_.is_in_flight(request.sequence)) end_own_attempt(request);
         }
         due_ = earliest(due_, state_.now);
-    }
-    // Returns an empty buffer if there is no memory for the reply.
-    buffer keep_reply(node_id from, bytes_view reply) noexcept {
-        const bool large = is_large_payload(reply.size);
-        const bool limited = large && from != state_.self.self;
-        if (reply.size == 0 || (limited && large_reply_bytes_ >= large_reply_bytes_max)) return {};
-        buffer kept = reply.keep();
-        if (large) large_reply_bytes_ += kept.size();
-        return kept;
-    }
-    proposal& release(open_request& request, bool was_decided = false) noexcept {
-        overload_.on_request_ended(was_decided);
-        window_.remove(request.forwarded);
-        if (is_large_payload(request.reply.size())) large_reply_bytes_ -= request.reply.size();
-        return *std::exchange(request.submitted, nullptr);
-    }
-
-    void complete_decided(open_request& request) noexcept {
-        if (request.forwarded.any()) {
-            const instant latest = request.forwarded.first_at + state_.options.election_timeout_min;
-            is_current_until_ = earliest(latest, state_.now + state_.options.heartbeat_interval);
-        }
-        proposal& submitted = release(request, true);
-        state_.count_completion(submitted, request.status);
-        applier_.finish(submitted, request.status, std::move(request.reply));
     }
 
     // The scan waits for the next event-loop iteration, so that it serves a whole batch of results.
@@ -406,7 +340,7 @@ private:
             if (open_.contains(number) && open_[number].submitted != nullptr)
                 advance_request(number, open_[number]);
         }
-        pop_completed();
+        open_.pop_completed();
         // Requests expire one after another, and must not cause a scan each.
         const auto count = static_cast<i64>(open_.size());
         if (count > 1000) due_ = std::max(due_, state_.now + nanoseconds(50) * count);
@@ -415,7 +349,7 @@ private:
     void advance_request(u64 number, open_request& request) {
         const configuration& members = state_.core->members();
         if (request.decided_at && request.decided_at <= state_.core->applied())
-            return complete_decided(request);
+            return open_.complete_decided(request);
         if (!request.copy) expire_if_due(request);
         if (request.submitted == nullptr) return;
         // A removed node receives no more entries, and no leader accepts its requests.
@@ -436,7 +370,7 @@ private:
         }
         if (request.copy && !request.forwarded.is_unanswered() &&
             stream_.needed_until(request.sequence) <= state_.now)
-            return discard_copy(request, false);
+            return fail(request, {});
         if (request.retry_at <= state_.now) try_attempt(number, request);
         if (request.submitted != nullptr && request.retry_at > state_.now)
             due_ = earliest(due_, request.retry_at);
@@ -465,46 +399,24 @@ private:
         due_ = earliest(due_, state_.now + state_.options.heartbeat_interval / 10);
     }
 
+    // An expired or cancelled request leaves a copy if later requests of the session may need it to
+    // be sent again, or if its bytes are still on their way to the leader.
     void expire_if_due(open_request& request) {
-        const proposal& submitted = *request.submitted;
-        error why{errc::busy, 0, request_errors.timed_out, u64(errc::timed_out)};
-        if (submitted.cancel_asked.load(std::memory_order_relaxed)) {
-            why = {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)};
-        } else if (submitted.deadline > state_.now) {
-            return;
-        } else if (request.status && !request.is_in_doubt()) {
-            why = request.status;
-        } else if (!leader_) {
-            why = {errc::not_leader, 0, request_errors.request};
-        }
-        owned<proposal> copy = make_copy(request);
-        if (!copy) return fail(request, why);
-        report_failure(request, why);
-        request.submitted = copy.get();
-        request.copy = std::move(copy);
-    }
-    // Returns null unless later requests of the session may need this one to be sent again, or its
-    // bytes are still on their way to the leader.
-    owned<proposal> make_copy(const open_request& request) {
-        if (request.decided_at || !request.is_in_doubt()) return {};
+        const error why = request.expiry_error(state_.now, leader_);
+        if (!why) return;
+        if (request.decided_at || !request.is_in_doubt()) return fail(request, why);
         const instant needed_until = stream_.needed_until(request.sequence);
-        if (needed_until <= state_.now && !request.forwarded.is_unanswered()) return {};
-        owned<proposal> copy = make_owned<proposal>();
-        copy->what = request.submitted->what;
-        copy->deadline = needed_until;
-        if (needed_until <= state_.now) return copy;
-        copy->large = buffer::copy_of(command_of(*request.submitted));
-        return copy->large.valid() ? std::move(copy) : owned<proposal>();
+        const bool needs_copy = needed_until > state_.now || request.forwarded.is_unanswered();
+        if (!needs_copy || !open_.fail_and_keep_copy(request, why, needed_until))
+            fail(request, why);
     }
-    [[gnu::noinline]] void discard_copy(open_request& request, bool was_decided) noexcept {
-        abandon(request);
-        release(request, was_decided);
-        request.copy.reset();
-    }
-    void abandon(const open_request& request) noexcept {
-        if (!stream_.holds(request.sequence)) return;
-        stream_.abandon(request.sequence);
-        hold_session();
+    void fail(open_request& request, error why) {
+        window_.remove(request.forwarded);
+        if (stream_.holds(request.sequence)) {
+            stream_.abandon(request.sequence);
+            hold_session();
+        }
+        open_.fail(request, why);
     }
 
     // Handles a request while the cluster has not enabled request ids. A newly bootstrapped cluster
@@ -519,7 +431,8 @@ private:
         // a configuration with request ids, which is overwritten on this node but may survive on
         // others.
         if (!needs_id(request)) return fail(request, {errc::busy, 0, request_errors.not_enabled});
-        proposal& plain = release(request);
+        window_.remove(request.forwarded);
+        proposal& plain = open_.release(request);
         plain.what = operation::kind::propose;
         proposer_.submit(plain);
     }
@@ -574,62 +487,28 @@ private:
         this->send(leader_, number, frame.bytes(), command, deadline);
     }
 
-    // Returns `reply_has_pointer` instead of `status` if the reply type may contain pointers.
-    // Neither the session table nor the leader's answer records why a reply was lost, so the cause
-    // is inferred from the type. It is a mistake in the application, so it is logged once.
-    [[gnu::cold, gnu::noinline]] error explain_lost_reply(node_id from, error status) {
-        const reply_codec* codec = state_.reply_converter;
-        if (codec == nullptr || !codec->drops_replies) return status;
-        if (!std::exchange(reported_pointer_reply_, true))
-            notify_(rejected{from, reply_has_pointer});
-        return reply_has_pointer;
-    }
-
-    void fail(open_request& request, error why) {
-        if (request.copy) return discard_copy(request, false);
-        report_failure(request, why);
-        abandon(request);
-        release(request);
-        request.reply.reset();
-    }
-    void report_failure(const open_request& request, error why) {
-        why = request.failure(why, state_.now);
-        // The expiry of an attempt in this node's log is counted by itself.
-        state_.count_completion(*request.submitted, request.local_attempts == 0 ? why : error{});
-        applier_.finish(*request.submitted, why);
-    }
-
     node_state& state_;
     typename Types::machine& machine_;
-    typename Types::applier& applier_;
     Proposer& proposer_;
     overload_control& overload_;
     typename Types::peers& peers_;
     typename Types::levels& levels_;
-    typename Types::notify notify_;
-    ring<open_request> open_;  // Indexed by the request number that results carry.
-    // The requests that wait until their deciding entry is applied, in the order of their results.
-    ring<u64> decided_;
+    open_request_list<typename Types::applier, typename Types::notify> open_;
     // The id of this node's session. It is generated from a 64-bit seed, so more bytes would not
     // make it more unique.
     std::byte session_[session_bytes]{};
     session_stream stream_;
     instant session_resumes_at_{};  // The end of the pause after a failed attempt.
-    u64 large_reply_bytes_ = 0;
     forwarding_window window_;
     rejected_requests gaps_;
     node_id leader_;
     term_t term_;
     instant due_ = never, disabled_since_ = never;
-    // A forwarded request that has completed shows that this node had applied everything that was
-    // committed before it. New requests need no `must_apply` until this time.
-    instant is_current_until_{};
     // The lowest `must_apply` that a request is waiting for.
     index_t awaited_index_ = index_max;
     // True if a request cannot be sent yet. Later requests then wait too, to preserve their order.
     bool blocked_ = false;
     bool session_waits_ = false;  // Like `blocked_`, but only for the requests of this session.
-    bool reported_pointer_reply_ = false;
 };
 
 }  // namespace detail

@@ -11,6 +11,14 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
+inline bool is_idempotent(const operation& request) noexcept {
+    return request.what == operation::kind::propose_once ||
+           request.what == operation::kind::propose_keyed;
+}
+inline byte_span command_of(const proposal& submitted) noexcept {
+    return submitted.large.valid() ? submitted.large.bytes() : submitted.command;
+}
+
 struct open_request {
     /// Returns true if the request id is in this node's session, because the client supplied none.
     bool has_own_id() const noexcept { return submitted->what == operation::kind::propose_once; }
@@ -32,6 +40,15 @@ struct open_request {
         }
     }
 
+    /// Returns why the node must give the request up, if it has been cancelled or has expired.
+    error expiry_error(instant now, node_id leader) const noexcept {
+        if (submitted->cancel_asked.load(std::memory_order_relaxed))
+            return {errc::busy, 0, request_errors.cancelled, u64(errc::cancelled)};
+        if (submitted->deadline > now) return {};
+        if (status && !is_in_doubt()) return status;
+        if (!leader) return {errc::not_leader, 0, request_errors.request};
+        return {errc::busy, 0, request_errors.timed_out, u64(errc::timed_out)};
+    }
     /// Returns the error with which the request completes if the node gives it up because of `why`.
     error failure(error why, instant now) const noexcept {
         if (!is_in_doubt() && !decided_at) return why;
