@@ -57,6 +57,9 @@ struct about {
     u64 command_bits = 0;
     /// The node's latest digest, as in node_status. `digest_at` is 0 if there is none.
     u64 digest_at = 0, digest = 0, digest_kind = 0;
+    /// The node announces priority 0 because it has recently given up leadership, and has no
+    /// problem now, except perhaps a backlog.
+    bool on_probation = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -154,7 +157,8 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.always_had_traits, as_record{12}}, encoded{m.has_diverged, as_record{13}},
              encoded{m.command_bits, as_record{14}}, encoded{m.digest_at, as_record{15}},
              encoded{m.digest, as_record{16}}, encoded{m.digest_kind, as_record{17}},
-             encoded{m.accepts_request_ranges, as_record{18}});
+             encoded{m.accepts_request_ranges, as_record{18}},
+             encoded{m.on_probation, as_record{19}});
     }
 };
 

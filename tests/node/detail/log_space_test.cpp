@@ -94,6 +94,19 @@ TEST_CASE("a leader that stepped down for space may lead again once its rejected
     }
 }
 
+TEST_CASE("space that returns soon lets a node lead, but allows no further risky transfer") {
+    modelled_log log;
+    log.space.on_proposal_rejected(10);
+    log.space.on_transfer();
+    log.space.on_role_change(true);
+    CHECK_FALSE(log.space.may_lead([](u64) { return true; }));
+    for (const bool has_space : {true, false, true}) {
+        log.now = log.now + log.options.election_timeout_min;
+        CHECK(log.space.may_lead([&](u64) { return has_space; }) == has_space);
+        CHECK_FALSE(log.space.may_risk_transfer());
+    }
+}
+
 TEST_CASE("a cluster leaves every combination of full logs without an operator") {
     enum class event : u8 { none, older_snapshot, leader_restarts, all_restart };
     for (u32 full_nodes = 1; full_nodes < 8; ++full_nodes) {

@@ -226,6 +226,28 @@ TEST_CASE("a leader whose slow syncs block its event loop is replaced") {
     c.check_replaced(detail::node_errors.slow_log);
 }
 
+TEST_CASE("a leader whose syncs block its event loop prefers a healthy voter on probation") {
+    watched_cluster c;
+    const u64 on_probation = c.first;
+    c.at(on_probation).gate.closed = true;
+    c.check_replaced(detail::node_errors.slow_apply);
+    c.at(on_probation).gate.open();
+    c.run(seconds(3));
+    REQUIRE(c.status(on_probation).leadership_obstacle == node_health::obstacle::recently_failed);
+    c.first = c.leader();
+    c.report_blocking_syncs(c.second, milliseconds(300));
+    c.report_blocking_syncs(c.third, milliseconds(300));
+    SUBCASE("the voter is healthy") {
+        c.check_replaced(detail::node_errors.slow_log);
+        CHECK(c.leader() == on_probation);
+    }
+    SUBCASE("the voter's disk is equally slow") {
+        c.report_blocking_syncs(on_probation, milliseconds(300));
+        c.write_for(seconds(10));
+        CHECK(c.elections() == 1);
+    }
+}
+
 TEST_CASE("a leader whose apply is stuck is replaced, also after it has been elected again") {
     watched_cluster c;
     c.at(c.first).gate.closed = true;

@@ -76,7 +76,7 @@ struct note_writer : frame_writer {
         records.put_u32(0);
     }
 
-    std::array<std::byte, 160> record_space{};  // A record takes 8 bytes, or 16 for a u64.
+    std::array<std::byte, 256> record_space{};  // A record takes 8 bytes, or 16 for a u64.
     byte_writer records{record_space};
     bool has_records = false;
 };

@@ -158,7 +158,10 @@ private:
         // Any voter that keeps up is better than a leader with a backlog, even during probation.
         if (next.health > (blocks ? fitness::reluctant : fitness::backlogged)) return suspected;
         // A fit voter may lag only because it waits for this disk. Another leader lets it catch up.
-        const auto is_fit = [](const successor& voter) { return voter.is_dependable; };
+        // A voter on probation counts too, because its problem has ended and this one has not.
+        const auto is_fit = [](const successor& voter) {
+            return voter.is_dependable || voter.is_on_probation;
+        };
         return blocks && state_.succession.choose(reason::slow_log, is_fit).id ? suspected
                                                                                : problem::ok;
     }

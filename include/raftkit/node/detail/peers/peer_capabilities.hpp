@@ -57,6 +57,7 @@ public:
         core::about next = own_;
         next.priority = static_cast<u8>(is_fit ? state_.options.priority : 0);
         next.dependable = verdict.is_dependable && next.priority == 0;
+        next.on_probation = verdict.to_lead == node_health::obstacle::recently_failed;
         next.has_backlog = state_.troubles.has_backlog;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
         duties.announce(next);

@@ -261,16 +261,19 @@ public:
         if (stepped_down_for_space) {
             const u64 command = std::min<u64>(smallest_rejected_, options_.command_bytes_max);
             needed_to_lead_ = std::max<u64>(command, options_.message_bytes_max);
-            next_lead_check_ = now_ + minutes(1);
+            may_lead_ = false;
+            next_lead_check_ = now_ + options_.election_timeout_min;
         }
         forget_rejections();
         blocks_leader_ = false;
     }
     /// Returns false from stepping down for lack of space until the rejected command would fit.
     bool may_lead(auto fits) noexcept {
-        if (needed_to_lead_ == 0 || now_ < next_lead_check_) return needed_to_lead_ == 0;
+        if (needed_to_lead_ == 0 || now_ < next_lead_check_) return may_lead_;
         next_lead_check_ = now_ + options_.election_timeout_min;
-        if (!fits(needed_to_lead_)) return false;
+        may_lead_ = fits(needed_to_lead_);
+        // Space that returns only briefly must not allow another risky transfer.
+        if (!may_lead_ || now_ < transferred_at_ + minutes(1)) return may_lead_;
         needed_to_lead_ = 0;
         transfer_pause_ = {};
         return true;
@@ -305,7 +308,7 @@ private:
     instant next_shrink_at_;
     bool shrink_is_deferred_ = false;
 
-    bool blocks_leader_ = false;
+    bool blocks_leader_ = false, may_lead_ = true;
     u64 needed_to_lead_ = 0;
     instant recheck_at_, next_lead_check_, transferred_at_;
     duration transfer_pause_;

@@ -38,8 +38,9 @@ struct successor {
     fitness health = fitness::unknown;
     u32 priority = 0;
     index_t stored;
-    bool led_last = false;       ///< The voter was the previous leader.
-    bool is_dependable = false;  ///< The voter is fit, or a backlog is its only obstacle.
+    bool led_last = false;         ///< The voter was the previous leader.
+    bool is_dependable = false;    ///< The voter is fit, or a backlog is its only obstacle.
+    bool is_on_probation = false;  ///< The voter has failed recently, but is healthy again.
 };
 
 class succession {
@@ -94,7 +95,7 @@ public:
                 has_committed || was_sent_committed,  // The transfer will be quick.
                 tried_.age_of(peer.id),  // The voters take turns after failed transfers.
                 static_cast<u64>(voter.health),
-                voter.is_dependable,
+                voter.is_dependable ? 2 : u64{voter.is_on_probation},
                 voter.priority,  // This saves a second transfer.
                 voter.stored.value,
                 peer.active,
@@ -194,6 +195,7 @@ private:
             voter.stored = peer.next.previous();
         if (const core::about* announced = core_->announcement_of(peer.id)) {
             voter.is_dependable = voter.health == fitness::fit || announced->dependable;
+            voter.is_on_probation = announced->on_probation;
             voter.priority = announced->priority;
         }
         return voter;
