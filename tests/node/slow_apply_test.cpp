@@ -133,6 +133,33 @@ TEST_CASE_FIXTURE(register_cluster, "a slow follower restores a snapshot before 
     CHECK(run_until([&] { return values(other) == values(lead); }, milliseconds(100)));
 }
 
+TEST_CASE("writes continue if the quorum needs a slow follower whose memory is full") {
+    gated_cluster c(3, [](node_options& each) {
+        each.message_bytes_max = each.snapshot_chunk_bytes = 64U << 10;
+        each.inflight_bytes_max = each.tail_resident_bytes = 512U << 10;
+        each.tail_bytes_max = 1U << 20;
+    });
+    c.start_all();
+    const u64 lead = c.elect(), slow = c.follower();
+    std::deque<set_command> commands;
+    const auto write_4_megabytes = [&] {
+        for (int each = 0; each < 100; ++each) {
+            c.node(lead).propose(commands.emplace_back(u32(commands.size()), 1, 40'000));
+            REQUIRE(c.run_until([&] { return commands.back().ok(); }, seconds(2)));
+            REQUIRE(c.status(slow).tail_bytes < 2U << 20);
+        }
+    };
+    c.at(slow).gate.closed = true;
+    write_4_megabytes();
+    c.run(seconds(3));
+    // The follower drops entries while the quorum does not need it.
+    REQUIRE(c.status(slow).last.value < 50);
+    c.cut_off(6 - lead - slow);
+    write_4_megabytes();
+    c.at(slow).gate.open();
+    CHECK(c.run_until([&] { return c.values(slow) == c.values(lead); }));
+}
+
 // Returns the longest poll() of any node in milliseconds, for 512 commands of 2 ms. They follow
 // `cheap_bursts` bursts of commands that take no time, and then `pause`.
 template <class Machine>

@@ -410,8 +410,9 @@ private:
     void check_and_append(const append_request& request) noexcept;
     void append_above_base(const append_request& request, const run_view& entries,
                            bool has_members) noexcept;
-    void append_matching(const run_view& entries, index_t previous, index_t commit,
+    void append_matching(const run_view& entries, index_t previous, const append_request& request,
                          bool has_members) noexcept;
+    bool evict_if_commit_stalls(const append_request& request) noexcept;
     bool store_entries(const run_view& entries, bool has_members) noexcept;
     bool store_overlapping(const run_view& entries, bool has_members) noexcept;
     void reject_append(index_t previous, term_t term) noexcept;

@@ -1,7 +1,7 @@
 #pragma once
 // The newest part of the log, in memory, as a ring of runs. It owns; watermarks lend: batches
-// handed to storage, transports and the applier are views, and nothing above min(stable, applied)
-// is evicted. A slice adjacent to the last run extends it: one slot and one reference a block, not
+// handed to storage, transports and the applier are views, and nothing is evicted while they are
+// borrowed. A slice adjacent to the last run extends it: one slot and one reference a block, not
 // a batch. Readers are cursors: in steady state nothing is ever searched; a stale cursor finds its
 // place again by a walk.
 //

@@ -214,7 +214,7 @@ inline void basic_consensus<Unused>::check_and_append(const append_request& requ
     // Step 2: the log must contain the previous entry. By induction, all earlier ones then match.
     if (log_.term_at(previous.index) != previous.term || previous.index > log_.last_index())
         return reject_append(previous.index, previous.term);
-    append_matching(entries, previous.index, request.commit, has_members);
+    append_matching(entries, previous.index, request, has_members);
 }
 
 // Skips the entries up to the base, which are committed and therefore match.
@@ -230,27 +230,40 @@ template <class Unused>
     }
     // The run includes the entry at the base, so it must have the base's term.
     if (entries.term != log_.base().term) return reject();
-    append_matching(entries.slice(base.next(), entries.last()), base, request.commit, has_members);
+    append_matching(entries.slice(base.next(), entries.last()), base, request, has_members);
 }
 
 // Requires that the entries are valid, and that the log matches the leader's up to `previous`.
 template <class Unused>
 [[gnu::always_inline]] inline void basic_consensus<Unused>::append_matching(
-    const run_view& entries, index_t previous, index_t commit, bool has_members) noexcept {
+    const run_view& entries, index_t previous, const append_request& request,
+    bool has_members) noexcept {
     // A full tail drops new entries only if the state machine can free memory. Uncommitted entries
     // need further messages to be committed or replaced, and the leader's limits bound their size.
     const bool machine_lags = apply_.applied() < durable_commit();
     const bool full =
         log_.tail().block_bytes_held() > options_.tail_bytes_max || host_memory_is_full();
-    if (full && machine_lags && !entries.empty()) return;
+    if (full && machine_lags && !entries.empty() && !evict_if_commit_stalls(request)) return;
     const index_t matched = entries.empty() ? previous : entries.last();
     if (!entries.empty() && !store_entries(entries, has_members)) return reject();
     reply_.on_match(matched);
     // Step 5: advance the commit index, but only over matching entries.
-    raise_commit(std::min(commit, matched));
+    raise_commit(std::min(request.commit, matched));
     reply_.schedule_if_advanced(stable_.stable());
     if (!entries.empty() && matched <= stable_.stable()) reply_.schedule();
     if (fence_.up()) lift_fence();
+}
+
+// Dropping entries bounds a slow follower's backlog, but stops the cluster if the quorum needs this
+// follower. The backlog then leaves the memory, and is read from the disk as in a replay. Returns
+// true if new entries may be stored.
+template <class Unused>
+[[gnu::noinline]] inline bool basic_consensus<Unused>::evict_if_commit_stalls(
+    const append_request& request) noexcept {
+    if (reply_.on_dropped(request, now_) < options_.election_timeout_min / 2) return false;
+    apply_.keep_borrowed(log_.tail());
+    log_.tail().evict_all(durable_commit());
+    return log_.tail().block_bytes_held() <= options_.tail_bytes_max;
 }
 
 // Steps 3 and 4: skips the entries that the log has, truncates it at the first conflict, and

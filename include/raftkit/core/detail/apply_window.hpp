@@ -8,7 +8,7 @@
 // Invariant: applied <= released. Entries are released in log order, once each and without a gap,
 // so that all state machines execute the same sequence. Their bytes stay alive until they are
 // applied: the window owns the entries that were read from the disk, and the log's tail evicts
-// nothing above applied().
+// nothing above applied() without a call of keep_borrowed().
 
 #include <algorithm>
 
@@ -77,6 +77,13 @@ public:
         lend(range);
         cursor_ = {released_.next(), 0, 0, 0};
         return range;
+    }
+
+    /// Takes references to the borrowed entries in `tail`, so that `tail` may evict them.
+    void keep_borrowed(core::log_tail& tail) noexcept {
+        const index_t kept = loaded_.empty() ? applied_ : loaded_.back().view().last();
+        core::log_cursor next{std::max(std::max(kept, applied_).next(), tail.first())};
+        while (next.index <= released_) loaded_.push_back(run(tail.take(next, released_, {})));
     }
 
     /// Records that the released entries up to `upto` are applied. Returns false if that was known.

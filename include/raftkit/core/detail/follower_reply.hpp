@@ -27,6 +27,15 @@ public:
         term_.read_round = std::max(term_.read_round, request.read_round);
         if (request.entries.empty() || request.read_round > term_.answered_round) schedule();
     }
+    /// Records a request whose entries do not fit into memory. Returns for how long such requests
+    /// have shown uncommitted entries on the leader and the same commit index.
+    duration on_dropped(const append_request& request, instant now) noexcept {
+        if (request.commit != term_.stalled_commit || request.last <= request.commit)
+            term_.stalled_since = never;
+        term_.stalled_commit = request.commit;
+        if (request.last > request.commit) term_.stalled_since = earliest(term_.stalled_since, now);
+        return now - earliest(term_.stalled_since, now);
+    }
     /// Records that the log matches the leader's log up to `upto`.
     void on_match(index_t upto) noexcept { term_.verified = std::max(term_.verified, upto); }
     /// Records that the log lacks the leader's entry at `previous`. `conflict` is the newest entry
@@ -83,6 +92,8 @@ private:
         index_t rejected;
         log_id conflict;
         u64 read_round = 0, answered_round = 0;
+        index_t stalled_commit;
+        instant stalled_since = never;
     };
 
     term_state term_;
