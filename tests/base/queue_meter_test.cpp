@@ -78,6 +78,52 @@ TEST_CASE_FIXTURE(pipeline, "one stall does not lower a measured capacity, but t
     CHECK(predicted_ms() > 4000);
 }
 
+TEST_CASE_FIXTURE(pipeline, "work that was done during the previous round raises no estimate") {
+    add(400);
+    for (int each = 1; each <= 400; ++each) pass(milliseconds(1), 1, each == 400 ? 50 : 0);
+    SUBCASE("that round looks like a stall") { pass(milliseconds(600), 50, 600); }
+    SUBCASE("that round looks slow") {
+        pass(milliseconds(50), 50, 200);
+        pass(milliseconds(700), 200, 600);
+    }
+    pass(milliseconds(5), 500, 0);
+    CHECK(predicted_ms() >= 950);
+    pass(milliseconds(95), 100, 1);
+    CHECK(predicted_ms() >= 700);  // The last round alone would give 166.
+}
+
+TEST_CASE_FIXTURE(pipeline, "a first estimate includes a part of a stall that precedes it") {
+    add(50);
+    pass(milliseconds(700), 50, 750);
+    pass(milliseconds(150), 750, 1);
+    CHECK(predicted_ms() == 800);
+}
+
+TEST_CASE_FIXTURE(pipeline, "the latency includes the wait before a round") {
+    commit_alone(milliseconds(120));
+    add(10);
+    pass(milliseconds(15), 0, 10);
+    pass(milliseconds(105), 10, 0);
+    pass(milliseconds(15), 10, 0);
+    CHECK(meter.latency() == milliseconds(120));
+}
+
+TEST_CASE_FIXTURE(pipeline, "a group commit may contain more than the rest of a small round") {
+    add(2);
+    pass(microseconds(500), 0, 999);
+    pass(microseconds(500), 1, 0);
+    pass(milliseconds(2000), 0, 0);
+    CHECK(predicted_ms() >= 950);
+}
+
+TEST_CASE_FIXTURE(pipeline, "fast units replace an estimate from a few slow ones") {
+    add(4);
+    while (backlog != 0) pass(milliseconds(900), 1, 0);
+    REQUIRE(meter.predict(1, 1, now).total == milliseconds(1800));
+    for (int each = 0; each < 2; ++each) commit_alone(milliseconds(100));
+    CHECK(meter.predict(1, 1, now).total == milliseconds(200));
+}
+
 TEST_CASE_FIXTURE(pipeline, "a small sample does not predict a much larger backlog") {
     add(1);
     pass(milliseconds(1), 1, 15);

@@ -213,7 +213,7 @@ TEST_CASE("goodput survives an overload in which one command in 200 bears the wh
     };
     for_each_scenario("2x", {rare_costly_commands}, all_callers, node_and_host, test_at_2x);
     const auto test_at_10x = [](scenario& cluster) {
-        const figures seen = run_steady_overload(cluster, 10, seconds(8));
+        const figures seen = run_steady_overload(cluster, 10, seconds(20));
         CHECK(seen.goodput >= 0.6);
     };
     for_each_scenario("10x", {rare_costly_commands}, all_callers, node_or_host, test_at_10x);
@@ -288,7 +288,7 @@ TEST_CASE("a round trip above the limit for a lasting overload does not reduce t
     const bottleneck distant{
         "distant", {milliseconds(4)}, 230, {}, {.link = {0, milliseconds(60)}}};
     const auto test = [](scenario& cluster) {
-        CHECK(run_steady_overload(cluster, 2, seconds(4)).goodput >= 0.8);
+        CHECK(run_steady_overload(cluster, 2, seconds(4)).goodput >= 0.9);
     };
     for_each_scenario("2x", {distant}, all_callers, {{0}}, test);
 }
@@ -431,6 +431,22 @@ TEST_CASE("a stall alone rejects nothing") {
                       node_or_host, stall_for(milliseconds(400), false));
     for_each_scenario("long-apply-stall", {slow_apply_thread}, all_callers, node_or_host,
                       stall_for(seconds(2), false));
+}
+
+TEST_CASE("a stall rejects nothing although large commands are waiting") {
+    const auto test = [](scenario& cluster) {
+        const load_plan small{.per_second = 20, .timeout = seconds(5), .retries = 0};
+        const load& offered = cluster.offer(small, seconds(6));
+        cluster.run(milliseconds(2010));
+        cluster.stall_disks(seconds(2));
+        const load_plan large{{{}, 500'000}, 50, seconds(5), 0};
+        const load& heavy = cluster.offer(large, milliseconds(100));
+        cluster.run(seconds(4));
+        cluster.finish(offered);
+        CHECK(offered.between({}, never).timely == offered.commands);
+        CHECK(heavy.between({}, never).timely == heavy.commands);
+    };
+    for_each_scenario("large-stall", {slow_apply}, all_callers, node_or_host, test);
 }
 
 TEST_CASE("a burst that fits well within its timeout succeeds") {

@@ -8,6 +8,9 @@
 // saturated if a round takes much longer than the unloaded latency, even without its longest wait,
 // or if its size explains that wait. A stall or an election causes only one long
 // wait, and a long round trip raises the unloaded latency, so neither counts.
+//
+// A member may do most of a round's work during the previous round. That round then looks like a
+// stall, and this one looks too fast. A round alone therefore cannot show a much higher capacity.
 
 #include <algorithm>
 #include <utility>
@@ -25,10 +28,12 @@ public:
 
     /// Returns false if update() would do nothing, so that the caller need not read its clock.
     bool has_news(u64 completed, u64 backlog) const noexcept {
-        return completed != 0 || (backlog == 0) != (round_size_ == 0);
+        return completed != 0 || backlog != backlog_;
     }
     /// Records the units that have `completed` since the last call, and those that remain.
     void update(u64 completed, u64 backlog, instant now) noexcept {
+        if (backlog + completed > backlog_) added_at_ = now;
+        backlog_ = backlog;
         if (round_size_ == 0) return begin_round(backlog, now, true);
         if (completed != 0) add({completed, now - progress_at_}, now);
         if (backlog != 0 && round_.units < round_size_) return;
@@ -44,13 +49,18 @@ public:
             mark_saturated(now);
     }
 
+    /// Returns true if a prediction rests on one round, which may only have stalled. The backlog
+    /// behind a stall leaves soon after that round has ended.
+    bool is_provisional(instant now) const noexcept {
+        return !is_saturated(now) || now < saturated_since_ + long_round();
+    }
     /// Returns the recent work of a saturated pipeline, and an empty sample otherwise.
     work_sample capacity(instant now) const noexcept {
-        if (is_saturated(now)) return capacity_ + round_;
-        // The wait for a large round gives an upper bound for the capacity.
-        const work_sample unfinished{round_size_, round_.time + (now - progress_at_)};
-        return round_size_ > small_backlog_ && is_long_for_its_size(unfinished) ? unfinished
-                                                                                : work_sample{};
+        if (is_saturated(now)) return was_stall_ ? capacity_ : capacity_ + round_;
+        // The wait for a large batch gives an upper bound for the capacity.
+        const work_sample unfinished = round_ + work_sample{batch_, now - progress_at_};
+        const bool is_large = unfinished.units > small_backlog_;
+        return is_large && is_long_for_its_size(unfinished) ? unfinished : work_sample{};
     }
     /// Returns the time that work takes without a queue.
     duration latency() const noexcept { return latency_; }
@@ -59,8 +69,8 @@ public:
         if (backlog == 0) return {};
         const work_sample rate = capacity(now);
         if (rate.units == 0) return {};
-        // A round that is still under way may be about to end, so only half of it counts.
-        if (!is_saturated(now)) backlog -= std::min(backlog, round_size_ - round_.units) / 2;
+        // A batch that is still under way may be about to end, so only half of it counts.
+        if (!is_saturated(now)) backlog -= std::min(backlog, batch_) / 2;
         const duration own = rate.time_for(units);
         // A short measurement says little about a delay that is many times as long.
         const duration measured = rate.time + (now - progress_at_);
@@ -79,7 +89,12 @@ private:
     }
     void mark_saturated(instant now) noexcept { saturated_until_ = now + memory; }
     void report_saturation(work_sample evidence, instant now) noexcept {
-        if (now >= saturated_until_) capacity_ = evidence;
+        if (was_stall_)
+            evidence.time = evidence.time + std::min(last_round_.time, evidence.time * 3);
+        if (now >= saturated_until_) {
+            capacity_ = evidence;
+            saturated_since_ = now;
+        }
         mark_saturated(now);
     }
 
@@ -91,6 +106,7 @@ private:
         if (steady.time > long_round()) report_saturation(steady, now);
         if (is_long_for_its_size(round_)) report_saturation(round_, now);
         completed_at_ = progress_at_ = now;
+        batch_ = backlog_;
     }
     // A group commit completes most of a round at once, so its longest wait may be no stall. Unlike
     // a stall, it takes about as long for each unit as the round before it did. A much smaller
@@ -103,18 +119,26 @@ private:
 
     void begin_round(u64 backlog, instant now, bool was_idle) noexcept {
         round_ = longest_wait_ = {};
-        round_size_ = backlog;
+        round_size_ = batch_ = backlog;
+        round_added_at_ = added_at_;
         progress_at_ = now;
         began_idle_ = was_idle;
     }
 
     void update_capacity() noexcept {
         const duration expected = capacity_.time_for(round_.units);
+        const work_sample both = last_round_ + round_;
+        const bool follows_stall = was_stall_;
         // One round that its size does not explain has stalled. Two in a row are a slowdown.
         was_stall_ = !was_stall_ && round_.time > std::max(long_round(), expected * 4);
         if (was_stall_) return;
-        // A larger and much faster round shows that the earlier ones did not fill the pipeline.
-        if (round_.units >= last_round_.units * 2 && expected > round_.time * 2) capacity_ = {};
+        // Much faster work replaces an estimate from a few units, or from rounds that were too small
+        // to fill the pipeline.
+        const bool is_weak = capacity_.units <= 8 || round_.units >= last_round_.units * 2;
+        if (is_weak && capacity_.time_for(both.units) > both.time * 2)
+            capacity_ = {};
+        else if (follows_stall && expected > round_.time)
+            return;
         if (capacity_.time > memory / 2 && capacity_.units > 8)
             capacity_ = {capacity_.units / 2, capacity_.time_for(capacity_.units / 2)};
         capacity_ = capacity_ + round_;
@@ -129,15 +153,18 @@ private:
         const bool is_starved = round_.units <= small_backlog_;
         if (is_calm || is_starved) latency_ = latency_ + round_.time / 16;
         const bool is_direct = is_calm && began_idle_ && round_size_ <= small_backlog_;
-        if (is_direct || round_.time < latency_) latency_ = round_.time;
+        // A round is shorter than the latency if its newest unit was added long before it began.
+        if (is_direct || now - round_added_at_ < latency_) latency_ = now - round_added_at_;
     }
 
-    u64 small_backlog_;
+    u64 small_backlog_, backlog_ = 0;
     u64 round_size_ = 0;  // The backlog at the start of the round, or 0 while there is none.
+    u64 batch_ = 0;       // The backlog at the last progress, which one group commit may contain.
     bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
     duration latency_ = milliseconds(10);
-    instant progress_at_{}, completed_at_{}, saturated_until_{-memory.ns * 10};
+    instant added_at_{}, round_added_at_{};  // When the newest unit, and the round's, was added.
+    instant progress_at_{}, completed_at_{}, saturated_since_{}, saturated_until_{-memory.ns * 10};
 };
 
 }  // namespace detail

@@ -58,7 +58,9 @@ public:
     }
     /// Returns whether admits() would fail on a prediction that is about to become more accurate.
     bool should_hold(u64 bytes, instant deadline) const noexcept {
-        return rule_.is_premature(predict(bytes), state_.now, deadline);
+        const delay_prediction delay = predict(bytes);
+        if (admission_rule::fits_timeout(delay, state_.now, deadline)) return false;
+        return rule_.is_premature(delay, state_.now, deadline) || may_only_have_stalled(deadline);
     }
     /// Returns whether a request that was admitted earlier or elsewhere can still succeed on this
     /// leader.
@@ -144,6 +146,12 @@ private:
         if (leads_) return apply.total >= replication.total ? apply : replication;
         // A follower's requests also wait for `apply`, whose own prediction is more accurate.
         return for_session(apply.total * 2 >= replication.total ? apply : replication);
+    }
+
+    // Until a large round has ended, a stall looks the same as a slow disk or link.
+    bool may_only_have_stalled(instant deadline) const noexcept {
+        return meter_.is_provisional(state_.now) &&
+               admission_rule::fits_timeout(predict_apply(), state_.now, deadline);
     }
 
     // Both predictions rise if the state machine is slow, so the queues decide.
