@@ -154,8 +154,9 @@ inline u32 crc32c_of_words(const std::byte* at, std::size_t size, u32 seed) noex
 #if defined(RAFTKIT_CRC_TARGET)
     if (crc_in_hardware && size < crc_three_streams_min) [[likely]] {
         u64 crc = static_cast<u32>(~seed);
-        for (; size >= 128; size -= 128) crc = crc_words<16>(crc, at);
-        if (size == 0) return ~static_cast<u32>(crc);
+        for (const std::byte* const end = at + size / 128 * 128; at != end;)
+            crc = crc_words<16>(crc, at);
+        if (size % 128 == 0) return ~static_cast<u32>(crc);
         if ((size & 64) != 0) crc = crc_words<8>(crc, at);
         if ((size & 32) != 0) crc = crc_words<4>(crc, at);
         if ((size & 16) != 0) crc = crc_words<2>(crc, at);

@@ -35,7 +35,9 @@ inline constexpr u8 record_flag_timed = 1;
 inline constexpr u32 record_stamp_bytes = 8;
 
 constexpr u32 record_bytes(u32 payload_bytes) noexcept {
-    return record_header_bytes + static_cast<u32>(round_up(payload_bytes, 8));
+    // Every walk over records computes this, and round_up() would cost one more instruction.
+    static_assert(record_header_bytes % 8 == 0);
+    return (record_header_bytes + payload_bytes + 7) & ~u32{7};
 }
 
 struct record_header {
