@@ -90,10 +90,12 @@ public:
     // Requires: indexes rise within a batch (the applier asserts it, the conformance suite of
     // machines reports it). A reply for an entry of another batch reaches nobody.
     [[gnu::always_inline]] void reply(index_t at, byte_span bytes) noexcept {
-        if (!replies_.empty() && at <= replies_.back().at) {
+        if (at < lowest_allowed_) {
             ordered_ = false;
             return;
         }
+        lowest_allowed_ = at.next();
+        if (bytes.size() > short_bytes_max) has_long_reply_ = true;
         replies_.emplace_back(entry{at, arena_.size(), bytes.size()});
         arena_.append(bytes.data(), bytes.data() + bytes.size());
     }
@@ -169,7 +171,7 @@ public:
     // For the applier: frees the last reply unless it is awaited or short. Requires: every wrapper
     // and watch has read it.
     void discard_unawaited() noexcept {
-        if (replies_.empty() || replies_.back().bytes <= sizeof(entry)) return;
+        if (!has_long_reply_ || replies_.back().bytes <= short_bytes_max) return;
         if (is_awaited(replies_.back().at)) return;
         arena_.resize(replies_.back().offset);
         replies_.back().bytes = 0;
@@ -181,6 +183,8 @@ public:
         arena_.clear();
         replies_.clear();
         next_ = 0;
+        lowest_allowed_ = {};
+        has_long_reply_ = false;
         ordered_ = true;
     }
 
@@ -194,6 +198,7 @@ private:
         index_t at;
         std::size_t offset, bytes;
     };
+    static constexpr std::size_t short_bytes_max = sizeof(entry);
     struct refusal {
         index_t at;
         error why;
@@ -207,10 +212,12 @@ private:
     detail::lean_vector<std::byte> arena_;
     detail::lean_vector<entry> replies_;
     std::size_t next_ = 0;
+    index_t lowest_allowed_;  // The index after that of the last reply.
     index_t first_;
     std::span<operation* const> waiters_;
     std::size_t recorded_bytes_max_ = 0;
     bool ordered_ = true, awaits_all_ = true;
+    bool has_long_reply_ = false;  // Some reply of this batch has exceeded `short_bytes_max`.
 };
 
 struct chunk {
