@@ -178,8 +178,8 @@ i64 longest_poll_ms(int cheap_bursts, duration pause) {
 TEST_CASE("slow commands block the event loop for little more than apply_slice") {
     CHECK(longest_poll_ms<slow_registers>(0, {}) <= 10);
     CHECK(longest_poll_ms<slow_registers>(2, milliseconds(200)) <= 10);
-    // Without a pause, the first batch has the size that suited the cheap commands, at most 256.
-    CHECK(longest_poll_ms<slow_registers>(2, {}) <= 256 * 2 + 10);
+    // Without a pause, the first batch has the size that suited the cheap commands, at most 32.
+    CHECK(longest_poll_ms<slow_registers>(2, {}) <= 32 * 2 + 10);
 }
 
 TEST_CASE("a batch state machine gets slow commands in batches of a few times apply_slice") {

@@ -61,8 +61,17 @@ TEST_CASE("a fixed cost is charged to each entry only if a backlog comes in smal
 
 TEST_CASE("a state machine that applies single commands gets costly ones in small batches") {
     paced_machine machine(false);
-    CHECK(machine.apply(10, microseconds(1)) == 256);
+    CHECK(machine.apply(10, microseconds(1)) == 32);
     CHECK(machine.apply(3, milliseconds(1)) <= 2);
+}
+
+TEST_CASE("the limit on a batch of cheap commands does not shrink a follower's window") {
+    paced_machine machine(false);
+    machine.apply(10, microseconds(1));
+    machine.apply(3, microseconds(2));  // The cost is now a sample of one entry.
+    CHECK(machine.pace.window_entries() == 1024);
+    machine.apply(3, milliseconds(2));
+    CHECK(machine.pace.window_entries() < 100);
 }
 
 TEST_CASE("one slow step does not raise the cost of an entry, but three in a row do") {

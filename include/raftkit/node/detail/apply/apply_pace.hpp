@@ -26,7 +26,9 @@ public:
     u64 window_entries() const noexcept {
         const u64 measured = std::max<u64>(4 * cost_.units, 256);
         if (cost_.units == 0) return measured;
-        return std::max(std::min(cost_.units_in(milliseconds(100)), measured), 4 * batch_entries_);
+        const bool is_capped = !shares_work_ && batch_entries_ == plain_batch_entries_max;
+        const u64 least = is_capped ? cheap_window_entries_min : 4 * batch_entries_;
+        return std::max(std::min(cost_.units_in(milliseconds(100)), measured), least);
     }
 
     /// After a pause, the next commands may be of another kind, so batches start small again. If
@@ -70,9 +72,12 @@ public:
 private:
     // A state machine that applies one command at a time gets costly commands in small batches. The
     // applier then reads its clock often enough to keep timeouts among commands of very different
-    // cost. Cheap commands get large batches, because cutting a range costs time too.
+    // cost. Cheap commands get larger batches, because each batch costs about 500 instructions. The
+    // maximum bounds how long costly commands block the event loop if they follow cheap ones.
     static constexpr duration plain_batch_time = microseconds(250);
-    static constexpr u64 cheap_entries_min = 5, plain_batch_entries_max = 256;
+    static constexpr u64 cheap_entries_min = 5, plain_batch_entries_max = 32;
+    // One step applies many batches of cheap commands, so a window of four would cut it short.
+    static constexpr u64 cheap_window_entries_min = 1024;
     static constexpr duration period_length = milliseconds(500);
 
     struct period {
