@@ -390,7 +390,7 @@ void applier<Machine>::run_items(clock_fn clock, duration slice) noexcept {
             run(taken_.items[taken_.next_item++], clock);
         }
         is_inside_range = taken_.next_item == position;
-        serve_reads();
+        if (!reads_.empty()) serve_reads();
         if (clock == nullptr) continue;
         const instant before = std::exchange(now, clock());
         was_slow_ = now - began >= slice;
@@ -530,7 +530,7 @@ void applier<Machine>::apply(const item& next, clock_fn clock) noexcept {
             progress_.bytes += entries.bytes;
             if (!progress_.first) progress_.first = entries.first;
             if (detail::capabilities_of(*machine_).is_durable) note_durable(entries);
-            update_timer();
+            if (detail::capabilities_of(*machine_).keeps_clock) update_timer();
         }
     }
     if (is_postponed()) return;

@@ -24,6 +24,8 @@ public:
         return due;
     }
 
+    /// Returns whether no read is waiting.
+    bool empty() const noexcept { return waiting_.empty(); }
     // Earliest deadline; may be too early.
     instant due() const noexcept { return due_; }
     // `status`: how a stale one ends.
