@@ -124,6 +124,17 @@ TEST_CASE_FIXTURE(pipeline, "fast units replace an estimate from a few slow ones
     CHECK(meter.predict(1, 1, now).total == milliseconds(200));
 }
 
+TEST_CASE_FIXTURE(pipeline, "a first estimate is provisional until a stall would have drained") {
+    add(1000);
+    pass(milliseconds(2000), 0, 4000);
+    CHECK(meter.is_provisional(now));
+    pass({}, 1000, 0);
+    CHECK(predicted_ms() == 2000);
+    CHECK(meter.is_provisional(now));
+    pass(milliseconds(300), 0, 0);
+    CHECK_FALSE(meter.is_provisional(now));
+}
+
 TEST_CASE_FIXTURE(pipeline, "a small sample does not predict a much larger backlog") {
     add(1);
     pass(milliseconds(1), 1, 15);
