@@ -132,8 +132,8 @@ private:
         // One round that its size does not explain has stalled. Two in a row are a slowdown.
         was_stall_ = !was_stall_ && round_.time > std::max(long_round(), expected * 4);
         if (was_stall_) return;
-        // Much faster work replaces an estimate from a few units, or from rounds that were too small
-        // to fill the pipeline.
+        // Much faster work replaces an estimate from a few units, or from rounds that were too
+        // small to fill the pipeline.
         const bool is_weak = capacity_.units <= 8 || round_.units >= last_round_.units * 2;
         if (is_weak && capacity_.time_for(both.units) > both.time * 2)
             capacity_ = {};

@@ -83,12 +83,13 @@ struct routed_group {
     router_state& router;
     completion_port port;
     input_queues::queue inputs;
-    core::about program;
     directory_evidence* evidence = nullptr;  // Borrowed from the node, if there is one.
-    u32 sequence = 0;                        // The number of announcements so far.
+    // The next three members fit into the padding at the end of `program`.
+    [[no_unique_address]] core::about program;
     // The router's close() clears this flag, possibly while another thread closes the handle.
     std::atomic<bool> is_open{false};
     bool is_adopted = false;
+    u32 sequence = 0;  // The number of announcements so far.
     // The configuration that members() received before the adoption.
     owned<configuration> early_members;
 };
