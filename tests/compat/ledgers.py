@@ -54,19 +54,13 @@ def check_ledger(name):
             assert (node.ask("history"), node.ask("divergences")) == (expected["history"], "0")
         return nodes
 
-    def open_diverged():
-        node = Ledger(kind, place, expected["diverged"], expected["diverged"], peers)
-        node.check_contained()
-        return node
-
-    # The diverged node is down during elections. If it won one, the others would count its digest as a divergence.
+    diverged = None
     if "diverged" in expected:  # This node starts alone, so only its directory can hold the verdict.
-        diverged = open_diverged()
+        diverged = Ledger(kind, place, expected["diverged"], expected["diverged"], peers)
+        diverged.check_contained()
         assert diverged.ask("diverged") == expected["diverged at"]
-        diverged.stop()
     # The replay compares the digests of 0.5 in the log with those of the current version.
     nodes = open_and_compare(expected["rows"])
-    all_nodes = ([open_diverged()] if "diverged" in expected else []) + nodes
     assert {node.ask("stored") for node in nodes} == {expected["stored"]}
     if "crashed at" in expected:
         assert re.search(rf"entr\w+ {expected['crashed at']}\b", errors_in(place))
@@ -76,11 +70,11 @@ def check_ledger(name):
     for node in nodes:
         wait_until(lambda: int(node.ask("confirmed")) >= applied - 2, "a majority to confirm the digest")
         assert node.ask("snapshot") == "ok"
-    for node in all_nodes:
+    for node in nodes:
         node.stop()
     open_and_compare(expected["rows"] | {"later": "1"})
-    if "diverged" in expected:
-        open_diverged()
+    if diverged:
+        diverged.check_contained()
     assert Ledger(kind, place, "restored", 1, addresses(1), backup="backup").rows() == expected["backup"]
 
 

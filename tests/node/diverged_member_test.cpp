@@ -80,6 +80,7 @@ TEST_CASE("a diverged member with the newest log passes on its entries, but not 
     REQUIRE(three.run_until([&] { return three.status(third).ready(); }));
     CHECK(three.values(third).at(2) == 40);
     CHECK_FALSE(three.values(third).contains(7));
+    CHECK(three.status(third).divergences == 0);
 }
 
 TEST_CASE("the verdict survives a restart, and ends with an equal digest or another state") {

@@ -83,7 +83,9 @@ void divergence<Parts>::advance() noexcept {
 
 template <class Parts>
 void divergence<Parts>::look_who_leads() noexcept {
-    const bool on = parts_.options.digest_interval.ns != 0 && !parts_.closing;
+    // The digest of a diverged leader would make the healthy members report a divergence.
+    const bool on =
+        parts_.options.digest_interval.ns != 0 && !parts_.closing && !parts_.troubles.has_diverged;
     if (!on || !parts_.core->leads()) {
         since_ = {};
     } else if (!since_) {
