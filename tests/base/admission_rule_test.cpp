@@ -51,6 +51,12 @@ TEST_CASE_FIXTURE(rule_fixture, "a lasting overload lowers the limit until the q
     CHECK(offer(700, seconds(1), 100) == 100);
 }
 
+TEST_CASE_FIXTURE(rule_fixture, "one rejection after a pause is no lasting overload") {
+    now = now + seconds(3);
+    CHECK_FALSE(submit(160, milliseconds(100)));
+    CHECK(submit(160, seconds(1)));
+}
+
 TEST_CASE_FIXTURE(rule_fixture, "a prediction is premature only while the queue is new") {
     CHECK(rule.is_premature(delay_of(800), now, now + seconds(1)));
     CHECK_FALSE(rule.is_premature(delay_of(700), now, now + seconds(1)));

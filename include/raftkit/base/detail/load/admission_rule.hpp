@@ -8,6 +8,7 @@
 // queue is older than a command's timeout, that command may queue for only `short_delay`.
 
 #include <algorithm>
+#include <utility>
 
 #include <raftkit/base/instant.hpp>
 
@@ -34,10 +35,14 @@ public:
     bool admits(delay_prediction delay, instant now, instant deadline) noexcept {
         const bool is_short = delay.total <= short_delay + delay.pipeline;
         const bool has_drained = delay.total <= short_delay / 8;
+        // After a pause in the calls, such as a loss of the quorum, the queue's age is unknown.
+        const bool has_paused = now >= std::exchange(asked_at_, now) + short_delay * 3;
+        if (has_paused && now >= rejected_at_ + overload_lasts) resumed_at_ = now;
         if (is_short && now >= rejected_at_ + (has_drained ? short_delay * 3 : overload_lasts))
             queued_since_ = now;
         if (!fits_timeout(delay, now, deadline)) return false;
-        if (is_short || !is_overloaded(now) || deadline > now + (now - queued_since_)) return true;
+        const duration queue_age = now - std::max(queued_since_, resumed_at_);
+        if (is_short || !is_overloaded(now) || deadline > now + queue_age) return true;
         // Commands that were admitted elsewhere may keep the queue long. A part of the capacity
         // therefore remains open to the callers here.
         if (now < reserve_free_at_) return false;
@@ -66,6 +71,7 @@ private:
     static constexpr duration overload_lasts = seconds(1);
 
     instant queued_since_{}, rejected_at_{-overload_lasts.ns}, reserve_free_at_{};
+    instant asked_at_{}, resumed_at_{};  // The last call of admits(), and the first after a pause.
 };
 
 /// Lowers the limit for a session that sends to the leader, so that the session rejects its excess
