@@ -685,7 +685,7 @@ TEST_CASE_FIXTURE(scripted_servers, "an old obstacle does not explain a later ti
     reply(requests.at(1));
     begin(false, {});
     run();
-    CHECK(calls.back().ended.value().code == errc::timed_out);
+    CHECK(is_caused_by(calls.back().ended.value(), remote_errors.never_sent));
 }
 
 TEST_CASE_FIXTURE(scripted_servers, "a waiting query leaves a leader that ignores its probe") {

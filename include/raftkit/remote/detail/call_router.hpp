@@ -137,6 +137,7 @@ private:
     static constexpr duration stall_timeout = seconds(1);
     static constexpr duration redial_period = seconds(4);  // Longer than a usual election.
     static constexpr error timed_out{errc::timed_out, 0, remote_errors.timed_out};
+    static constexpr error never_sent{errc::timed_out, 0, remote_errors.never_sent};
     static constexpr error wait_expired{errc::timed_out, 0, remote_errors.wait_expired};
 
     struct route {
@@ -439,6 +440,7 @@ private:
         if (call.deadline > now_) return false;
         const bool is_blocked = call.server == 0 && path.search.obstacle();
         const bool has_waited = call.may_wait && path.search.has_leader();
+        const bool is_queued = call.server == 0 && path.search.has_leader();
         const instant needed_until =
             is_in_doubt(call) ? path.session.needed_until(call.number) : instant{};
         if (needed_until > now_) {
@@ -447,6 +449,7 @@ private:
             fail(path, tag,
                  is_blocked && !call.may_have_executed ? path.search.obstacle()
                  : has_waited                          ? wait_expired
+                 : is_queued                           ? never_sent
                                                        : timed_out);
         }
         return true;

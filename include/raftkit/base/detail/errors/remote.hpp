@@ -114,6 +114,9 @@ inline constexpr struct remote_error_group : error_group {
     message timed_out{"remote: timed out",
         "no leader answered in time, and the request had no effect",
         "Check that the cluster has a quorum, or use a longer timeout"};
+    message never_sent{"remote: timed out in the client's queue",
+        "the request timed out while it waited in the client behind earlier requests, and it had "
+        "no effect", "Check whether the leader is overloaded or stalled, or use a longer timeout"};
     message no_reply{"remote: no reply",
         "the command was sent, but no result has arrived, so it may or may not be executed",
         "Check the state before you repeat it. With exactly_once, the client retries safely until "
