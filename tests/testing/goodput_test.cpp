@@ -279,7 +279,7 @@ TEST_CASE("callers at the leader and at a follower share an overloaded cluster")
         CHECK(std::min(local, seen.goodput) >= 0.1);
         CHECK(seen.share(seen.unknown) <= 0.01);
     };
-    // On saturated links, a follower that the quorum does not need falls behind without a limit.
+    // On saturated links, the callers at a follower that the quorum does not need get little.
     for_each_scenario("both", {slow_apply, slow_apply_thread, slow_disk}, {all_callers[1]},
                       node_or_host, test);
 }
