@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(rule_fixture, "a lasting overload lowers the limit until the q
 TEST_CASE_FIXTURE(rule_fixture, "one rejection after a pause is no lasting overload") {
     now = now + seconds(3);
     CHECK_FALSE(submit(160, milliseconds(100)));
-    CHECK(submit(160, seconds(1)));
+    CHECK(offer(160, seconds(1), 100) == 100);
 }
 
 TEST_CASE_FIXTURE(rule_fixture, "a prediction is premature only while the queue is new") {
