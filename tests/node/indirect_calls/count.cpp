@@ -83,10 +83,11 @@ void check_calls(auto& node, auto& peer, const auto& request) {
 
     for (call_site& site : sites) __atomic_store_n(&site.calls, 0, __ATOMIC_RELAXED);
     succeeded = iterations = 0;
-    slow_down(node);
-    slow_down(peer);
-    // Commands that a callback submits form one batch. Their timeout rules out `busy`.
-    node.execute(request, hang_timeout, [&node, request](const auto&) {
+    // Commands that a callback submits form one batch. Their timeout rules out `busy`. The delays
+    // begin only then, because a late reply would make a follower restart with one command.
+    node.execute(request, hang_timeout, [&node, &peer, request](const auto&) {
+        slow_down(node);
+        slow_down(peer);
         for (u64 i = 0; i < batch_size; ++i)
             node.execute(request, minutes(10), [](const auto& got) { succeeded += got ? 1 : 0; });
     });
