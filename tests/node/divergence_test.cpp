@@ -247,6 +247,9 @@ struct script_parts {
     core_script* core = &script;
     identity self{.self = {1}};
     bool closing = false;
+    struct {
+        bool has_diverged = false;
+    } troubles;
     u64 digest_kind = 0;
     instant now{seconds(1).ns};
     std::vector<divergence_found> told;
