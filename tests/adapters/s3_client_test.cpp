@@ -303,6 +303,54 @@ TEST_CASE("what S3 says will pass is asked again, and nothing else") {
     CHECK(to_string(why).find("SlowDown") != std::string::npos);
 }
 
+TEST_CASE("every kind of request is retried after a network failure or a gateway's error") {
+    const std::string failures[] = {
+        R"(["", "reset", {}, ""])",
+        R"(["", "close", {}, ""])",
+        R"(["", 206, {"Content-Length": "4", "Connection": "close"}, "xy"])",
+        R"(["", 502, {}, "<html>Bad Gateway</html>"])",
+    };
+    // libcurl itself resends a request that fails on a reused connection, so each call has a new one.
+    for (const std::string& failure : failures) {
+        CAPTURE(failure);
+        server told(with_answers({failure, R"(["PUT", 200, {"ETag": "1"}, ""])", failure,
+                                  R"(["GET", 206, {"Content-Range": "bytes 0-3/4"}, "abcd"])",
+                                  failure, page("<IsTruncated>false</IsTruncated><Key>a</Key>"),
+                                  failure, R"(["DELETE", 204, {}, ""])", failure}));
+        std::array<std::byte, 4> bytes{};
+        CHECK(s3_client(told.options()).put("a", bytes));
+        CHECK(s3_client(told.options()).get("a", 0, bytes));
+        CHECK(as_text(bytes) == "abcd");
+        const auto names = s3_client(told.options()).list("", "");
+        CHECK((names && *names == std::vector<std::string>{"a"}));
+        CHECK(s3_client(told.options()).erase("a"));
+        CHECK(s3_client(told.options()).erase("a").why().code == errc::io);
+    }
+}
+
+TEST_CASE("a request is retried after a timeout") {
+    server told(with_answers({R"(["", "hang", {}, ""])", R"(["DELETE", 204, {}, ""])"}));
+    s3_options options = told.options();
+    options.silent_within = seconds(1);
+    CHECK(s3_client(options).erase("a"));
+}
+
+TEST_CASE("a refused connection is retried until `attempts`, and an invalid endpoint is not") {
+    server gone(with_answers({answer("")}));
+    s3_options options = gone.options();
+    gone.stop();
+    u32 attempts = 0;
+    options.credentials = [&] {
+        ++attempts;
+        return s3_options::login{"a", "b"};
+    };
+    CHECK(s3_client(options).erase("a").why().code == errc::io);
+    CHECK(std::exchange(attempts, 0) == options.attempts);
+    options.endpoint = "nothing://x";
+    CHECK(s3_client(options).erase("a").why().code == errc::invalid_option);
+    CHECK(attempts == 1);
+}
+
 TEST_CASE("credentials are asked for before each request, and again when they have ended") {
     server judge("python3 " + root + "adapters/sigv4.py");
     s3_options options = judge.options();

@@ -57,8 +57,14 @@ TEST_CASE("each S3 error maps to an error code and a retry decision") {
     }
 }
 
-TEST_CASE("a response without a valid S3 error code is neither retried nor quoted") {
-    for (const long status : {307L, 409L, 500L, 503L}) {
+TEST_CASE("a response without a valid S3 error code is retried by its status, and not quoted") {
+    for (const long status : {408L, 429L, 500L, 502L, 503L, 504L}) {
+        CAPTURE(status);
+        const detail::s3_failure said = detail::classify_s3_response(status, "<html>Sorry</html>");
+        CHECK(said.why.code == errc::io);
+        CHECK(said.repeat == s3_retry::later);
+    }
+    for (const long status : {307L, 404L, 409L, 501L, 505L}) {
         CAPTURE(status);
         const detail::s3_failure said =
             detail::classify_s3_response(status, "<html>SlowDown</html>");

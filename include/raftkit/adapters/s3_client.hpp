@@ -13,8 +13,9 @@
 // between the network and the caller's memory. Requests are signed, but for the bytes themselves,
 // which have a checksum: where others can reach the wire, use https.
 //
-// What S3 says will pass is asked again, up to `attempts` times. Everything else is for the caller,
-// such as the store `retrying`.
+// The client makes up to `attempts` attempts for a request that fails temporarily: after a network
+// failure, a timeout, or a response that reports a temporary condition. All of its requests are
+// idempotent, so it also retries those that may have been executed.
 //
 // What answers need not be S3: proxies, gateways and login pages say 200 and 404 as well. So an
 // answer counts only with what S3 alone puts into it; any other one is `io`, which may be repeated.
@@ -106,6 +107,7 @@ private:
     error ask(const char* method, const std::string& what, exchange& with);
     error ask_once(const char* method, const std::string& url, exchange& with);
     error transfer(exchange& with);
+    static bool is_network_failure(CURLcode code) noexcept;
     error refusal(exchange& answered) const;
     // `why`, with the bucket's address and what was said of it, for people.
     error from_there(error why, std::string said) const;
@@ -269,6 +271,7 @@ inline error s3_client::transfer(exchange& with) {
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, std::max(1L, silence));
     const CURLcode done = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &with.status);
+    if (is_network_failure(done)) with.repeat = detail::s3_retry::later;
     switch (done) {
         case CURLE_OK: return refusal(with);
         case CURLE_OPERATION_TIMEDOUT:
@@ -286,6 +289,23 @@ inline error s3_client::transfer(exchange& with) {
             return from_there({errc::io, static_cast<int>(os), detail::s3_errors.unreachable},
                               curl_easy_strerror(done));
         }
+    }
+}
+
+inline bool s3_client::is_network_failure(CURLcode code) noexcept {
+    switch (code) {
+        case CURLE_COULDNT_RESOLVE_PROXY:
+        case CURLE_COULDNT_RESOLVE_HOST:
+        case CURLE_COULDNT_CONNECT:
+        case CURLE_SSL_CONNECT_ERROR:  // includes a reset during the handshake
+        case CURLE_OPERATION_TIMEDOUT:
+        case CURLE_SEND_ERROR:
+        case CURLE_RECV_ERROR:
+        case CURLE_GOT_NOTHING:
+        case CURLE_PARTIAL_FILE:
+        case CURLE_HTTP2:
+        case CURLE_HTTP2_STREAM: return true;
+        default: return false;
     }
 }
 

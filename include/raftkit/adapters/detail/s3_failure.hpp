@@ -19,7 +19,7 @@ namespace detail {
 
 enum class s3_retry : u8 {
     no,
-    later,             // S3 reports the condition as temporary
+    later,             // the failure is temporary
     with_credentials,  // retry after fetching new credentials
 };
 
@@ -102,7 +102,11 @@ inline s3_failure classify_s3_response(long status, std::string_view text) {
     const bool is_temporary = status < 300 || status == 307 || status == 408 || status == 409 ||
                               status == 429 || status >= 500;
     if (!is_temporary) return make_failure(errc::invalid_option, s3_rejected);
-    if (code.empty() || status == 501) return make_failure(errc::io, s3_rejected);
+    // A load balancer or gateway reports its own temporary failures without an S3 error code.
+    const bool is_gateway_failure =
+        status == 408 || status == 429 || (status >= 500 && status <= 504);
+    if ((code.empty() && !is_gateway_failure) || status == 501)
+        return make_failure(errc::io, s3_rejected);
     return make_failure(errc::io, s3_unavailable, s3_retry::later);
 }
 
