@@ -24,6 +24,7 @@ struct byte_store {
         return {};
     }
 };
+// The simulation needs `adapter`. On a real disk, use byte_log::threaded, which does not block.
 using byte_storage = raftkit::byte_log::adapter<byte_store>;
 
 }  // namespace custom

@@ -1,7 +1,7 @@
 #pragma once
 // A Storage that implements the concept itself, with the functions of storage/byte_rows.hpp. Start
-// from it if byte_store.hpp is not enough, for example to commit on another thread. It commits
-// inside persist(), which is the simplest approach but blocks the node while the disk syncs.
+// from it if byte_store.hpp is not enough, for example to keep the header in typed columns. It
+// commits inside persist(), which is simple but blocks the node while the disk syncs.
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>

@@ -3,15 +3,18 @@
 // transactions. Key 0 holds the header, and every other key holds the entry with that index. See
 // docs/guides/custom-components.md.
 
+#include <memory>
+
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/storage/byte_rows.hpp>
+#include <raftkit/storage/detail/byte_log_worker.hpp>
 #include <raftkit/storage/identity.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace byte_log {
 
-/// The members that `adapter` requires. get() fails with `not_found` for a missing key. commit()
+/// The members that `adapter` and `threaded` require. get() fails with `not_found` for a missing key. commit()
 /// applies the whole transaction or none of it, and returns success only when it is durable.
 template <class Store>
 concept store = requires(Store& rows, u64 key, const transaction& change) {
@@ -73,6 +76,11 @@ public:
     }
 
 private:
+    template <class>
+    friend class detail::worker;
+    template <class>
+    friend class threaded;
+
     result<header> read_header() {
         const result<std::string> bytes = store_.get(0);
         return bytes ? decode_header(*bytes) : bytes.why();
@@ -99,6 +107,62 @@ private:
     header head_;
     completion_port port_;
     persisted durable_;
+};
+
+/// A Storage that keeps its data in a `Store` without blocking the event loop. It makes all calls
+/// of the store on one thread of its own, so the store must not throw. Appends that are queued
+/// while a commit runs share the next commit. The stored data is the same as that of `adapter`.
+template <class Store>
+class threaded {
+public:
+    static constexpr bool stores_incarnation = true;
+
+    explicit threaded(Store rows)
+        : worker_(std::make_unique<detail::worker<inner>>(inner(std::move(rows)))) {}
+
+    result<identity> stored_identity() {
+        return worker_->call([](inner& log) { return log.stored_identity(); });
+    }
+    result<recovered_log> open(const identity& who, completion_port port) {
+        return worker_->call([&](inner& log) {
+            result<recovered_log> found = log.open(who, port);
+            head_ = log.head_;
+            return found;
+        });
+    }
+    persisted persist(const persist_batch& batch) noexcept {
+        upto_ = batch.id;
+        submit(apply_batch(head_, batch), batch.append);
+        return {};
+    }
+    void load(load_request request) noexcept { worker_->load(request); }
+    void compact(const log_base& upto) noexcept { submit(apply_compaction(head_, upto), {}); }
+    /// Waits for the queued commits.
+    void close() noexcept {
+        if (worker_ != nullptr) worker_->stop();
+    }
+    /// Answers from the thread's latest measurement of the store's free space.
+    bool ready_for(u64 bytes) const noexcept
+        requires need::storage_ready_for<Store>
+    {
+        return worker_->has_space_for(bytes);
+    }
+
+private:
+    using inner = adapter<Store>;
+
+    void submit(transaction change, std::span<const run_view> entries) {
+        detail::job next{.head = head_, .change = std::move(change), .upto = upto_};
+        for (const run_view& each : entries) {
+            next.entries.emplace_back(each);
+            next.bytes += each.bytes;
+        }
+        worker_->submit(std::move(next));
+    }
+
+    std::unique_ptr<detail::worker<inner>> worker_;
+    header head_;  // Includes the queued changes.
+    ticket upto_;
 };
 
 }  // namespace byte_log

@@ -72,6 +72,7 @@ const std::map<std::string, std::string> exempt = {
     {"node", "hands its requests on"},
     {"testing::core_disk", "the disk of bare cores, late on purpose"},
     {"byte_log::adapter", "storage/byte_log_test.cpp runs the suite on it"},
+    {"byte_log::threaded", "storage/byte_log_threaded_test.cpp runs the suite on it"},
     {"hosting::group_log", "storage/shared/conformance_test.cpp runs the suite on it"},
     {"hosting::group_transport", "transport/shared/tcp_host_link_test.cpp runs the suite on it"},
     {"detail::shared_disk::inner_storage", "forwards the calls of shared_log to a Storage"},

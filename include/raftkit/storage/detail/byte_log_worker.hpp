@@ -1,0 +1,155 @@
+#pragma once
+// The thread of byte_log::threaded. It owns a byte_log::adapter, and runs queued jobs on that
+// adapter in order. Only the thread uses the adapter; the event loop uses the queue.
+
+#include <atomic>
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <optional>
+
+#include <raftkit/concepts/storage.hpp>
+#include <raftkit/io/clock.hpp>
+#include <raftkit/io/thread.hpp>
+#include <raftkit/storage/byte_rows.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace byte_log::detail {
+
+// One commit or, if `call` is set, any other use of the store.
+struct job {
+    std::function<void()> call{};
+    header head{};
+    transaction change{};
+    std::vector<run> entries{};  // Owns the bytes that `change` borrows.
+    u64 bytes = 0;
+    ticket upto{};
+
+    // Returns true if one transaction can also do the work of `next`, which follows this job.
+    bool can_merge(const job& next) const noexcept {
+        constexpr u64 merged_bytes_max = u64{4} << 20;
+        return !call && !next.call && !next.erases() && bytes + next.bytes <= merged_bytes_max;
+    }
+    void merge(job next) {
+        head = std::move(next.head);
+        change.puts.insert(change.puts.end(), next.change.puts.begin(), next.change.puts.end());
+        for (run& each : next.entries) entries.push_back(std::move(each));
+        bytes += next.bytes;
+        upto = next.upto;
+    }
+    bool erases() const noexcept { return change.erase_begin != change.erase_end; }
+};
+
+template <class Adapter>
+class worker {
+public:
+    explicit worker(Adapter log) : log_(std::move(log)) {}
+    worker(worker&&) = delete;
+    ~worker() { stop(); }
+
+    // Runs `use(adapter)` on the thread, which it starts if necessary, and waits for the result.
+    template <class Use>
+    std::invoke_result_t<Use, Adapter&> call(Use use) {
+        if (!thread_.running()) {
+            stopping_ = false;
+            const auto body = [](void* self) noexcept { static_cast<worker*>(self)->run_jobs(); };
+            if (const error why = thread_.start(body, this).why()) return why;
+        }
+        std::optional<std::invoke_result_t<Use, Adapter&>> outcome;
+        submit({[&] {
+            auto value = use(log_);
+            measure_space();
+            const std::lock_guard hold(guard_);
+            outcome.emplace(std::move(value));
+            changed_.notify_all();
+        }});
+        std::unique_lock hold(guard_);
+        changed_.wait(hold, [&] { return outcome.has_value(); });
+        return std::move(*outcome);
+    }
+    void load(load_request request) {
+        submit({[this, request] { log_.load(request); }});
+    }
+    void submit(job next) {
+        submitted_bytes_ += next.bytes;
+        const std::lock_guard hold(guard_);
+        if (!jobs_.empty() && jobs_.back().can_merge(next)) {
+            jobs_.back().merge(std::move(next));
+        } else {
+            jobs_.push_back(std::move(next));
+        }
+        changed_.notify_all();
+    }
+    // Finishes the queued jobs, and joins the thread.
+    void stop() noexcept {
+        {
+            const std::lock_guard hold(guard_);
+            stopping_ = true;
+        }
+        changed_.notify_all();
+        thread_.join();
+    }
+    bool has_space_for(u64 bytes) const noexcept {
+        const u64 limit = bytes_limit_.load();
+        return submitted_bytes_ <= limit && bytes <= limit - submitted_bytes_;
+    }
+
+private:
+    void run_jobs() noexcept {
+        while (std::optional<job> next = take()) next->call ? next->call() : commit(*next);
+    }
+    // Waits for the next job. Returns nothing when the thread must exit.
+    std::optional<job> take() {
+        std::unique_lock hold(guard_);
+        const bool is_due = monotonic_now() >= measured_at_ + seconds(1);
+        if (is_due || !changed_.wait_for(hold, std::chrono::seconds(1),
+                                         [this] { return stopping_ || !jobs_.empty(); }))
+            return job{[this] { measure_space(); }};
+        if (jobs_.empty()) return std::nullopt;
+        job next = std::move(jobs_.front());
+        jobs_.pop_front();
+        return next;
+    }
+    void commit(job& next) {
+        persisted& durable = log_.durable_;
+        const bool erases = next.erases();
+        const instant began = monotonic_now();
+        log_.head_ = std::move(next.head);
+        if (!durable.status) log_.commit(std::move(next.change));
+        if (!durable.status) durable.upto = next.upto;
+        durable.sync = monotonic_now() - began;
+        committed_bytes_ += next.bytes;
+        if (erases || committed_bytes_ > measure_after_bytes_) measure_space();
+        log_.port_.post(durable);
+    }
+    // The event loop cannot call the store's ready_for(), so the thread searches for the largest
+    // size that fits. It searches again once an eighth of that is used, because a store may need
+    // more space than the entries have bytes.
+    void measure_space() {
+        u64 free = 0;
+        if constexpr (need::storage_ready_for<Adapter>) {
+            for (u64 step = u64{1} << 47; step != 0; step /= 2)
+                free += log_.ready_for(free + step) ? step : 0;
+        }
+        bytes_limit_ = committed_bytes_ + free;
+        measure_after_bytes_ = committed_bytes_ + free / 8;
+        measured_at_ = monotonic_now();
+    }
+
+    Adapter log_;
+    u64 committed_bytes_ = 0, measure_after_bytes_ = 0;
+    instant measured_at_ = monotonic_now();
+
+    u64 submitted_bytes_ = 0;          // Event loop only.
+    std::atomic<u64> bytes_limit_{0};  // The store is full when submitted_bytes_ reaches this.
+
+    std::mutex guard_;  // Protects jobs_ and stopping_.
+    std::condition_variable changed_;
+    std::deque<job> jobs_;
+    bool stopping_ = false;
+    thread thread_;
+};
+
+}  // namespace byte_log::detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,150 @@
+// byte_log::threaded conforms, merges queued appends, and calls its store only on its own thread.
+
+#include <doctest/doctest.h>
+
+#include <optional>
+#include <thread>
+
+#include <raftkit/storage/byte_log.hpp>
+#include <raftkit/testing/conform/storage.hpp>
+
+#include <support/conform_checks.hpp>
+#include <support/gated_store.hpp>
+#include <support/no_threads.hpp>
+#include <support/waiting.hpp>
+
+namespace byte_log_threaded_test {
+
+using namespace raftkit;
+using conform::storage_run;
+using testing_support::eventually;
+using threaded_log = byte_log::threaded<testing_support::gated_store>;
+
+struct threaded_fixture {
+    threaded_log& fresh() {
+        log.reset();
+        table.rows.clear();
+        return again();
+    }
+    threaded_log& again() {
+        pause.reset();
+        mend();
+        return log.emplace(testing_support::gated_store{&table});
+    }
+    void wait() { pause.wait(); }
+    void crash(u32 call) { table.commits_max = table.commits + (call == 0 ? 0 : call - 1); }
+    void fail() { crash(0); }
+    void mend() { table.commits_max = ~u64{0}; }
+    u64 syncs() const { return table.commits; }
+    u64 bytes_moved() const { return table.bytes_moved; }
+
+    testing_support::gated_table table;
+    std::optional<threaded_log> log;
+    testing_support::growing_pause pause{microseconds(20), 10'000};
+};
+
+// An open log whose thread is blocked in the commit of entry 1.
+struct blocked_log : threaded_fixture {
+    blocked_log() {
+        REQUIRE(user.open());
+        table.commits = 0;
+        table.close_gate();
+        append(storage_run(1, 1, 1, 1));
+        CHECK(eventually([&] { return table.is_blocked.load(); }));
+    }
+    ~blocked_log() { table.open_gate(); }
+    void append(run entries) {
+        const hard_state hard{entries.view().term, {}, {}};
+        last = user.try_append(std::move(entries), hard);
+    }
+    bool finish() {
+        table.open_gate();
+        return user.await(last);
+    }
+
+    conform::storage_user<threaded_log, threaded_fixture> user{fresh(), *this};
+    ticket last;
+};
+
+TEST_CASE("byte_log::threaded conforms") {
+    threaded_fixture fixture;
+    conform::check_storage(fixture, conform_support::each_check);
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log commits all queued appends at once") {
+    for (u64 index = 2; index <= 10; ++index) append(storage_run(index, 1, 1, 2));
+    user.turn();
+    CHECK(user.seen().upto == ticket{});
+    REQUIRE(finish());
+    CHECK(table.commits == 2);
+    CHECK(user.holds(1, {1, 2, 2, 2, 2, 2, 2, 2, 2, 2}));
+    CHECK(user.seen().log_bytes == 11);
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log merges at most 4 MiB into one commit") {
+    for (u64 index = 2; index <= 7; ++index) append(storage_run(index, 1, 1, 2, 1U << 20));
+    REQUIRE(finish());
+    CHECK(table.commits == 3);
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log keeps the order of appends, loads and erasures") {
+    append(storage_run(2, 1, 3, 2));
+    const load_request before = user.begin_load(4, 4, 1000);
+    append(storage_run(5, 1, 1, 2));
+    append(storage_run(3, 2, 1, 3));
+    append(storage_run(4, 2, 1, 4));
+    user.compact(2, 1);
+    append(storage_run(5, 2, 1, 5));
+    REQUIRE(finish());
+    const loaded old = user.await(before);
+    CHECK((!old.status && old.entries.at(0).view().term == term_t{1}));
+    CHECK(user.holds(3, {3, 4, 5}));
+    CHECK(user.seen().log_bytes == 4);
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log holds a reference to the entries that it queues") {
+    const run entries = storage_run(2, 1, 1, 2);
+    persist_batch batch = user.batch();
+    batch.append = {&entries.view(), 1};
+    user.begin(batch);
+    CHECK(entries.view().owner->refs == 2);
+    table.open_gate();
+    CHECK(eventually([&] { return entries.view().owner->refs == 1; }));
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log calls its store on one other thread") {
+    REQUIRE(finish());
+    CHECK((user.of().stored_identity() && user.of().ready_for(1) && user.holds(1, {1})));
+    user.close();
+    CHECK(table.callers.size() == 1);
+    CHECK_FALSE(table.callers.contains(std::this_thread::get_id()));
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log subtracts queued entries from the free space") {
+    const u64 free = table.free_bytes - record_bytes(24);
+    CHECK(user.of().ready_for(free));
+    CHECK_FALSE(user.of().ready_for(free + 1));
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log follows changes of the store's free space") {
+    table.free_bytes = 1000;
+    REQUIRE(finish());
+    CHECK(eventually([&] { return !user.of().ready_for(1001); }));  // while it is idle
+    table.free_bytes = 100;
+    REQUIRE(user.append(storage_run(2, 1, 1, 2, 200)));
+    CHECK_FALSE(user.of().ready_for(101));
+    table.free_bytes = 5000;
+    REQUIRE(user.append(storage_run(2, 2, 1, 2, 8)));
+    CHECK(user.of().ready_for(5000));
+}
+
+TEST_CASE_FIXTURE(threaded_fixture, "a threaded log fails to open if its thread cannot start") {
+    conform::storage_user<threaded_log, threaded_fixture> user(fresh(), *this);
+    {
+        const no_threads limit;
+        CHECK(user.open().why().code == errc::io);
+    }
+    CHECK(user.open());
+}
+
+}  // namespace byte_log_threaded_test
