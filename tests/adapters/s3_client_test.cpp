@@ -310,7 +310,7 @@ TEST_CASE("every kind of request is retried after a network failure or a gateway
         R"(["", 206, {"Content-Length": "4", "Connection": "close"}, "xy"])",
         R"(["", 502, {}, "<html>Bad Gateway</html>"])",
     };
-    // libcurl itself resends a request that fails on a reused connection, so each call has a new one.
+    // libcurl itself resends a request that fails on a reused connection, so no client is reused.
     for (const std::string& failure : failures) {
         CAPTURE(failure);
         server told(with_answers({failure, R"(["PUT", 200, {"ETag": "1"}, ""])", failure,

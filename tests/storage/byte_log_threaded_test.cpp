@@ -130,9 +130,9 @@ TEST_CASE_FIXTURE(blocked_log, "a threaded log follows changes of the store's fr
     table.free_bytes = 1000;
     REQUIRE(finish());
     CHECK(eventually([&] { return !user.of().ready_for(1001); }));  // while it is idle
-    table.free_bytes = 100;
+    table.free_bytes = 800;
     REQUIRE(user.append(storage_run(2, 1, 1, 2, 200)));
-    CHECK_FALSE(user.of().ready_for(101));
+    CHECK_FALSE(user.of().ready_for(801));
     table.free_bytes = 5000;
     REQUIRE(user.append(storage_run(2, 2, 1, 2, 8)));
     CHECK(user.of().ready_for(5000));

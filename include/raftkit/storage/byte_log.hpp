@@ -14,8 +14,9 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace byte_log {
 
-/// The members that `adapter` and `threaded` require. get() fails with `not_found` for a missing key. commit()
-/// applies the whole transaction or none of it, and returns success only when it is durable.
+/// The members that `adapter` and `threaded` require. get() fails with `not_found` for a missing
+/// key. commit() applies the whole transaction or none of it, and returns success only when it is
+/// durable.
 template <class Store>
 concept store = requires(Store& rows, u64 key, const transaction& change) {
     { rows.get(key) } -> need::gives<std::string>;
@@ -135,7 +136,7 @@ public:
         submit(apply_batch(head_, batch), batch.append);
         return {};
     }
-    void load(load_request request) noexcept { worker_->load(request); }
+    void load(load_request request) noexcept { worker_->submit(request); }
     void compact(const log_base& upto) noexcept { submit(apply_compaction(head_, upto), {}); }
     /// Waits for the queued commits.
     void close() noexcept {
@@ -152,7 +153,7 @@ private:
     using inner = adapter<Store>;
 
     void submit(transaction change, std::span<const run_view> entries) {
-        detail::job next{.head = head_, .change = std::move(change), .upto = upto_};
+        detail::commit_job next{.head = head_, .change = std::move(change), .upto = upto_};
         for (const run_view& each : entries) {
             next.entries.emplace_back(each);
             next.bytes += each.bytes;

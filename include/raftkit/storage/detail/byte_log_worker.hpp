@@ -5,9 +5,9 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
-#include <functional>
 #include <mutex>
 #include <optional>
+#include <variant>
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>
@@ -17,9 +17,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace byte_log::detail {
 
-// One commit or, if `call` is set, any other use of the store.
-struct job {
-    std::function<void()> call{};
+struct commit_job {
     header head{};
     transaction change{};
     std::vector<run> entries{};  // Owns the bytes that `change` borrows.
@@ -27,11 +25,11 @@ struct job {
     ticket upto{};
 
     // Returns true if one transaction can also do the work of `next`, which follows this job.
-    bool can_merge(const job& next) const noexcept {
+    bool can_merge(const commit_job& next) const noexcept {
         constexpr u64 merged_bytes_max = u64{4} << 20;
-        return !call && !next.call && !next.erases() && bytes + next.bytes <= merged_bytes_max;
+        return !next.erases() && bytes + next.bytes <= merged_bytes_max;
     }
-    void merge(job next) {
+    void merge(commit_job next) {
         head = std::move(next.head);
         change.puts.insert(change.puts.end(), next.change.puts.begin(), next.change.puts.end());
         for (run& each : next.entries) entries.push_back(std::move(each));
@@ -40,6 +38,12 @@ struct job {
     }
     bool erases() const noexcept { return change.erase_begin != change.erase_end; }
 };
+// Measures the free space. If there is a function, it runs first, and its caller is waiting.
+struct call_job {
+    void (*function)(void* context) = nullptr;
+    void* context = nullptr;
+};
+using job = std::variant<commit_job, load_request, call_job>;
 
 template <class Adapter>
 class worker {
@@ -57,28 +61,26 @@ public:
             if (const error why = thread_.start(body, this).why()) return why;
         }
         std::optional<std::invoke_result_t<Use, Adapter&>> outcome;
-        submit({[&] {
-            auto value = use(log_);
-            measure_space();
-            const std::lock_guard hold(guard_);
-            outcome.emplace(std::move(value));
-            changed_.notify_all();
-        }});
+        auto keep_outcome = [&] { outcome.emplace(use(log_)); };
+        const auto invoke = [](void* kept) { (*static_cast<decltype(keep_outcome)*>(kept))(); };
         std::unique_lock hold(guard_);
-        changed_.wait(hold, [&] { return outcome.has_value(); });
+        jobs_.emplace_back(call_job{invoke, &keep_outcome});
+        has_waiting_caller_ = true;
+        changed_.notify_all();
+        changed_.wait(hold, [this] { return !has_waiting_caller_; });
         return std::move(*outcome);
     }
-    void load(load_request request) {
-        submit({[this, request] { log_.load(request); }});
+    void submit(load_request request) {
+        const std::lock_guard hold(guard_);
+        jobs_.emplace_back(request);
+        changed_.notify_all();
     }
-    void submit(job next) {
+    void submit(commit_job next) {
         submitted_bytes_ += next.bytes;
         const std::lock_guard hold(guard_);
-        if (!jobs_.empty() && jobs_.back().can_merge(next)) {
-            jobs_.back().merge(std::move(next));
-        } else {
-            jobs_.push_back(std::move(next));
-        }
+        commit_job* const last = jobs_.empty() ? nullptr : std::get_if<commit_job>(&jobs_.back());
+        if (last != nullptr && last->can_merge(next)) return last->merge(std::move(next));
+        jobs_.emplace_back(std::move(next));
         changed_.notify_all();
     }
     // Finishes the queued jobs, and joins the thread.
@@ -97,7 +99,8 @@ public:
 
 private:
     void run_jobs() noexcept {
-        while (std::optional<job> next = take()) next->call ? next->call() : commit(*next);
+        while (std::optional<job> next = take())
+            std::visit([this](auto& each) { this->execute(each); }, *next);
     }
     // Waits for the next job. Returns nothing when the thread must exit.
     std::optional<job> take() {
@@ -105,13 +108,22 @@ private:
         const bool is_due = monotonic_now() >= measured_at_ + seconds(1);
         if (is_due || !changed_.wait_for(hold, std::chrono::seconds(1),
                                          [this] { return stopping_ || !jobs_.empty(); }))
-            return job{[this] { measure_space(); }};
+            return call_job{};
         if (jobs_.empty()) return std::nullopt;
         job next = std::move(jobs_.front());
         jobs_.pop_front();
         return next;
     }
-    void commit(job& next) {
+    void execute(const load_request& request) { log_.load(request); }
+    void execute(const call_job& next) {
+        if (next.function == nullptr) return measure_space();
+        next.function(next.context);
+        measure_space();
+        const std::lock_guard hold(guard_);
+        has_waiting_caller_ = false;
+        changed_.notify_all();
+    }
+    void execute(commit_job& next) {
         persisted& durable = log_.durable_;
         const bool erases = next.erases();
         const instant began = monotonic_now();
@@ -144,10 +156,10 @@ private:
     u64 submitted_bytes_ = 0;          // Event loop only.
     std::atomic<u64> bytes_limit_{0};  // The store is full when submitted_bytes_ reaches this.
 
-    std::mutex guard_;  // Protects jobs_ and stopping_.
+    std::mutex guard_;  // Protects the queue and the two flags.
     std::condition_variable changed_;
     std::deque<job> jobs_;
-    bool stopping_ = false;
+    bool stopping_ = false, has_waiting_caller_ = false;
     thread thread_;
 };
 
