@@ -25,7 +25,9 @@ public:
     result<bool> run() {
         if (const error why = clean()) return why;
         std::filesystem::create_directories(folder_);
-        const auto report = [this](const char* what, bool ok, const char*) { say(what, ok); };
+        const auto report = [this](const char* what, bool ok, const char*) {
+            if (!conform::is_not_checked(what)) say(what, ok);  // A drill injects no faults.
+        };
         conform::check_object_client(bucket_, prefix + std::string("/"), report);
         if (const error why = try_keys()) return why;
         if (const error why = live()) return why;

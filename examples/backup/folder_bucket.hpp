@@ -58,7 +58,11 @@ public:
         return names;
     }
     result<void> erase(const std::string& name) {
-        const result<void> gone = files_.remove(root_ + "/" + name);
+        const std::string path = root_ + "/" + name;
+        result<void> gone = files_.remove(path);
+        // A missing file is synced too, because an earlier erase() may have failed to do that.
+        if (gone || gone.why().code == errc::not_found)
+            gone = files_.sync_directory(folder_of(path));
         return gone.why().code == errc::not_found ? result<void>() : gone;
     }
 

@@ -24,7 +24,7 @@ struct folder {
     ~folder() { std::filesystem::remove_all(name); }
 };
 
-bool folder_vanishes = false;
+bool folder_vanishes = false, syncs_fail = false;
 
 }  // namespace
 
@@ -32,6 +32,24 @@ bool folder_vanishes = false;
 extern "C" int openat(int in, const char* path, int flags, ...) {
     if (folder_vanishes && std::string_view(path).ends_with("going")) return errno = ENOENT, -1;
     return static_cast<int>(::syscall(SYS_openat, in, path, flags, 0));
+}
+
+// Intercepts the call that syncs a directory.
+extern "C" int fsync(int fd) {
+    if (syncs_fail) return errno = EIO, -1;
+    return static_cast<int>(::syscall(SYS_fsync, fd));
+}
+
+TEST_CASE("erasing from a folder succeeds only after the folder has been synced") {
+    const folder where;
+    backup::folder_bucket bucket(where.name);
+    REQUIRE(bucket.put("a/1", as_bytes("x")));
+    syncs_fail = true;
+    CHECK(bucket.erase("a/1").why().code == errc::io);
+    CHECK(bucket.erase("a/1").why().code == errc::io);  // The file is now missing.
+    syncs_fail = false;
+    CHECK(bucket.erase("a/1"));
+    CHECK(bucket.erase("no/such/folder"));
 }
 
 TEST_CASE("a folder conforms as a bucket") {

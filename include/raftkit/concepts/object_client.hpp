@@ -1,19 +1,23 @@
 #pragma once
-// ObjectClient: names and their bytes in somebody else's keeping, such as a bucket that speaks S3.
-// Blocking. One thread uses a client at a time; a copy may be used on another one.
+// ObjectClient: access to named objects in a bucket, a database or a directory, from which
+// object_snapshots makes a SnapshotStore. Calls may block, and must not throw. One thread uses a
+// client at a time, but its copies share the objects and may be used concurrently.
 //
-// - put() gives a name all of these bytes, instead of those that it had, or leaves it as it was.
-//   After `io` and `timed_out` nobody knows which, or when.
-// - get() reads what the last put() left, fewer bytes only at the end; `not_found` if there is
-//   none.
-// - list() names in the order of their bytes what begins with `prefix` and comes after `after`; as
-//   many as it likes, and none only at the end. It may be late: a name that is new may be missing
-//   for a while, and one that is erased be there.
-// - erase() of what is not there is no error.
-// - Only the keeper itself can say any of this. Silence, half an answer or that of somebody in
-//   between, such as a proxy, is `io`: never `not_found`, and never the end of a listing.
+// - put() replaces the whole object atomically, and returns success only when the new bytes are
+//   durable, because the node then compacts its log. An object may be empty.
+// - erase() returns success only when the object is durably gone. A missing object is no error.
+// - A put() or erase() that failed with `io` or `timed_out` may still take effect, but never
+//   partially.
+// - get() reflects every put() and erase() that has succeeded, in any copy. It returns fewer bytes
+//   than requested only at the end of the object, and 0 at or beyond the end. It fails with
+//   `not_found` only if the object does not exist.
+// - list() returns names that begin with `prefix` and are greater than `after`, in byte order. It
+//   may return any number of the first such names, but none only if there are none. A listing may
+//   lag behind put() and erase() for a while.
+// - A failed read, a partial response or a proxy's response is `io`. It is never `not_found`, a
+//   short object or an empty listing, because the store would then delete data that it needs.
 //
-// Names are made of letters, digits and `-`, `_`, `.`, `/`; at most object_name_bytes_max of them.
+// Names consist of letters, digits and `-_./`, and have at most object_name_bytes_max bytes.
 
 #include <concepts>
 #include <string>

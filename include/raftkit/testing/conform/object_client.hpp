@@ -13,6 +13,7 @@
 
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/object_client.hpp>
+#include <raftkit/testing/conform/detail/object_client_faults.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -180,11 +181,27 @@ private:
     Report& report_;
 };
 
+/// Checks `client` with objects whose names begin with `prefix`, and erases them afterwards. Calls
+/// `report(name, ok, why)` for each check. The checks that inject faults are reported as skipped.
 template <class Client, class Report>
 void check_object_client(Client&& client, std::string prefix, Report&& report) {
     object_client_checks<std::remove_reference_t<Client>, std::remove_reference_t<Report>>(
         client, std::move(prefix), report)
         .run();
+    struct no_fixture {
+    } none;
+    detail::object_client_faults(none, report).run();
+}
+
+/// Checks the clients that `fixture.fresh()` and `fixture.again()` return, and injects faults
+/// through the fixture's optional members. See docs/reference/test-tools.md.
+template <class Fixture, class Report>
+void check_object_client(Fixture&& fixture, Report&& report) {
+    {
+        auto client = fixture.fresh();
+        object_client_checks(client, "conform/", report).run();
+    }
+    detail::object_client_faults(fixture, report).run();
 }
 
 }  // namespace conform
