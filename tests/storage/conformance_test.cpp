@@ -77,7 +77,9 @@ struct mortal_places : simulated_places<inline_runner> {
         disk.fail_by_chance(testing::disk_call::write, 1'000'000, EIO);
         disk.fail_by_chance(testing::disk_call::sync, 1'000'000, EIO);
     }
+    void fail_reads() { disk.fail_by_chance(testing::disk_call::read, 1'000'000, EIO); }
     void mend() { disk.clear_faults(); }
+    u64 bytes_used() const { return disk.used_bytes(); }
 };
 
 struct real_places {

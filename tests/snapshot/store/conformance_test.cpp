@@ -206,7 +206,15 @@ TEST_CASE("file_snapshots conforms on a real file system") {
     conform::check_snapshot_store(posix_places(), each_check);
 }
 TEST_CASE("file_snapshots conforms on the simulated disk") {
-    conform::check_snapshot_store(conform_support::counted_places<sim_places>(), each_check);
+    struct faulty_places : conform_support::counted_places<sim_places> {
+        void fail_reads() { disk.fail_by_chance(testing::disk_call::read, 1'000'000, EIO); }
+        void mend() { disk.clear_faults(); }
+        u64 bytes_used() {
+            disk.commit_journal();  // The disk frees a file only when its removal is durable.
+            return disk.used_bytes();
+        }
+    };
+    conform::check_snapshot_store(faulty_places(), each_check);
 }
 
 TEST_CASE("object_snapshots conforms in a bucket, also in one that is late to list") {

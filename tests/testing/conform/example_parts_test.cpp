@@ -150,6 +150,8 @@ TEST_CASE("the storage suite reports the checks that it skips") {
     CHECK(seen.broken.empty());
     CHECK(seen.skipped.contains("not checked: power cuts (no crash())"));
     CHECK(seen.skipped.contains("not checked: failed writes (no fail())"));
+    CHECK(seen.skipped.contains("not checked: failed reads (no fail_reads())"));
+    CHECK(seen.skipped.contains("not checked: leaks of space (no bytes_used())"));
     CHECK(seen.skipped.contains("not checked: syncs per batch (no syncs())"));
     CHECK(seen.skipped.contains(detail::optional_in_storage::scrub::absent));
     CHECK_FALSE(seen.skipped.contains(detail::optional_in_storage::tick::absent));
@@ -159,6 +161,8 @@ TEST_CASE("the snapshot store suite reports the checks that it skips") {
     conform::check_snapshot_store(cabinet_places{}, seen);
     CHECK(seen.skipped.contains("not checked: power cuts (no crash())"));
     CHECK(seen.skipped.contains("not checked: restarts (no again())"));
+    CHECK(seen.skipped.contains("not checked: failed reads (no fail_reads())"));
+    CHECK(seen.skipped.contains("not checked: leaks of space (no bytes_used())"));
     CHECK(seen.skipped.contains(detail::optional_in_writer::suspend::absent));
 }
 TEST_CASE("the transport suite reports the checks that it skips") {

@@ -8,6 +8,9 @@
 //                        // must still be there
 //       void crash(u32); // optional: the power fails at the nth call to the place from now on,
 //                        // 0 and 1 at the next; again() then brings what survived
+//       void fail_reads();  // optional: from now on every read fails, until mend()
+//       void mend();
+//       u64 bytes_used();   // optional: the space that the place occupies
 //       u64 syncs();        // optional: how often the place has waited for its disk
 //       u64 bytes_moved();  // optional: what has been read from it and written to it
 //   };

@@ -9,7 +9,9 @@
 //       void crash(u32 n);  // optional: the power fails at the nth call to the place from now on,
 //                           // 0 and 1 at the next; again() then brings what survived
 //       void fail();        // optional: from now on the place refuses every write, until mend()
+//       void fail_reads();  // optional: from now on every read fails, until mend()
 //       void mend();
+//       u64 bytes_used();   // optional: the space that the place occupies
 //       u64 syncs();        // optional: how often the place has waited for its disk
 //       u64 bytes_moved();  // optional: what has been read from it and written to it
 //   };
@@ -21,6 +23,7 @@
 
 #include <raftkit/concepts/detail/diagnose/storage.hpp>
 #include <raftkit/testing/conform/detail/storage/costs.hpp>
+#include <raftkit/testing/conform/detail/storage/database_bugs.hpp>
 #include <raftkit/testing/conform/detail/storage/histories.hpp>
 #include <raftkit/testing/conform/detail/storage/optional.hpp>
 #include <raftkit/testing/conform/report.hpp>
@@ -52,6 +55,7 @@ public:
         what_is_lent_is_left_alone();
         detail::storage_histories<Places, Report>(*places_, *report_).run();
         detail::storage_costs<Places, Report>(*places_, *report_).run();
+        detail::storage_database_bugs<Places, Report>(*places_, *report_).run();
         detail::storage_optional<Places, Report>(*places_, *report_).run();
         if constexpr (requires { places_->crash(1); }) {
             storage_power_cuts<Places, Report>(*places_, *report_).run();

@@ -4,6 +4,7 @@
 #include <raftkit/concepts/detail/diagnose/snapshot_store.hpp>
 #include <raftkit/testing/conform/detail/optional.hpp>
 #include <raftkit/testing/conform/detail/snapshot_store/costs.hpp>
+#include <raftkit/testing/conform/detail/snapshot_store/database_bugs.hpp>
 #include <raftkit/testing/conform/detail/snapshot_store/histories.hpp>
 #include <raftkit/testing/conform/detail/snapshot_store/leftovers.hpp>
 #include <raftkit/testing/conform/detail/snapshot_store/reading.hpp>
@@ -28,6 +29,8 @@ namespace detail {
 
 template <class Places, class Report>
 class snapshot_store_costs;
+template <class Places, class Report>
+class snapshot_store_database_bugs;
 template <class Places, class Report>
 class snapshot_store_histories;
 template <class Places, class Report>
@@ -68,6 +71,7 @@ void check_snapshot_store(Places&& places, Report&& report) {
     detail::snapshot_store_reading<all_places, all_reports>(places, report).run();
     detail::snapshot_store_histories<all_places, all_reports>(places, report).run();
     detail::snapshot_store_costs<all_places, all_reports>(places, report).run();
+    detail::snapshot_store_database_bugs<all_places, all_reports>(places, report).run();
     if constexpr (!requires { places.again(); })
         RAFTKIT_NOT_CHECKED(report, "restarts", "no again()");
     if constexpr (requires { places.crash(1); }) {
