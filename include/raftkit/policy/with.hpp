@@ -9,6 +9,8 @@
 
 #include <utility>
 
+#include <raftkit/concepts/detail/diagnose/missing_adapter.hpp>
+#include <raftkit/concepts/detail/diagnose/policies.hpp>
 #include <raftkit/concepts/detail/policy_kind.hpp>
 #include <raftkit/policy/defaults.hpp>
 
@@ -48,6 +50,10 @@ auto override_policies(Base base, Policy policy, More... more) {
     constexpr bool skipped = std::is_same_v<Policy, not_a_policy>;
     constexpr unsigned kind = policy_kinds<Policy>();
     constexpr bool ambiguous = (kind & (kind - 1)) != 0;
+    if constexpr (kind == 0 && !skipped) {
+        static_assert(diagnose_missing_adapter<Policy>::checked);
+        static_assert(diagnose_intended_policy<Policy>::checked);
+    }
     static_assert(
         kind != 0 || skipped,
         "raftkit: an argument of with() satisfies no policy concept; check the name, signature and "

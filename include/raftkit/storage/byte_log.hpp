@@ -8,29 +8,25 @@
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/storage/byte_rows.hpp>
+#include <raftkit/storage/detail/byte_log_diagnose.hpp>
 #include <raftkit/storage/detail/byte_log_worker.hpp>
 #include <raftkit/storage/identity.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace byte_log {
 
-/// The members that `adapter` and `threaded` require. get() fails with `not_found` for a missing
-/// key. commit() applies the whole transaction or none of it, and returns success only when it is
-/// durable.
+/// The members that `adapter` and `threaded` require. `result<std::string> get(u64 key)` fails with
+/// `not_found` for a missing key. `result<void> commit(const transaction&)` applies the whole
+/// transaction or none of it, and returns success only when it is durable.
 template <class Store>
-concept store = requires(Store& rows, u64 key, const transaction& change) {
-    { rows.get(key) } -> need::gives<std::string>;
-    { rows.commit(change) } -> need::gives<void>;
-};
+concept store = detail::has_get<Store> && detail::has_commit<Store>;
 
 /// A Storage that keeps its data in a `Store`. It calls the store on the node's event loop, and
 /// commits once for each batch or compaction. It forwards the store's optional members
 /// `u64 bytes()` and `bool ready_for(u64 bytes)`.
 template <class Store>
 class adapter {
-    static_assert(store<Store>,
-                  "raftkit: the store of a byte_log::adapter needs result<std::string> get(u64 "
-                  "key) and result<void> commit(const byte_log::transaction&)");
+    static_assert(detail::diagnose_store<Store>::checked);
 
 public:
     static constexpr bool stores_incarnation = true;

@@ -44,6 +44,8 @@ concept decide_damage = requires(C& c, const damage& d) {
 };
 template <class C>
 concept repairs = requires { requires C::repairs || !C::repairs; };
+template <class C>
+concept decides_on_damage = repairs<C> || requires(C& c, const damage& d) { c.decide(d); };
 template <class X>
 concept run = requires(X& x, operation& job) {
     { x.run(job) } -> std::same_as<void>;
@@ -161,6 +163,27 @@ struct diagnose_policies {
     }());
     static constexpr bool checked = true;
 };
+
+struct no_diagnosis {
+    static constexpr bool checked = true;
+};
+// Selects the messages for a type that satisfies no policy concept, by the member that reveals
+// which policy it was meant to be.
+// clang-format off
+template <class T>
+using diagnose_intended_policy =
+    std::conditional_t<requires { &T::due; }, diagnose_trigger<T>,
+    std::conditional_t<requires { &T::keep_from; }, diagnose_compaction<T>,
+    std::conditional_t<requires { &T::keeps; }, diagnose_retention<T>,
+    std::conditional_t<requires { &T::admit; }, diagnose_throttle<T>,
+    std::conditional_t<lax::decides_on_damage<T>, diagnose_corruption<T>,
+    std::conditional_t<requires { &T::decide; }, diagnose_install_conflict<T>,
+    std::conditional_t<requires { &T::on; } || observed_events::any_heard<T>, diagnose_observer<T>,
+    std::conditional_t<requires { &T::run; }, diagnose_executor<T>,
+    std::conditional_t<requires { typename T::slot; }, diagnose_quota<T>,
+    std::conditional_t<requires { &T::trigger; }, diagnose_policies<T>,
+    no_diagnosis>>>>>>>>>>;
+// clang-format on
 
 }  // namespace detail
 

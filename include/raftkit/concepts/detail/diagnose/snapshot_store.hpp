@@ -2,6 +2,7 @@
 // Compile-time messages for a type that is not a valid SnapshotStore, or has an invalid writer or
 // reader (concepts/diagnose.hpp).
 
+#include <raftkit/concepts/detail/diagnose/missing_adapter.hpp>
 #include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
@@ -113,6 +114,7 @@ constexpr bool check_store_reader() noexcept {
 }
 template <class S>
 struct diagnose_snapshot_store {
+    static_assert(check_adapter < S, !names_writer<S> && !names_reader < S >> ());
     RAFTKIT_SAY(need::store_recover<S>,
                 "SnapshotStore lacks `result<store_report> recover(const identity&)`");
     RAFTKIT_SAY(names_writer<S>, "SnapshotStore lacks the type `writer`");

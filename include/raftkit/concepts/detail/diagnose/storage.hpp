@@ -1,6 +1,7 @@
 #pragma once
 // Compile-time messages for a type that is not a valid Storage (concepts/diagnose.hpp).
 
+#include <raftkit/concepts/detail/diagnose/missing_adapter.hpp>
 #include <raftkit/concepts/diagnose/optional.hpp>
 #include <raftkit/concepts/diagnose/say.hpp>
 #include <raftkit/concepts/storage.hpp>
@@ -102,6 +103,7 @@ struct diagnose_optional_in_storage {
 };
 template <class S>
 struct diagnose_storage {
+    static_assert(check_adapter < S, !need::storage_open<S> && !lax::persist < S >> ());
     RAFTKIT_SAY(need::storage_open<S>,
                 "Storage lacks `result<recovered_log> open(const identity&, completion_port)`");
     RAFTKIT_SAY_BOTH(lax::persist<S>, need::storage_persist<S>, "Storage",
