@@ -323,6 +323,7 @@ struct store_capabilities {
     bool reuses_leftovers;     ///< An install can copy chunks from an aborted install.
     bool links_files;          ///< A writer can link an immutable file instead of copying it.
     bool exposes_files;        ///< A reader can provide the path of an immutable file.
+    bool verifies_chunks;      ///< The reader is the file store's, which verifies every chunk.
 };
 template <class Store>
 concept writer_shares_files = shares_files<typename Store::writer>;
@@ -338,7 +339,8 @@ inline constexpr store_capabilities declared_store_capabilities{
     .reuses_chunks = reusing_store<Store>,
     .reuses_leftovers = need::leftover_store<Store>,
     .links_files = writer_shares_files<Store>,
-    .exposes_files = reader_shares_files<Store>};
+    .exposes_files = reader_shares_files<Store>,
+    .verifies_chunks = reader_shares_files<Store>};
 /// Returns the capabilities of `store`, which never change. Thread-safe.
 template <class Store>
 constexpr const store_capabilities& store_capabilities_of(const Store& store) noexcept {

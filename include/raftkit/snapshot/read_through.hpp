@@ -1,7 +1,7 @@
 #pragma once
-// Reads a stored snapshot from its first byte to its last and keeps nothing: its store says whether
-// anything of it is damaged. At once for a start, before a log is given up for it; a chunk at a
-// time for the scrubber.
+// Reads a stored snapshot in order, and verifies each section against the digest in its manifest.
+// Restores, scrubbing, backups and recovery all read through next_chunk(), so they detect
+// corruption even if the store does not.
 
 #include <algorithm>
 #include <utility>
@@ -9,6 +9,7 @@
 #include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
+#include <raftkit/snapshot/detail/section_check.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -36,11 +37,16 @@ struct read_place {
     u32 section = 0;
     u64 offset = 0;
     bool ended = false;
+    bool verifies = true;  ///< May be cleared if the reader is known to verify every chunk.
+    detail::section_check check{};
 };
 
-// Reads the next chunk: sections in order, an empty one as an empty chunk. What it is the end of,
-// the manifest says. After an error `at` is where it came from. Requires: !at.ended.
-// `into` is empty or has the size of the chunk. If the reader fills it, the chunk borrows it.
+/// Reads the chunk at `at`, which must not have ended, and advances `at`. An empty section yields
+/// an empty chunk. `into` is empty or has the size of the chunk. If the reader fills it, the chunk
+/// borrows it. Blocks.
+///
+/// Fails with the reader's error, or with `corrupt` instead of returning the last chunk of a
+/// section that differs from its digest. A failure leaves the position unchanged.
 template <class Reader>
 result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes,
                          mutable_byte_span into = {}) noexcept {
@@ -60,6 +66,10 @@ result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes,
         if (read->bytes.empty() || read->bytes.size() > asked)
             return error{errc::corrupt, 0, detail::store_errors.section_truncated, at.offset};
         next.bytes = std::move(read->bytes);
+    }
+    if (at.verifies) {
+        if (const error why = at.check.add(sections[at.section], at.offset, next.bytes.bytes()))
+            return why;
     }
     at.offset += next.bytes.size();
     next.end_of_section = at.offset == size;

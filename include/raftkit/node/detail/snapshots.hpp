@@ -195,6 +195,9 @@ public:
             measure_at_ = parts_.now + measure_interval;
             call_store(store_call::measure);
         }
+        if (std::exchange(shared_.needs_scrub, false) &&
+            !detail::store_capabilities_of(parts_.snapshots).verifies_chunks)
+            scrubber_.restart();
         if (scheduler.serving()) {
             scrubber_.advance(parts_.now, shared_.saves.kept(), parts_.options.snapshot_chunk_bytes,
                               shared_.actions);

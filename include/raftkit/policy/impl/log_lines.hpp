@@ -108,12 +108,14 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_failed& now) noexcept {
                       log_text::n(now.peer.value), log_text::n(now.bytes),
                       log_text::n(now.bytes_total));
     }
+    const char* advice = "";
+    if (now.why.code == errc::no_space && now.peer)
+        advice = ". If the state is in memory, any *.corrupt snapshots can move to another disk";
+    if (now.why.code == errc::corrupt && now.use == bulk_use::receive)
+        advice = ". The sender's copy may be the corrupt one, so read its log output first";
     log_line(cancelled ? level::all : level::problems, log_text::key_of('s', 0, now.why.where),
              "snapshot failed index=%llu%s why=%s: %s%s", log_text::n(now.at.index.value), with,
-             name_of(now.why.code), to_string(now.why).c_str(),
-             now.why.code == errc::no_space && now.peer
-                 ? ". If the state is in memory, any *.corrupt snapshots can move to another disk"
-                 : "");
+             name_of(now.why.code), to_string(now.why).c_str(), advice);
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_shipped& now) noexcept {
     const unsigned long long index = log_text::n(now.id.at.index.value);
@@ -126,8 +128,12 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_shipped& now) noexcept {
     log_line(
         level::problems, log_text::key_of('h', now.to.value),
         "snapshot not installed index=%llu to=%llu bytes=%llu why=%s: node %llu did not install "
-        "the snapshot. Check its log output for the cause, such as a full disk",
-        index, to, log_text::n(now.bytes), name_of(now.status), to);
+        "the snapshot. %s",
+        index, to, log_text::n(now.bytes), name_of(now.status), to,
+        now.status == install_status::corrupt
+            ? "It arrived corrupt. Unless this node reports a corrupt copy next, check the "
+              "receiver's disk and memory"
+            : "Check its log output for the cause, such as a full disk");
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_restored& now) noexcept {
     log_line(level::all, 0, "snapshot restored index=%llu", log_text::n(now.id.at.index.value));

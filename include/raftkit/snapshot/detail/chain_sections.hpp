@@ -15,6 +15,7 @@
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/detail/wrapper_sections.hpp>
+#include <raftkit/snapshot/detail/section_check.hpp>
 #include <raftkit/snapshot/manifest.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -63,19 +64,26 @@ inline snapshot_manifest without_tables(const snapshot_manifest& snapshot) {
     return plain;
 }
 
-/// Reads only the application's sections of a chain.
+/// Reads only the application's sections of a chain. It verifies them, because the merged snapshot
+/// gets new digests, which would hide any corruption.
 template <class Reader>
 class application_reader {
 public:
     explicit application_reader(Reader chain)
-        : chain_(std::move(chain)), sections_(chain_.manifest()) {}
+        : chain_(std::move(chain)),
+          sections_(chain_.manifest()),
+          checks_(sections_.application.size()) {}
 
     const snapshot_manifest& manifest() const noexcept { return sections_.manifest; }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept {
         if (section >= sections_.application.size())
             return error{errc::invalid_option, 0, store_errors.chain_read_no_section, section};
         result<chunk> part = chain_.read(sections_.application[section], offset, bytes_max);
-        if (part) part->section = section;
+        if (!part) return part;
+        const section_meta& described = manifest().sections[section];
+        if (const error why = checks_[section].add(described, offset, part->bytes.bytes()))
+            return why;
+        part->section = section;
         return part;
     }
     result<void> read_from_disk() noexcept
@@ -94,6 +102,7 @@ public:
 private:
     Reader chain_;
     chain_sections sections_;
+    std::vector<section_check> checks_;
 };
 
 }  // namespace detail

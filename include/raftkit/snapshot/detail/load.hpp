@@ -11,7 +11,7 @@ namespace detail {
 
 /// Asks `writer` for memory that holds the chunk at `at`. Returns an empty span if there is none.
 template <class Writer, class Reader>
-mutable_byte_span next_destination(Writer& writer, const Reader& reader, read_place at,
+mutable_byte_span next_destination(Writer& writer, const Reader& reader, const read_place& at,
                                    u32 chunk_bytes) {
     const u64 left = reader.manifest().sections[at.section].bytes - at.offset;
     const u32 bytes = static_cast<u32>(std::min<u64>(left, chunk_bytes));

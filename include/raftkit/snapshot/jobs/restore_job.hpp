@@ -47,6 +47,9 @@ public:
     /// Links shared files without reading them, because an install has just verified them. Call it
     /// before the first step.
     void trust_shared_files() noexcept { trusts_shared_files_ = true; }
+    /// Verifies the whole snapshot before the writer gets its first chunk, because that writer
+    /// overwrites the live state. Call it before the first step.
+    void verify_first() noexcept { first_pass_.ended = false; }
 
     snapshot_id id() const noexcept { return id_; }
     stage_t stage() const noexcept { return stage_; }
@@ -68,6 +71,7 @@ private:
     static constexpr u32 chunks_a_step = 4;
 
     error open() noexcept;
+    error verify() noexcept;
     error fill() noexcept;
     void offer_shared_file() noexcept;
 
@@ -78,7 +82,7 @@ private:
     stage_t stage_ = stage_t::open;
     u32 chunk_bytes_;
     bool trusts_shared_files_ = false;
-    read_place place_;
+    read_place place_, first_pass_{.ended = true};
     std::string failed_in_;
 };
 
@@ -90,8 +94,10 @@ void restore_job<Writer, Store>::step() noexcept {
         stage_ = stage_t::ended;
     } else if (cancelled()) {
         status = error{errc::cancelled, 0, "restore_job"};
+    } else if (stage_ == stage_t::open) {
+        status = open();
     } else {
-        status = stage_ == stage_t::open ? open() : fill();
+        status = first_pass_.ended ? fill() : verify();
     }
     if (!status && stage_ != stage_t::ended) return;
 
@@ -115,12 +121,30 @@ error restore_job<Writer, Store>::open() noexcept {
     if (is_delta(reader_->manifest()))
         return {errc::incompatible, 0, detail::snapshot_errors.restore_incremental};
     stage_ = stage_t::fill;
+    // A second checksum would only slow down every restart.
+    if (detail::store_capabilities_of(*store_).verifies_chunks) {
+        place_.verifies = false;
+        first_pass_.ended = true;
+    }
     return detail::call_machine(
         [this] { return detail::announce_manifest(*writer_, reader_->manifest()).why(); },
         [this] {
             return detail::call_at(id_.at.index, "restore_writer.on_manifest",
                                    detail::advice::restore);
         });
+}
+
+template <class Writer, class Store>
+error restore_job<Writer, Store>::verify() noexcept {
+    for (u32 count = 0; count < chunks_a_step && !first_pass_.ended; ++count) {
+        const result<u32> read = read_on(*reader_, first_pass_, chunk_bytes_);
+        if (!read) {
+            place_.section = first_pass_.section;  // The report names this section's file.
+            return read.why();
+        }
+        bytes += *read;
+    }
+    return {};
 }
 
 template <class Writer, class Store>

@@ -23,6 +23,7 @@
 #include <raftkit/snapshot/chunk_pump.hpp>
 #include <raftkit/snapshot/jobs/work_job.hpp>
 #include <raftkit/snapshot/options.hpp>
+#include <raftkit/snapshot/read_through.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -95,8 +96,7 @@ private:
     u64 shared_bytes_ = 0;
     bool verify_;
     bool refers_ = false;
-    u32 verify_section_ = 0;
-    u64 verify_offset_ = 0;
+    read_place verified_;
 };
 
 template <class Image, class Store>
@@ -219,7 +219,7 @@ error save_job<Image, Store>::publish() noexcept {
     return {};
 }
 
-// Reads back what was published; the reader checks. A snapshot that fails is taken away again.
+// Reads the published snapshot back, and quarantines it if that fails.
 template <class Image, class Store>
 error save_job<Image, Store>::verify_saved() noexcept {
     const snapshot_id id = published_->meta.id;
@@ -236,24 +236,17 @@ error save_job<Image, Store>::verify_saved() noexcept {
             if (result<void> sound = reader_->read_from_disk(); !sound) return refuse(sound.why());
         }
     }
-    for (u32 count = 0; count < chunks_per_step && verify_section_ < published_->sections.size();
-         ++count) {
-        const u64 size = published_->sections[verify_section_].bytes;
-        if (verify_offset_ < size) {
-            result<chunk> read = reader_->read(verify_section_, verify_offset_, chunk_bytes_);
-            if (!read) return refuse(read.why());
-            if (read->bytes.empty()) {
-                return refuse({errc::corrupt, 0, detail::snapshot_errors.saved_section_truncated,
-                               verify_offset_});
-            }
-            verify_offset_ += read->bytes.size();
-            bytes += read->bytes.size();
+    for (u32 count = 0; count < chunks_per_step && !verified_.ended; ++count) {
+        const result<u32> read = read_on(*reader_, verified_, chunk_bytes_);
+        if (const error why = read.why()) {
+            if (!detail::is_caused_by(why, detail::store_errors.section_truncated))
+                return refuse(why);
+            return refuse(
+                {errc::corrupt, 0, detail::snapshot_errors.saved_section_truncated, why.detail});
         }
-        if (verify_offset_ < size) continue;
-        ++verify_section_;
-        verify_offset_ = 0;
+        bytes += *read;
     }
-    if (verify_section_ < published_->sections.size()) return {};
+    if (!verified_.ended) return {};
     reader_.reset();
     stage_ = stage_t::list;
     return {};

@@ -116,6 +116,8 @@ public:
     bool copies_files = false;  ///< The last save shared nothing, so links may be impossible.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;
+    /// A peer or a merge has found a wrong digest, so the stored snapshots must be verified now.
+    bool needs_scrub = false;
 
 private:
     struct destroy_job : work_job {

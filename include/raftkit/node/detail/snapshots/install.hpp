@@ -182,6 +182,7 @@ public:
                                      std::move(*step_result.new_writer),
                                      parts_.options.for_snapshots(), parts_.port());
             if (!at_startup_ && receiver_.published() != nullptr) job_->trust_shared_files();
+            if (in_place()) job_->verify_first();
             return shared_.run_now(*job_);
         }
         end_restore();

@@ -298,6 +298,7 @@ private:
         const error why = merge_->status;
         merge_.reset();
         has_merged_ = !why;
+        shared_.needs_scrub |= why.code == errc::corrupt;
         // A newer snapshot cancels the merge or removes its chain, which is not a failure.
         if (why && why.code != errc::cancelled && why.code != errc::not_found)
             report_merge_failure(why);

@@ -100,6 +100,8 @@ public:
                                   ? progress.complete(bulk_use::send, bytes, from)
                                   : parts_.now - progress.end(bulk_use::send, from)->began;
         parts_.notify(snapshot_shipped{from, done.id, bytes, took, done.status});
+        // Chunks are sent in any order, so only the peer has compared them with the digests.
+        shared_.needs_scrub |= done.status == install_status::corrupt;
         if (done.status != install_status::installed) return;
         sender_.note_installed(from, done.id);
         followers_.installed(from, done.id.at.index, parts_.core->status().last, parts_.now);
