@@ -8,6 +8,8 @@
 #include <support/reserved_port.hpp>
 #include <support/waiting.hpp>
 
+#include "../../examples/custom_policies/unix_network.hpp"
+
 using namespace tls_support;
 
 namespace {
@@ -44,4 +46,35 @@ TEST_CASE("nodes created by open() communicate over TLS") {
     auto one = open_node(1, keys(1)), two = open_node(2, keys(2));
     REQUIRE((one && two));
     CHECK(testing_support::eventually([&] { return bool(one->status().commit); }));
+}
+
+TEST_CASE("TLS authenticates the members of a custom network") {
+    const folder in;
+    const certificate ca = authority("ours"), other_ca = authority("theirs");
+    struct rejection_counter {
+        std::atomic<int>* count;
+        void on(const rejected&) const noexcept { ++*count; }
+    };
+    std::atomic<int> rejections{0};
+    const auto open_node = [&](u64 id, const certificate& issuer) {
+        const std::string name = "node" + std::to_string(id);
+        auto options = open_options().self(id).data_in(in.path(name + ".data"));
+        for (const u64 each : {1U, 2U, 3U}) options.member(each, in.path(std::to_string(each)));
+        options.log = false;
+        const auto keys = keys_of(in.put(name, issue({name_of_node(id)}, &issuer), ca.pem()));
+        return open<counter>(options.with(byte_stream::adapter(custom::unix_network()),
+                                          tls::peers(keys, "node-{id}.orders"),
+                                          rejection_counter{&rejections}));
+    };
+    auto one = open_node(1, ca), two = open_node(2, ca);
+    REQUIRE((one && two));
+    {
+        auto foreign = open_node(3, other_ca);
+        REQUIRE(foreign);
+        CHECK(testing_support::eventually([&] { return rejections > 0; }));
+        CHECK_FALSE(foreign->status().commit);
+    }
+    auto three = open_node(3, ca);
+    REQUIRE(three);
+    CHECK(testing_support::eventually([&] { return bool(three->status().commit); }));
 }

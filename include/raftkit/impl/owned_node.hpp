@@ -62,6 +62,7 @@ public:
         inbox = &node_.inbox();
         node = &node_;
         directory = directory_.c_str();
+        has_custom_transport = derive_tcp_options(options).network != nullptr;
     }
 
     Node& typed() noexcept { return node_; }
@@ -197,7 +198,7 @@ struct typed_opener {
         auto opened = make_owned<owned_node<node_type>>(options, machine, policies, components);
         opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;
-        opened->has_custom_transport = std::is_same_v<decltype(parts::transport), Network>;
+        opened->has_custom_transport |= std::is_same_v<decltype(parts::transport), Network>;
         if constexpr (!is_default_node<node_type>) opened->admin = &admin_calls_of<node_type>;
         const result<void> started =
             opened->start(options, added_log(opened->typed().policies()), warning);

@@ -57,6 +57,8 @@ struct open_options {
     detail::initial_watch watcher{};
     /// Whether join() was called. If so, `addresses` never becomes a bootstrap configuration.
     bool joins = false;
+    /// The custom network that replaces TCP, if with() was given a byte_stream::adapter().
+    tcp_streams::network_handle network{};
 
     /// Sets the id of this node, which must not be 0.
     open_options& self(u64 id) noexcept;
@@ -80,9 +82,10 @@ struct open_options {
         return *this;
     }
     /// Returns a value for open() that combines a copy of these options with policies, a Storage, a
-    /// SnapshotStore, a Transport or a TLS setup, and a preset, in any order. Each argument
-    /// replaces the default of its kind. A preset, or any other struct of policies, provides the
-    /// policies that no other argument replaces, and its set() is applied to the copy of `node`.
+    /// SnapshotStore, a Transport or a TLS setup, a byte_stream::adapter(), and a preset, in any
+    /// order. Each argument replaces the default of its kind. A preset, or any other struct of
+    /// policies, provides the policies that no other argument replaces, and its set() is applied to
+    /// the copy of `node`.
     ///
     /// The node still logs to standard error unless an argument is or has an observer. In
     /// precompiled mode, a Storage or a Transport needs <raftkit/open_custom.hpp>.
@@ -170,6 +173,7 @@ auto open_options::with(Policy... each) const {
     if (lines != nullptr && !lines->id) lines->id = node.who.self;
     detail::options_with<decltype(chosen), decltype(detail::take_components(each...))> combined{
         *this, std::move(chosen), detail::take_components(each...)};
+    detail::take_byte_network(combined.options, each...);
     detail::set_preset_options<decltype(preset)>(combined.options.node);
     return combined;
 }

@@ -2,6 +2,7 @@
 // What a tcp_transport is told at its start, and what it tells about peers that it does not talk
 // to.
 
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,14 @@
 #include <raftkit/transport/refusal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
+
+namespace detail {
+class connector;
+}
+namespace tcp_streams {
+/// Refers to a custom network. byte_stream::adapter() in transport/byte_stream.hpp creates one.
+using network_handle = std::shared_ptr<detail::connector>;
+}  // namespace tcp_streams
 
 struct tcp_options {
     std::string listen;  // "host:port"; empty: the own entry of `addresses`, or no port at all
@@ -28,6 +37,8 @@ struct tcp_options {
     // Numeric hosts of a name, the preferred one first; null: the system's resolver. Called on
     // other threads, at each attempt.
     std::vector<std::string> (*resolve)(const std::string& name) = nullptr;
+    /// If set, this network replaces TCP, and addresses may have any form that it accepts.
+    tcp_streams::network_handle network{};
 
     // invalid_option; `where` names it. Never clamps.
     result<void> validate() const noexcept {

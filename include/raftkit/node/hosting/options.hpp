@@ -75,6 +75,8 @@ struct host_options {
     /// The ids of other deployments whose leaders may give this host a new replica. Hosts that
     /// share a group become one deployment. See docs/operations/hosts.md.
     std::vector<u64> allowed_deployments{};
+    /// The custom network that replaces TCP, if with() was given a byte_stream::adapter().
+    tcp_streams::network_handle network{};
 
     /// Sets the id of this host, which must not be 0. It is the host's member id in every group.
     host_options& self(u64 id) noexcept;
@@ -91,19 +93,24 @@ struct host_options {
         observer = hosting::host_observer(listener);
         return *this;
     }
-    /// Returns a value for open_host() that combines a copy of these options with a TLS setup, a
-    /// Storage for the logs of all groups, or both. Requires <raftkit/groups_custom.hpp>.
+    /// Returns a value for open_host() that combines a copy of these options with any of a TLS
+    /// setup, a byte_stream::adapter(), and a Storage for the logs of all groups. Requires
+    /// <raftkit/groups_custom.hpp>.
     template <class... Chosen>
     [[nodiscard]] auto with(Chosen... each) const {
-        static_assert(((detail::resembles_storage<Chosen> || detail::stream_setup<Chosen>)&&...) &&
+        static_assert(((detail::resembles_storage<Chosen> || detail::stream_setup<Chosen> ||
+                        std::is_same_v<Chosen, tcp_streams::network_handle>)&&...) &&
                           !detail::has_argument<detail::argument_kind::policy, Chosen...>,
-                      "raftkit: host_options::with() accepts only a TLS setup and a Storage; pass "
+                      "raftkit: host_options::with() accepts only a TLS setup, a "
+                      "byte_stream::adapter() and a Storage; pass "
                       "policies, presets and snapshot stores to group_options::with()");
         using combined = detail::host_options_with<decltype(detail::take_components(each...))>;
         static_assert(
             requires { sizeof(combined); },
             "raftkit: host_options::with() needs #include <raftkit/groups_custom.hpp>");
-        return combined{*this, detail::take_components(each...)};
+        combined made{*this, detail::take_components(each...)};
+        detail::take_byte_network(made.options, each...);
+        return made;
     }
 };
 

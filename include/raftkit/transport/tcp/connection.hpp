@@ -84,6 +84,8 @@ public:
         interest_ = phase == connection_phase::connecting ? poll_out : poll_in;
         return loop_->add(*this, interest_);
     }
+    /// Makes a connecting socket wait for input, instead of for space to write.
+    void wait_for_input() noexcept { mark_stuck(false); }
     // What is lent from the input stays until drop_input().
     void close() noexcept {
         if (phase == connection_phase::closed) return;

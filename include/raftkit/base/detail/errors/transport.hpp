@@ -12,6 +12,9 @@ namespace detail {
 inline constexpr struct transport_error_group : error_group {
     message inproc_id_taken{"transport/inproc.open: the id has a seat already",
         "node # is already attached to this in-process network", "Give each node a different id"};
+    message network_in_use{"transport/byte_stream.open: in use",
+        "the custom network already serves another node or host",
+        "Call byte_stream::adapter() once for each of them"};
     message input_too_large{"transport/tcp.input",
         "an incoming message does not fit into the connection's receive buffer"};
     message not_attached{"transport/tcp.open: attach it to a poller first",

@@ -34,6 +34,7 @@ tcp_options derive_tcp_options(const Options& options, buffer_demand demand = {}
     tcp_options merged = options.transport != nullptr ? *options.transport : tcp_options{};
     merged.listen = options.listen;
     merged.addresses = options.addresses;
+    if (options.network) merged.network = options.network;
     merged.message_bytes_max = options.node.message_bytes_max;
     merged.command_bytes_max = options.node.command_bytes_max;
     const u64 needed = demand.frames * (merged.body_bytes_max() + demand.queued_bytes);

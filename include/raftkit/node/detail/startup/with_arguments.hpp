@@ -10,6 +10,7 @@
 #include <raftkit/fwd.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/policy/with.hpp>
+#include <raftkit/transport/tcp_options.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -35,10 +36,11 @@ concept stream_setup = requires { typename T::stream_type; } && !need::transport
 
 // `network` is a Transport or a stream setup. An argument of no known kind counts as a policy, so
 // that override_policies() reports it.
-enum class argument_kind : u8 { policy, preset, storage, store, network };
+enum class argument_kind : u8 { policy, preset, storage, store, network, byte_network };
 
 template <class T>
 constexpr argument_kind argument_kind_of() noexcept {
+    if (std::is_same_v<T, tcp_streams::network_handle>) return argument_kind::byte_network;
     if (storage<T>) return argument_kind::storage;
     if (policy_kinds<T>() != 0) return argument_kind::policy;
     if (std::is_base_of_v<default_policies, T> || raftkit::policies<T>)
@@ -69,6 +71,8 @@ auto take_argument(First& first, More&... more) {
         static_assert(unique || Kind != argument_kind::network,
                       "raftkit: with() accepts either one Transport or one TLS setup, because a "
                       "TLS setup applies only to the built-in transport");
+        static_assert(unique || Kind != argument_kind::byte_network,
+                      "raftkit: with() accepts only one byte_stream::adapter()");
         static_assert(unique || Kind != argument_kind::preset,
                       "raftkit: with() accepts only one preset; to change a policy of the preset, "
                       "pass that policy as another argument");
@@ -83,6 +87,17 @@ auto take_policy(T& argument) {
         return std::move(argument);
     } else {
         return not_a_policy{};
+    }
+}
+
+// Moves the result of byte_stream::adapter(), if it is among the arguments, into `options`.
+template <class Options, class... Chosen>
+void take_byte_network([[maybe_unused]] Options& options, [[maybe_unused]] Chosen&... chosen) {
+    if constexpr (has_argument<argument_kind::byte_network, Chosen...>) {
+        static_assert(!(resembles_transport<Chosen> || ...),
+                      "raftkit: with() accepts either a Transport or a byte_stream::adapter(), "
+                      "because the adapter applies only to the built-in transport");
+        options.network = detail::take_argument<argument_kind::byte_network>(chosen...);
     }
 }
 

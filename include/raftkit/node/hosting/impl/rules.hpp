@@ -59,6 +59,13 @@ RAFTKIT_INLINE error check_peer(node_id id, std::string_view address) {
     return detail::about({errc::invalid_option, 0, detail::host_errors.peer_address}, address);
 }
 
+RAFTKIT_INLINE error check_peer_of(const host_options& options, node_id id,
+                                   std::string_view address) {
+    const bool is_custom =
+        options.network && !address.empty() && address.size() <= address_bytes_max;
+    return id && is_custom ? error{} : check_peer(id, address);
+}
+
 RAFTKIT_INLINE error check_host_options(const host_options& options) {
     const auto invalid = [](const char* where) { return error{errc::invalid_option, 0, where}; };
     node_options node = options.node;
@@ -73,7 +80,7 @@ RAFTKIT_INLINE error check_host_options(const host_options& options) {
         return detail::host_errors.log_budget.with(options.live_log_bytes_max);
     std::set<node_id> ids;
     for (const auto& [id, address] : options.addresses) {
-        if (const error why = check_peer(id, address)) return why;
+        if (const error why = check_peer_of(options, id, address)) return why;
         if (!ids.insert(id).second)
             return {errc::invalid_option, 0, detail::host_errors.peer_twice, id.value};
     }

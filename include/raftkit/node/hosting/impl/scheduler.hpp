@@ -73,7 +73,7 @@ RAFTKIT_INLINE void scheduler::observe_network() noexcept {
 }
 
 RAFTKIT_INLINE result<void> scheduler::add_peer(node_id id, std::string_view address) {
-    if (const error why = check_peer(id, address)) return why;
+    if (const error why = check_peer_of(options_, id, address)) return why;
     {
         const std::lock_guard hold(mutex_);
         addresses_[id] = address;

@@ -1,6 +1,6 @@
 #pragma once
-// Owns the listening socket of a TCP transport, and the time budget for the secure handshakes of
-// unauthenticated connections.
+// Owns the listening socket or the open custom network of a TCP transport, and the time budget for
+// the secure handshakes of unauthenticated connections.
 //
 // Invariant: those handshakes use about a tenth of the event loop's time at most, so they cannot
 // starve Raft, and they cannot keep a new peer from being accepted.
@@ -18,6 +18,7 @@
 #include <raftkit/base/detail/time_share.hpp>
 #include <raftkit/io/detail/owning_process.hpp>
 #include <raftkit/io/socket.hpp>
+#include <raftkit/transport/detail/tcp/connector.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -33,16 +34,27 @@ public:
         if (const auto bound = local_address(socket_)) address_ = text_of(*bound);
         return {};
     }
+    /// Opens `network`, which then takes the place of the socket. `at` may be empty.
+    result<void> use(connector& network, const std::string& at, duration silence_max) noexcept {
+        if (const error why = network.open(at, silence_max).why()) return why;
+        network_ = &network;
+        address_ = at;
+        return {};
+    }
     /// Frees the port, even if a forked child has a copy of the socket. In such a child, it closes
     /// only the copy.
     void close() noexcept {
         if (process_.is_current()) socket_.stop_listening();
         socket_.close();
+        connector* const network = std::exchange(network_, nullptr);
+        if (network != nullptr && process_.is_current()) network->close();
     }
-    int fd() const noexcept { return socket_.fd(); }
+    int fd() const noexcept { return network_ != nullptr ? network_->fd() : socket_.fd(); }
     const std::string& address() const noexcept { return address_; }
     /// Returns the next pending connection, or a closed socket if there is none.
-    result<tcp_socket> accept() noexcept { return accept_tcp(socket_); }
+    result<tcp_socket> accept() noexcept {
+        return network_ != nullptr ? network_->accept() : accept_tcp(socket_);
+    }
 
     // ---- pauses, during which the transport does not poll the socket
 
@@ -75,6 +87,7 @@ public:
 
 private:
     tcp_socket socket_;
+    connector* network_ = nullptr;
     owning_process process_;
     std::string address_;
     instant resumes_at_ = never;

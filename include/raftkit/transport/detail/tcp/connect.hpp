@@ -76,7 +76,8 @@ void tcp_state<Stream>::dial(node_id id, tcp_peer& peer, wire_lane lane, instant
     }
     link.timed_out = false;
     link.retry_at = now + link.delay.next(options_, random_);
-    const auto numeric = parse_address(peer.address);
+    // A custom network interprets the peer's address itself, and gets one attempt.
+    const auto numeric = options_.network ? socket_address{} : parse_address(peer.address);
     if (numeric) {
         link.untried.clear();
         link.untried.push_back(*numeric);
@@ -147,7 +148,7 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
         const socket_address where = link.untried.front();
         link.untried.erase(link.untried.begin());
         ++counters_.dials;
-        auto socket = connect_tcp(where);
+        auto socket = options_.network ? options_.network->dial(peer.address) : connect_tcp(where);
         why = socket.why();
         tcp_connection* made = socket ? adopt(*std::move(socket), true) : nullptr;
         if (made == nullptr) continue;
@@ -155,7 +156,8 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
         made->lane = lane;
         if constexpr (Stream::secures) made->plain = choose_plain_tcp(peer, lane);
         made->called = peer.address;
-        if (!parse_address(peer.address)) made->called += " (" + text_of(where) + ")";
+        if (!options_.network && !parse_address(peer.address))
+            made->called += " (" + text_of(where) + ")";
         link.dialled = made;
         return;
     }
@@ -210,6 +212,7 @@ auto tcp_state<Stream>::adopt(tcp_socket socket, bool dialled) noexcept -> tcp_c
     made->created = monotonic_now();
     made->give_up = made->created + options_.greeting_max;
     if (!made->watch()) return nullptr;
+    if (options_.network) made->wait_for_input();  // The outcome of a dial arrives as input.
     connections_.push_back(std::move(made));
     rearm_timer();
     return connections_.back().get();
@@ -230,10 +233,15 @@ void tcp_state<Stream>::on_connection_ready(tcp_connection& connection, u32 even
 
 template <class Stream>
 void tcp_state<Stream>::on_connect_completed(tcp_connection& connection) noexcept {
-    if (const auto outcome = connect_outcome(connection.socket()); !outcome) {
+    const result<void> outcome = options_.network ? connector::dial_outcome(connection.socket())
+                                                  : connect_outcome(connection.socket());
+    if (!outcome) {
         if (tcp_peer* peer = peers_.find(connection.peer)) {
+            const bool names_address = is_subject(outcome.why().detail);
             record_unreachable(connection.peer, *peer,
-                               about(outcome.why(), address_of(connection.peer, connection)));
+                               names_address
+                                   ? outcome.why()
+                                   : about(outcome.why(), address_of(connection.peer, connection)));
             if (connection.lane == wire_lane::control)
                 report_exit_if_refused(connection.peer, *peer, outcome.why());
         }

@@ -133,8 +133,12 @@ template <class Stream>
 void tcp_state<Stream>::dial_secure_upgrade(tcp_link& link, instant now) noexcept {
     link.trial_at = now + setup_.secure_again();
     const auto peer_address = remote_address(link.dialled->socket());
-    auto socket =
-        peer_address ? connect_tcp(*peer_address) : result<tcp_socket>(peer_address.why());
+    result<tcp_socket> socket = tcp_socket();
+    if (options_.network) {
+        socket = options_.network->dial(link.dialled->called);
+    } else {
+        socket = peer_address ? connect_tcp(*peer_address) : result<tcp_socket>(peer_address.why());
+    }
     link.trial = socket ? adopt(*std::move(socket), true) : nullptr;
     if (link.trial == nullptr) return;
     ++counters_.dials;

@@ -39,8 +39,15 @@ result<void> tcp_state<Stream>::open(const identity& who) noexcept {
 
 template <class Stream>
 result<void> tcp_state<Stream>::listen() noexcept {
+    error why;
+    if (options_.network) {
+        const duration silence_max = seconds(options_.silence_seconds_max);
+        why = acceptor_.use(*options_.network, options_.listen, silence_max).why();
+    } else if (!options_.listen.empty()) {
+        why = acceptor_.listen(options_.listen).why();
+    }
+    if (why) return why;
     if (options_.listen.empty()) return {};
-    if (const auto listening = acceptor_.listen(options_.listen); !listening) return listening;
     init_watcher(listener_, acceptor_.fd(), [](watcher& waiting, u32) noexcept {
         static_cast<owned_watcher&>(waiting).owner->accept_pending();
     });

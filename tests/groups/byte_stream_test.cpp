@@ -1,0 +1,57 @@
+// Tests nodes and hosts over a custom network, in precompiled mode.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/exactly_once.hpp>
+#include <raftkit/groups_custom.hpp>
+
+#include "../../examples/custom_policies/unix_network.hpp"
+#include "support/hosts.hpp"
+
+using namespace group_tests;
+
+namespace {
+
+std::string socket_path_of(const hosts& places, u64 id) { return places.directory(id) + ".socket"; }
+
+}  // namespace
+
+TEST_CASE("nodes over a custom network deduplicate, fail over and add a member by its path") {
+    const hosts places(4);
+    const auto open_node = [&](u64 id, open_options options) {
+        options.self(id).data_in(places.directory(id)).log = false;
+        options.storage = &places.disk;
+        return open<exactly_once<words>>(
+            options.with(byte_stream::adapter(custom::unix_network())));
+    };
+    open_options founders;
+    for (const u64 id : {1U, 2U, 3U}) founders.member(id, socket_path_of(places, id));
+    replicas<exactly_once<words>> nodes;
+    for (const u64 id : {1U, 2U, 3U}) nodes.put(id, open_node(id, founders));
+    nodes.add("before");
+    REQUIRE(eventually([&] { return nodes[1].status().keyed; }));
+
+    nodes.erase(must(nodes[1].wait_for_leader(hang_timeout)).value);
+    nodes.add("after");
+    nodes.put(4, open_node(4, open_options().join(nodes.cluster(), socket_path_of(places, 4))));
+    nodes.on_leader([&](auto& leader) {
+        return leader.add_learner({4}, socket_path_of(places, 4), hang_timeout);
+    });
+    CHECK(nodes.applies(4, "before"));
+    CHECK(nodes.applies(4, "after"));
+}
+
+TEST_CASE("hosts replicate their groups over a custom network") {
+    hosts all(3);
+    for (auto& [id, address] : all.common.addresses) address = socket_path_of(all, id.value);
+    CHECK(open_host(all.options(1)).why().code == errc::invalid_option);
+    for (const u64 id : {1U, 2U, 3U})
+        all.put(id, open_host(all.options(id).with(byte_stream::adapter(custom::unix_network()))));
+    for (const u64 group : {1U, 2U}) {
+        replicas<> members = all.create(group, {1, 2, 3});
+        members.add("word");
+        for (const u64 id : {1U, 2U, 3U}) CHECK(members.applies(id, "word"));
+    }
+    CHECK(all[1].add_peer(4, socket_path_of(all, 4)));
+    CHECK(all[1].add_peer(5, "").why().code == errc::invalid_option);
+}
