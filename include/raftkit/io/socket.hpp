@@ -101,23 +101,6 @@ inline int accept_nonblocking(int listener) noexcept {
 #endif
 }
 
-/// Opens two connected sockets, which neither block nor leak into child processes.
-inline result<std::array<tcp_socket, 2>> open_socket_pair() noexcept {
-    std::array<int, 2> ends{};
-#if defined(SOCK_NONBLOCK) && !defined(RAFTKIT_PORTABLE)
-    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0)
-        return socket_error(io_errors.socket_open, errno);
-#else
-    if (::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) != 0)
-        return socket_error(io_errors.socket_open, errno);
-    for (const int end : ends) {
-        ::fcntl(end, F_SETFL, O_NONBLOCK);
-        ::fcntl(end, F_SETFD, FD_CLOEXEC);
-    }
-#endif
-    return std::array{tcp_socket(ends[0]), tcp_socket(ends[1])};
-}
-
 inline bool set_number(int fd, int level, int name, int value) noexcept {
     return ::setsockopt(fd, level, name, &value, sizeof value) == 0;
 }

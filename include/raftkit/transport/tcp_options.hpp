@@ -16,7 +16,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
-class connector;
+struct connector;
 }
 namespace tcp_streams {
 /// Refers to a custom network. byte_stream::adapter() in transport/byte_stream.hpp creates one.

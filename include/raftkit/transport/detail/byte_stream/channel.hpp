@@ -8,12 +8,10 @@
 // sends an empty block every second, so that its peer can detect a dead network without TCP's
 // keep-alive. A length above `block_bytes_max` ends the stream.
 
-#include <poll.h>
-
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <exception>
+#include <cstring>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -21,25 +19,12 @@
 #include <vector>
 
 #include <raftkit/io/clock.hpp>
-#include <raftkit/io/socket.hpp>
+#include <raftkit/io/detail/socket_pair.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/port/detail/machine_call.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
-
-/// Returns the `result` of `call`, which runs a function of the network. An exception is an error.
-template <class Call>
-auto call_network(Call call) noexcept -> decltype(call()) {
-#if defined(__cpp_exceptions)
-    try {
-        return call();
-    } catch (const std::exception& thrown) {
-        return about({errc::io}, thrown.what());
-    }
-#else
-    return call();
-#endif
-}
 
 /// Returns the I/O error `where`, whose message names `address` and the network's error `cause`.
 inline error network_error(const char* where, const std::string& address, error cause) {
@@ -85,7 +70,7 @@ public:
         const std::lock_guard hold(mutex_);
         if (std::exchange(is_closed_, true)) return;
         if (connection_) connection_->close();
-        if (socket_.is_open()) ::shutdown(socket_.fd(), SHUT_RDWR);
+        if (socket_.is_open()) interrupt(socket_);
     }
     void close_if_stalled(instant now) noexcept {
         if (now >= earliest(read_deadline_.load(), write_deadline_.load())) close();
@@ -116,7 +101,7 @@ private:
 
     bool dial() noexcept {
         result<connection> dialled =
-            call_network([this]() -> result<connection> { return network_->dial(address_); });
+            call_checked([this]() -> result<connection> { return network_->dial(address_); });
         is_dialling_.store(false);
         const error outcome = network_error(io_errors.connect, address_, dialled.why());
         const bool is_wanted = deliver(std::as_bytes(std::span(&outcome, 1)));
@@ -136,12 +121,12 @@ private:
                 receive_some(socket_, mutable_byte_span(block).subspan(header_bytes));
             const bool has_ended = !got && got.why().code != errc::busy;
             if (has_ended && !has_sent) return false;
-            if (!got && !has_ended && wait_for(POLLIN)) continue;
+            if (!got && !has_ended && wait_for_input(socket_, keepalive_interval)) continue;
             const u32 bytes = got ? static_cast<u32>(*got) : 0;
             has_sent |= bytes != 0;
             store_le(block.data(), has_ended ? ~u32{0} : bytes);
             write_deadline_.store(monotonic_now() + silence_max_);
-            const result<void> written = call_network([&]() -> result<void> {
+            const result<void> written = call_checked([&]() -> result<void> {
                 return connection_->write(byte_span(block).first(header_bytes + bytes));
             });
             write_deadline_.store(never);
@@ -158,7 +143,7 @@ private:
             const mutable_byte_span space = mutable_byte_span(input).subspan(kept);
             read_deadline_.store(monotonic_now() + keepalive_interval + silence_max_);
             const result<u64> got =
-                call_network([&]() -> result<u64> { return connection_->read(space); });
+                call_checked([&]() -> result<u64> { return connection_->read(space); });
             read_deadline_.store(never);
             if (!got || *got == 0 || *got > space.size()) return;
             byte_span rest = byte_span(input).first(kept + static_cast<std::size_t>(*got));
@@ -183,15 +168,10 @@ private:
         while (!bytes.empty()) {
             const result<u64> sent = send_some(socket_, {&bytes, 1});
             if (!sent) return false;
-            if (*sent == 0) wait_for(POLLOUT);
+            if (*sent == 0) wait_for_space(socket_);
             bytes = bytes.subspan(static_cast<std::size_t>(*sent));
         }
         return true;
-    }
-    // Returns false if `keepalive_interval` has passed first.
-    bool wait_for(short events) const noexcept {
-        pollfd watched{socket_.fd(), events, 0};
-        return ::poll(&watched, 1, static_cast<int>(keepalive_interval.ns / 1'000'000)) != 0;
     }
 
     Network* network_;

@@ -3,6 +3,7 @@
 // that accepts connections, and a thread that closes stalled channels and frees finished ones.
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <memory>
@@ -23,17 +24,34 @@ namespace detail {
 template <class Network>
 class stream_relay final : public connector {
 public:
-    explicit stream_relay(Network network) : network_(std::move(network)) {}
+    explicit stream_relay(Network network)
+        : connector{[](connector& self, const std::string& at, duration silence_max) noexcept {
+                        return of(self).open_network(at, silence_max);
+                    },
+                    [](connector& self) noexcept { of(self).close_network(); },
+                    [](connector& self) noexcept { return of(self).take_pending(); },
+                    [](connector& self, const std::string& address) noexcept {
+                        return of(self).start_dial(address);
+                    }},
+          network_(std::move(network)) {}
 
-    result<void> open(const std::string& address, duration silence_max) noexcept override {
+private:
+    using connection = typename Network::connection;
+    using channel = stream_channel<Network>;
+    static constexpr int dials_per_address_max = 8;
+
+    static stream_relay& of(connector& base) noexcept { return static_cast<stream_relay&>(base); }
+
+    result<int> open_network(const std::string& address, duration silence_max) noexcept {
         if (is_in_use_.exchange(true)) return error{errc::busy, 0, transport_errors.network_in_use};
         silence_max_ = silence_max;
         is_closing_ = false;
-        const result<void> started = start(address);
-        if (!started) close();
-        return started;
+        const error why = start(address).why();
+        if (!why) return arrivals_.fd();
+        close_network();
+        return why;
     }
-    void close() noexcept override {
+    void close_network() noexcept {
         std::unique_lock hold(mutex_);
         is_closing_ = true;
         hold.unlock();
@@ -48,15 +66,14 @@ public:
         is_in_use_.store(false);
     }
 
-    int fd() const noexcept override { return arrivals_.fd(); }
-    result<tcp_socket> accept() noexcept override {
+    result<tcp_socket> take_pending() noexcept {
         arrivals_.drain();
         const std::lock_guard hold(mutex_);
         if (!pending_) return tcp_socket();
         changed_.notify_all();
         return add_channel({}, std::exchange(pending_, std::nullopt));
     }
-    result<tcp_socket> dial(const std::string& address) noexcept override {
+    result<tcp_socket> start_dial(const std::string& address) noexcept {
         const std::lock_guard hold(mutex_);
         // The transport abandons an attempt after its timeout, but cannot interrupt the call.
         const auto dials = [&](const auto& each) { return each->is_dialling(address); };
@@ -64,11 +81,6 @@ public:
             return about({errc::io, ETIMEDOUT, io_errors.connect}, address);
         return add_channel(address, std::nullopt);
     }
-
-private:
-    using connection = typename Network::connection;
-    using channel = stream_channel<Network>;
-    static constexpr int dials_per_address_max = 8;
 
     result<void> start(const std::string& address) noexcept {
         const auto supervise = [](void* self) noexcept {
@@ -81,7 +93,7 @@ private:
         if (address.empty()) return {};
         if (const error why = arrivals_.open().why()) return why;
         const auto listen = [&]() -> result<void> { return network_.listen(address); };
-        if (const error why = call_network(listen).why())
+        if (const error why = call_checked(listen).why())
             return network_error(io_errors.listen, address, why);
         return acceptor_.start(accept_all, this);
     }
@@ -99,7 +111,7 @@ private:
     void accept_connections() noexcept {
         for (;;) {
             result<connection> accepted =
-                call_network([this]() -> result<connection> { return network_.accept(); });
+                call_checked([this]() -> result<connection> { return network_.accept(); });
             std::unique_lock hold(mutex_);
             if (accepted) {
                 pending_.emplace(std::move(*accepted));

@@ -36,7 +36,9 @@ public:
     }
     /// Opens `network`, which then takes the place of the socket. `at` may be empty.
     result<void> use(connector& network, const std::string& at, duration silence_max) noexcept {
-        if (const error why = network.open(at, silence_max).why()) return why;
+        const result<int> opened = network.open(network, at, silence_max);
+        if (!opened) return opened.why();
+        network_fd_ = *opened;
         network_ = &network;
         address_ = at;
         return {};
@@ -47,13 +49,13 @@ public:
         if (process_.is_current()) socket_.stop_listening();
         socket_.close();
         connector* const network = std::exchange(network_, nullptr);
-        if (network != nullptr && process_.is_current()) network->close();
+        if (network != nullptr && process_.is_current()) network->close(*network);
     }
-    int fd() const noexcept { return network_ != nullptr ? network_->fd() : socket_.fd(); }
+    int fd() const noexcept { return network_ != nullptr ? network_fd_ : socket_.fd(); }
     const std::string& address() const noexcept { return address_; }
     /// Returns the next pending connection, or a closed socket if there is none.
     result<tcp_socket> accept() noexcept {
-        return network_ != nullptr ? network_->accept() : accept_tcp(socket_);
+        return network_ != nullptr ? network_->accept(*network_) : accept_tcp(socket_);
     }
 
     // ---- pauses, during which the transport does not poll the socket
@@ -88,6 +90,7 @@ public:
 private:
     tcp_socket socket_;
     connector* network_ = nullptr;
+    int network_fd_ = -1;
     owning_process process_;
     std::string address_;
     instant resumes_at_ = never;

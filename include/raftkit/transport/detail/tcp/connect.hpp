@@ -148,7 +148,8 @@ void tcp_state<Stream>::dial_next(node_id id, tcp_peer& peer, wire_lane lane) no
         const socket_address where = link.untried.front();
         link.untried.erase(link.untried.begin());
         ++counters_.dials;
-        auto socket = options_.network ? options_.network->dial(peer.address) : connect_tcp(where);
+        auto socket = options_.network ? options_.network->dial(*options_.network, peer.address)
+                                       : connect_tcp(where);
         why = socket.why();
         tcp_connection* made = socket ? adopt(*std::move(socket), true) : nullptr;
         if (made == nullptr) continue;

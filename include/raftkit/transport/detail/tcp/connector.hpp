@@ -1,7 +1,7 @@
 #pragma once
-// The interface through which the TCP transport gets its sockets from a custom network, instead of
+// The function table through which the TCP transport gets its sockets from a custom network, instead of
 // dialling and accepting them itself. transport/byte_stream.hpp implements it. The transport calls
-// it only to set up connections, so no message passes through a virtual call.
+// it only to set up connections, so no message passes through an indirect call.
 
 #include <string>
 
@@ -12,24 +12,17 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
 /// Only the event loop calls a connector. Only open() and close() may block.
-class connector {
-public:
-    connector() = default;
-    connector(connector&&) = delete;
-    connector& operator=(connector&&) = delete;
-    virtual ~connector() = default;
-
+struct connector {
     /// Listens at `address`, unless it is empty. A connection that makes no progress for
-    /// `silence_max` is closed.
-    virtual result<void> open(const std::string& address, duration silence_max) noexcept = 0;
+    /// `silence_max` is closed. Returns a descriptor that is readable while an incoming connection
+    /// is pending.
+    result<int> (*open)(connector&, const std::string& address, duration silence_max) noexcept;
     /// Closes all connections, and waits for their threads. The connector can be opened again.
-    virtual void close() noexcept = 0;
-    /// Returns a descriptor that is readable while an incoming connection is pending.
-    virtual int fd() const noexcept = 0;
+    void (*close)(connector&) noexcept;
     /// Returns the next pending connection, or a closed socket if there is none.
-    virtual result<tcp_socket> accept() noexcept = 0;
+    result<tcp_socket> (*accept)(connector&) noexcept;
     /// Starts to connect. The socket becomes readable when dial_outcome() is available.
-    virtual result<tcp_socket> dial(const std::string& address) noexcept = 0;
+    result<tcp_socket> (*dial)(connector&, const std::string& address) noexcept;
 
     /// Reads the `error` object that precedes the data of a dialled connection.
     static result<void> dial_outcome(const tcp_socket& dialled) noexcept {

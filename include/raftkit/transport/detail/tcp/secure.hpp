@@ -135,7 +135,7 @@ void tcp_state<Stream>::dial_secure_upgrade(tcp_link& link, instant now) noexcep
     const auto peer_address = remote_address(link.dialled->socket());
     result<tcp_socket> socket = tcp_socket();
     if (options_.network) {
-        socket = options_.network->dial(link.dialled->called);
+        socket = options_.network->dial(*options_.network, link.dialled->called);
     } else {
         socket = peer_address ? connect_tcp(*peer_address) : result<tcp_socket>(peer_address.why());
     }
