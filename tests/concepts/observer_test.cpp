@@ -99,5 +99,6 @@ TEST_CASE("an observer that takes any event gets none that came after the first 
     static_assert(hears<takes_anything, stopped> && !hears<takes_anything, core::level_changed>);
     static_assert(!hears<takes_anything, node_load::overload_changed>);
     static_assert(!hears<takes_anything, node_load::commands_failed>);
+    static_assert(!hears<takes_anything, node_components::limitation_found>);
     CHECK(event_observer<takes_anything>);
 }

@@ -39,6 +39,7 @@ TEST_CASE("nodes over a custom network deduplicate, fail over and add a member b
     });
     CHECK(nodes.applies(4, "before"));
     CHECK(nodes.applies(4, "after"));
+    CHECK(nodes[4].status().limitations.bits == 0);
 }
 
 TEST_CASE("hosts replicate their groups over a custom network") {
@@ -51,6 +52,7 @@ TEST_CASE("hosts replicate their groups over a custom network") {
         replicas<> members = all.create(group, {1, 2, 3});
         members.add("word");
         for (const u64 id : {1U, 2U, 3U}) CHECK(members.applies(id, "word"));
+        CHECK(members[1].status().limitations.bits == 0);
     }
     CHECK(all[1].add_peer(4, socket_path_of(all, 4)));
     CHECK(all[1].add_peer(5, "").why().code == errc::invalid_option);

@@ -94,3 +94,22 @@ TEST_CASE("a transport is given the frame sizes before it opens and when the opt
     both.nodes[0].poll(both.now);
     CHECK(wire.announced.usual_bytes_max == (6u << 20) + (128u << 10));
 }
+
+TEST_CASE("the example's transport lets a cluster reach the highest feature level") {
+    two_nodes both;
+    for (auto& each : both.nodes) {
+        const node_status status = each.status();
+        CHECK(status.leader_speaks == core::wire_newest);
+        CHECK(status.level_waits_for_count == 0);
+    }
+    CHECK(both.nodes[0].status().level == core::level_newest);
+}
+
+TEST_CASE("a node's status lists what its components lack") {
+    using enum node_components::limitation;
+    two_nodes both;
+    std::vector<node_components::limitation> listed;
+    both.nodes[0].status().limitations.for_each([&](auto what) { listed.push_back(what); });
+    CHECK(listed == std::vector{no_peer_state, no_metadata, no_readmission, no_log_space_check,
+                                no_log_scrubbing, no_log_repair});
+}

@@ -357,3 +357,27 @@ TEST_CASE("a history id has twelve hexadecimal digits, and 0 is shown as none") 
     CHECK(raftkit::remote::identity_text(0xabc) == "000000000abc");
     CHECK(raftkit::remote::identity_text(0) == "none");
 }
+
+TEST_CASE("a follower whose transport reports no peer_state shows other followers as unknown") {
+    using raftkit::node_components::limitation;
+    overview now = healthy_overview();
+    now.status.role = raftkit::role_kind::follower;
+    now.status.leader = {2};
+    now.status.peer_count = 0;
+    const cluster_view cluster;
+    CHECK(cluster.is_unresponsive({3}, now.status));
+
+    now.status.limitations.add_if(true, limitation::no_peer_state);
+    now.status.limitations.add_if(true, limitation::no_log_space_check);
+    CHECK_FALSE(cluster.is_unresponsive({3}, now.status));
+    for (overview::member& each : now.members)
+        each.is_unknown = cluster_view::is_unknown(each.id, now.status);
+    CHECK(std::ranges::count_if(now.members, &overview::member::is_unknown) == 1);
+    const health_report report = assess_health(now);
+    CHECK(report.severity == health::ok);
+    CHECK(has(report.text, "Only the leader knows which members are responding"));
+    CHECK(has(report.text, "The Transport reports no peer_state"));
+    CHECK(has(report.text, "The Storage lacks ready_for(), so a full disk stops the node"));
+    CHECK(has(overview_page(now, "n"), "<td>unknown</td>"));
+    CHECK(has(overview_json(now), "\"silent\":null"));
+}

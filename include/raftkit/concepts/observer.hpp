@@ -8,6 +8,7 @@
 #include <concepts>
 
 #include <raftkit/concepts/policies.hpp>
+#include <raftkit/port/limitations.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -255,7 +256,8 @@ template <class Event>
 concept later_event =
     std::same_as<Event, core::level_changed> || std::same_as<Event, core::member_cared> ||
     std::same_as<Event, core::transfer_begun> || std::same_as<Event, node_load::overload_changed> ||
-    std::same_as<Event, node_load::commands_failed> || std::same_as<Event, future_event>;
+    std::same_as<Event, node_load::commands_failed> ||
+    std::same_as<Event, node_components::limitation_found> || std::same_as<Event, future_event>;
 // An observer that forwards every event must use this constraint, or it misses the later events.
 template <class Event>
 concept known_event = !std::same_as<Event, future_event>;
@@ -285,7 +287,8 @@ using observed_events =
                snapshot_restored, snapshot_removed, compacted, rejected, peer_changed,
                phase_changed, recovery_progress, disk_measured, log_archived, damage_found,
                divergence_found, stopped, core::level_changed, core::member_cared,
-               core::transfer_begun, node_load::overload_changed, node_load::commands_failed>;
+               core::transfer_begun, node_load::overload_changed, node_load::commands_failed,
+               node_components::limitation_found>;
 
 // A hook with a misspelt name or a wrong parameter is silence: hence an observer must hear
 // something.

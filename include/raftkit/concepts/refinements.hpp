@@ -324,6 +324,7 @@ struct store_capabilities {
     bool links_files;          ///< A writer can link an immutable file instead of copying it.
     bool exposes_files;        ///< A reader can provide the path of an immutable file.
     bool verifies_chunks;      ///< The reader is the file store's, which verifies every chunk.
+    bool quarantines;          ///< quarantine() keeps the data of a corrupt snapshot.
 };
 template <class Store>
 concept writer_shares_files = shares_files<typename Store::writer>;
@@ -340,7 +341,8 @@ inline constexpr store_capabilities declared_store_capabilities{
     .reuses_leftovers = need::leftover_store<Store>,
     .links_files = writer_shares_files<Store>,
     .exposes_files = reader_shares_files<Store>,
-    .verifies_chunks = reader_shares_files<Store>};
+    .verifies_chunks = reader_shares_files<Store>,
+    .quarantines = quarantining_store<Store>};
 /// Returns the capabilities of `store`, which never change. Thread-safe.
 template <class Store>
 constexpr const store_capabilities& store_capabilities_of(const Store& store) noexcept {

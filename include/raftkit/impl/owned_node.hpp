@@ -14,6 +14,7 @@
 #include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
+#include <raftkit/node/detail/driver/limitations.hpp>
 #include <raftkit/node/detail/handle/admin_calls.hpp>
 #include <raftkit/node/detail/handle/exit_halt.hpp>
 #include <raftkit/node/detail/handle/stop_timeout.hpp>
@@ -29,20 +30,14 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-// Creates the data directory for the default snapshot store. Without a custom Storage, the
-// write-ahead log creates that directory.
+// Creates the data directory of a node with a custom Storage. Otherwise the write-ahead log creates
+// it. Only a node that also has a custom SnapshotStore can do without one.
 template <class Files>
 error create_data_directory(Files files, const std::string& path) {
     if (path.empty()) return {errc::invalid_option, 0, option_errors.directory};
     if (const error why = files.make_directory(path).why()) return why;
     return identity_store<Files>(files, path, 0).make_name_durable().why();
 }
-
-template <class Transport>
-concept carries_metadata = requires(Transport& network) {
-    network.announce_metadata(std::string());
-    { network.metadata_of(node_id{}) } -> std::same_as<std::string>;
-};
 
 // `Node` is a raftkit::node in header-only mode, and an owning_node in precompiled mode.
 template <class Node, class Loop = drive::loop<Node>>
@@ -187,10 +182,9 @@ struct typed_opener {
         if (const error why = options.watcher.check_type<Machine>()) return why;
         if (const error why = list_members(options)) return why;
         constexpr bool uses_default_store = std::is_same_v<Store, default_component>;
-        if constexpr (!std::is_same_v<Storage, default_component> &&
-                      (uses_default_store || store_wrapper<Store>)) {
-            if (const error why = create_data_directory(posix_files{}, options.directory))
-                return why;
+        if constexpr (!std::is_same_v<Storage, default_component>) {
+            const error why = create_data_directory(posix_files{}, options.directory);
+            if (why && (uses_default_store || store_wrapper<Store>)) return why;
         }
         using parts = decltype(detail::prepare_node(options, std::declval<Storage>(),
                                                     std::declval<Network>()));

@@ -13,6 +13,7 @@
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/node/detail/background.hpp>
 #include <raftkit/node/detail/driver/apply_scheduler.hpp>
+#include <raftkit/node/detail/driver/limitations.hpp>
 #include <raftkit/node/detail/driver/log_writer.hpp>
 #include <raftkit/node/detail/driver/option_updates.hpp>
 #include <raftkit/node/detail/driver/recovery_tracker.hpp>
@@ -531,6 +532,9 @@ private:
     node_status describe() const noexcept {
         node_status status = parts_.core ? node_status(parts_.core->status()) : node_status();
         status_.describe_node(status);
+        status.limitations =
+            detail::declared_limitations<decltype(Parts::storage), decltype(Parts::transport)>(
+                parts_.snapshots);
         recovery_.describe(status);
         status_.describe_snapshots(status, snapshots_.get(), bootstrap_.listing);
         background_.divergence_check.describe(status);

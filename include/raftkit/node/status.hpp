@@ -113,6 +113,8 @@ struct node_status : core::status {
     index_t digest_confirmed_at;
     /// The delay of commands, its cause, and the commands that have failed because of it.
     node_load::report load;
+    /// The features that the node lacks because of its components.
+    node_components::limitation_set limitations;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.

@@ -234,6 +234,10 @@ RAFTKIT_INLINE void log_lines::on(const core::member_cared& now) noexcept {
     }
 }
 // Both lines have one key, so that a suppressed beginning is never written after its end.
+RAFTKIT_INLINE void log_lines::on(const node_components::limitation_found& now) noexcept {
+    log_line(level::problems, 0, "limited component: %s. See docs/reference/concepts.md",
+             node_components::describe(now.what));
+}
 RAFTKIT_INLINE void log_lines::on(const node_load::overload_changed& now) noexcept {
     char what[64] = "overload began";
     if (!now.overloaded)

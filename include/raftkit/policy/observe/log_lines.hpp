@@ -70,6 +70,7 @@ public:
     void on(const core::level_changed& now) noexcept;
     void on(const core::member_cared& now) noexcept;
     void on(const core::transfer_begun& now) noexcept;
+    void on(const node_components::limitation_found& now) noexcept;
     void on(const node_load::overload_changed& now) noexcept;
     void on(const node_load::commands_failed& now) noexcept;
     void on(const stopped& now) noexcept;

@@ -78,7 +78,13 @@ public:
             if (peer.id == id && since_leader_changed() > election_timeout)
                 return !peer.reachable || !peer.active;
         }
-        return std::find(connected_.begin(), connected_.end(), id) == connected_.end();
+        return !now.limitations.contains(node_components::limitation::no_peer_state) &&
+               std::find(connected_.begin(), connected_.end(), id) == connected_.end();
+    }
+    /// Returns true if this node cannot tell whether the member `id` is up.
+    static bool is_unknown(node_id id, const node_status& now) {
+        return now.limitations.contains(node_components::limitation::no_peer_state) &&
+               id != now.self && id != now.leader && now.role != role_kind::leader;
     }
 
     duration election_timeout{};  ///< The maximum election timeout.

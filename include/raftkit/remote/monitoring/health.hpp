@@ -387,6 +387,8 @@ inline health_report assess_health(const overview& view) {
         report.text =
             view.members.size() < 2
                 ? "This node is running. It is the only member, so its data is not replicated. "
+            : std::ranges::any_of(view.members, &overview::member::is_unknown)
+                ? "This node is running. Only the leader knows which members are responding. "
                 : "All " + std::to_string(view.members.size()) + " members are responding. ";
         if (is_leader && view.members.size() > 1 && now.spare_voters != 0)
             report.text += "The cluster can tolerate " + std::to_string(now.spare_voters) +
@@ -398,6 +400,8 @@ inline health_report assess_health(const overview& view) {
         report.text +=
             "Version 0.1 cannot open this node's data directory until the log has been compacted. ";
     }
+    now.limitations.for_each(
+        [&](auto what) { report.text += node_components::describe(what) + std::string(". "); });
     report.text += view.advice;
     report.text.pop_back();
     return report;

@@ -65,7 +65,7 @@ inline void write_members(json_writer& out, const overview& view) {
         out.open().add("id", json_number(each.id.value));
         if (!view.is_host)
             out.add_string("role", role_of(view, each)).add("voter", json_bool(each.voter));
-        out.add("silent", json_bool(each.unresponsive));
+        out.add("silent", each.is_unknown ? "null" : json_bool(each.unresponsive));
         if (!view.is_host) {
             out.add("match_index", json_number_or_null(each.match));
             out.add("lag", json_number_or_null(each.lag));

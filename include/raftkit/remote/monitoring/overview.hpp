@@ -41,6 +41,7 @@ struct overview {
         bool unresponsive = false;  ///< This node's own observation.
         /// The match index and the lag in entries. Only a leader knows them for other members.
         u64 match = unmeasured, lag = unmeasured;
+        bool is_unknown = false;  ///< This node cannot tell whether the member is up.
     };
     /// A snapshot that is being saved, transferred or restored.
     struct transfer {

@@ -106,8 +106,10 @@ inline std::string members_section(const overview& view) {
                                  view.status.role == role_kind::pre_candidate;
         const char* const role =
             campaigning && each.id == view.status.self ? "candidate" : role_of(view, each);
-        text += "<tr><td>" + link_to(view, each) + "</td><td>" +
-                (each.unresponsive ? "<b>silent</b>" : "up") + "</td><td>" + role +
+        const char* const state = each.is_unknown     ? "unknown"
+                                  : each.unresponsive ? "<b>silent</b>"
+                                                      : "up";
+        text += "<tr><td>" + link_to(view, each) + "</td><td>" + state + "</td><td>" + role +
                 "</td><td class=\"number\">" + number_or_dash(each.lag) +
                 "</td><td class=\"number\" data-name=\"Match index\">" +
                 number_or_dash(each.match) + "</td>" + address_cells(view, each) + "</tr>\n";

@@ -1,8 +1,6 @@
 #pragma once
 // Compares the bytes that a snapshot store returns with the digests in the snapshot's manifest.
 
-#include <algorithm>
-
 #include <raftkit/base/checksum.hpp>
 #include <raftkit/base/detail/errors/snapshot.hpp>
 #include <raftkit/port/manifest.hpp>
@@ -16,8 +14,12 @@ namespace detail {
 inline bool has_digest(const section_meta& section) noexcept {
     return section.bytes == 0 || (section.digest[0] != 0 && section.digest[1] != 0);
 }
+/// A store records digests for all sections or for none, so the first with any bytes decides.
 inline bool has_digests(const snapshot_manifest& snapshot) noexcept {
-    return std::all_of(snapshot.sections.begin(), snapshot.sections.end(), has_digest);
+    for (const section_meta& section : snapshot.sections) {
+        if (section.bytes != 0) return has_digest(section);
+    }
+    return true;
 }
 
 /// Verifies one section at a time, provided that all of it is read in order.

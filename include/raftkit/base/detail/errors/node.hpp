@@ -126,6 +126,10 @@ inline constexpr struct membership_error_group : error_group {
     message level_not_connected{"level: a member is not connected",
         "the feature level cannot be raised, because node # is not connected and its software "
         "version is unknown", "Start or remove that node, then try again"};
+    message level_needs_extensions{"level: the transport lacks extension messages",
+        "the feature level cannot be raised, because this node's Transport lacks "
+        "announce_program() or send_note()",
+        "Add both to the Transport of every member, or use byte_stream::adapter()"};
     message must_upgrade{"level: a member must be upgraded",
         "node # runs a software version that cannot store the cluster's newest configuration, so "
         "it receives no entries, and writes may be blocked", "Start the new version on that node"};

@@ -14,6 +14,7 @@
 #include <raftkit/node/detail/health/verdict.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/coordinator.hpp>
+#include <raftkit/snapshot/detail/section_check.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -59,8 +60,10 @@ public:
         RAFTKIT_ASSERT(status.applied <= status.commit);
         published_.publish(status);
         published_at_ = state_.now;
-        if (status.phase != node_phase::stopped)  // `stopped` must be the last event.
+        if (status.phase != node_phase::stopped) {  // `stopped` must be the last event.
             load_events_.update(status.load, state_.now, status.closing, notify_);
+            report_new(status.limitations);
+        }
         const node_id outdated = status.needs_upgrade;
         if (std::exchange(reported_outdated_member_, outdated) != outdated && outdated) {
             const error why{errc::incompatible, 0, membership_errors.must_upgrade, outdated.value};
@@ -115,17 +118,20 @@ public:
     static void describe_snapshots(node_status& into, const auto* snapshots,
                                    const std::optional<std::vector<snapshot_manifest>>& listing) {
         into.commit = std::max(into.commit, into.applied);
-        const auto show_if_newest = [&into](const snapshot_meta& meta) {
+        const auto show_if_newest = [&into](const snapshot_manifest& stored) {
+            const snapshot_meta& meta = stored.meta;
             if (into.newest_snapshot.at.index || meta.id.at.index > into.applied) return;
             into.newest_snapshot = meta.id;
             into.snapshot_bytes = meta.bytes;
+            into.limitations.add_if(!has_digests(stored),
+                                    node_components::limitation::no_snapshot_digests);
         };
         if (listing) {
-            for (const snapshot_manifest& stored : *listing) show_if_newest(stored.meta);
+            for (const snapshot_manifest& stored : *listing) show_if_newest(stored);
         }
         if (snapshots != nullptr) {
             const coordinator& saves = snapshots->saves();
-            for (const auto& kept : saves.kept().entries()) show_if_newest(kept.manifest.meta);
+            for (const auto& kept : saves.kept().entries()) show_if_newest(kept.manifest);
             into.snapshots_kept = saves.kept().size();
             into.snapshots_saved = saves.counts().saved;
             into.snapshots_installed = saves.counts().installed;
@@ -173,6 +179,13 @@ public:
     }
 
 private:
+    void report_new(node_components::limitation_set limitations) noexcept {
+        limitations.bits &= ~reported_limitations_.bits;
+        reported_limitations_.bits |= limitations.bits;
+        limitations.for_each(
+            [this](auto what) { notify_(node_components::limitation_found{what}); });
+    }
+
     instant update_outdated_since(node_readiness::state now,
                                   const readiness_facts& facts) const noexcept {
         if (now == node_readiness::state::ready || now == node_readiness::state::not_voting) {
@@ -196,6 +209,7 @@ private:
     index_t reported_commit_;
     node_id reported_outdated_member_;
     u64 reported_drops_ = 0;
+    node_components::limitation_set reported_limitations_;
     load_events load_events_;
     mutable readiness_tracker readiness_;
     mutable instant leader_heard_at_ = never;

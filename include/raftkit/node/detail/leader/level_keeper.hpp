@@ -95,6 +95,8 @@ public:
         if (now.level >= own_.level_max && now.commands >= own_.commands_max && !lacks_traits)
             return log_id{};
         const member_support all = survey_members();
+        if (all.unknown && own_.speaks_max < 2)
+            return error{errc::invalid_change, 0, membership_errors.level_needs_extensions};
         if (all.unknown)
             return error{errc::busy, 0, membership_errors.level_not_connected, all.unknown.value};
         const bool higher = all.common.level > now.level || all.common.commands > now.commands ||

@@ -102,6 +102,7 @@ public:
     /// Handles a Raft message, such as AppendEntries or RequestVote.
     void on_message(const envelope& message) noexcept {
         if (!state_.core || !histories.admits(message)) return;
+        if (first_message_at_ == never) first_message_at_ = state_.now;
         const auto* append = std::get_if<append_request>(&message.body);
         if (append == nullptr) return pass_to_core(message);
         state_.refresh_time();  // The message may have arrived after this iteration began.
@@ -207,6 +208,10 @@ public:
         histories.describe(into);
         rivals.describe(into);
         into.removed = removal_.is_confirmed();
+        // A transport may deliver a peer's first message before it reports the connection.
+        const bool lacks_peer_state = !last_connected_ && !need::transport_shared<transport_type> &&
+                                      first_message_at_ < state_.now - seconds(1);
+        into.limitations.add_if(lacks_peer_state, node_components::limitation::no_peer_state);
     }
 
 private:
@@ -312,6 +317,7 @@ private:
     typename Types::requests& requests_;
     typename Types::notify notify_;
     node_id last_connected_;
+    instant first_message_at_ = never;
     removal_inquiry removal_{state_};
     directory_claims<> claims_{state_, histories.own().evidence};
     dropped_entries dropped_;

@@ -137,10 +137,14 @@ public:
 
     void describe(node_status& into) const noexcept {
         into.speaks = own_.speaks_max;
-        if (into.leader) into.leader_speaks = protocol_version(into.leader);
+        // Without extension messages, no peer can announce its version.
+        const auto version_of = [this](node_id peer) {
+            return has_extensions || peer == state_.self.self ? protocol_version(peer) : u8{0};
+        };
+        if (into.leader) into.leader_speaks = version_of(into.leader);
         for (u32 i = 0; i < into.peer_count; ++i) {
             core::peer_status& peer = into.peers[i];
-            peer.speaks = protocol_version(peer.id);
+            peer.speaks = version_of(peer.id);
             peer.unfit_to_lead = state_.succession.fitness_of(peer.id) < fitness::unknown;
         }
     }

@@ -188,6 +188,9 @@ RAFTKIT_INLINE void group_observer::on(const node_load::overload_changed& event)
 RAFTKIT_INLINE void group_observer::on(const node_load::commands_failed& event) noexcept {
     host_->on_group_event(group_, event);
 }
+RAFTKIT_INLINE void group_observer::on(const node_components::limitation_found& event) noexcept {
+    host_->on_group_event(group_, event);
+}
 RAFTKIT_INLINE void group_observer::on(const stopped& event) noexcept {
     host_->on_group_event(group_, event);
 }

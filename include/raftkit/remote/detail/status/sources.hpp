@@ -58,6 +58,7 @@ public:
             for (const member& each : latest.members) {
                 page.members.push_back({each.id, each.address, "", latest.votes(each.id),
                                         facts.cluster.is_unresponsive(each.id, page.status)});
+                page.members.back().is_unknown = facts.cluster.is_unknown(each.id, page.status);
             }
         }
         page.add_progress(facts.sends[0]);
