@@ -114,6 +114,8 @@ constexpr encoder_row encoder_rows[] = {
     {"storage/wal/jobs.hpp", 1, same_as_0_1, "a base or a reset, with a list of version 1"},
     {"storage/wal/segment.hpp", 8, same_after_shutdown,
      "headers of version 1; a crash may leave a placeholder, which the first release refuses"},
+    {"transport/detail/byte_stream/channel.hpp", 1, never_written, "0.1 has no custom networks"},
+    {"transport/message_codec.hpp", 7, never_written, "0.1 has no message_codec"},
     {"transport/detail/wire/heartbeat_batch.hpp", 1, never_written, "only hosts send batches"},
     {"transport/detail/wire/tagged.hpp", 3, never_written, "only hosts send tagged frames"},
     {"transport/wire.hpp", 4, same_as_0_1, "declares those of wire 1"},

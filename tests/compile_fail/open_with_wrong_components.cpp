@@ -2,7 +2,7 @@
 // expect: raftkit: with() accepts either one Transport or one TLS setup
 // expect: raftkit: with() accepts only one preset
 // expect: raftkit: all groups of a host share one Storage and one transport
-// expect: raftkit: host_options::with() accepts only a TLS setup, a byte_stream::adapter() and a Storage
+// expect: raftkit: host_options::with() accepts only a TLS setup, a byte_stream::adapter()
 #include <raftkit/node/hosting/options.hpp>
 #include <raftkit/node/open_options.hpp>
 #include <raftkit/snapshot/store/none.hpp>

@@ -139,7 +139,7 @@ def comparisons() -> Iterator[tuple[str, Iterable[str], Iterable[str]]]:
     """Yields the marker of each hand-written table, the items in the table, and the items in the sources."""
     tables = marked_tables()
     text = headers("node/status", "node/health", "node/readiness", "core/status", "core/types", "concepts/observer",
-                   "concepts/policies", "node/load", "port/damage", "adapters/tls_judge")
+                   "concepts/policies", "node/load", "port/damage", "port/limitations", "adapters/tls_judge")
     events = re.findall(r"[\w:]+", first_match(r"using observed_events =\s*event_list<(.*?)>", text))
     for marker in sorted({*tables, *(f"fields of: {name}" for name in ("node_status", *events))}):
         kind, _, name = marker.partition(": ")

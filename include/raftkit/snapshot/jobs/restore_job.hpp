@@ -71,7 +71,7 @@ private:
     static constexpr u32 chunks_a_step = 4;
 
     error open() noexcept;
-    error verify() noexcept;
+    error read_first_pass() noexcept;
     error fill() noexcept;
     void offer_shared_file() noexcept;
 
@@ -97,7 +97,7 @@ void restore_job<Writer, Store>::step() noexcept {
     } else if (stage_ == stage_t::open) {
         status = open();
     } else {
-        status = first_pass_.ended ? fill() : verify();
+        status = first_pass_.ended ? fill() : read_first_pass();
     }
     if (!status && stage_ != stage_t::ended) return;
 
@@ -135,7 +135,7 @@ error restore_job<Writer, Store>::open() noexcept {
 }
 
 template <class Writer, class Store>
-error restore_job<Writer, Store>::verify() noexcept {
+error restore_job<Writer, Store>::read_first_pass() noexcept {
     for (u32 count = 0; count < chunks_a_step && !first_pass_.ended; ++count) {
         const result<u32> read = read_on(*reader_, first_pass_, chunk_bytes_);
         if (!read) {

@@ -1,7 +1,7 @@
 #pragma once
-// The function table through which the TCP transport gets its sockets from a custom network, instead of
-// dialling and accepting them itself. transport/byte_stream.hpp implements it. The transport calls
-// it only to set up connections, so no message passes through an indirect call.
+// The function table through which the TCP transport gets its sockets from a custom network,
+// instead of dialling and accepting them itself. transport/byte_stream.hpp implements it. The
+// transport calls it only to set up connections, so no message passes through an indirect call.
 
 #include <string>
 
