@@ -87,6 +87,15 @@ elseif(NOT OPENSSL_FOUND)
     message(NOTICE "raftkit: the benches are built without --tls: it needs OpenSSL 3 (apt install libssl-dev).")
 endif()
 
+find_package(PkgConfig QUIET)
+if(PKG_CONFIG_FOUND AND NOT RAFTKIT_BENCHES_SMOKE)
+    pkg_check_modules(BENCH_GRPC QUIET IMPORTED_TARGET grpc++)
+endif()
+if(BENCH_GRPC_FOUND)
+    target_compile_definitions(durable_cluster PRIVATE BENCH_HAS_GRPC)
+    target_link_libraries(durable_cluster PRIVATE PkgConfig::BENCH_GRPC)
+endif()
+
 # cowsql's C-Raft, beside which durable_cluster runs.
 find_library(RAFTKIT_COWSQL_RAFT raft)
 find_library(RAFTKIT_COWSQL_UV uv)

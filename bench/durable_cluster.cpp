@@ -18,6 +18,9 @@
 #if defined(BENCH_HAS_COWSQL)
 #include "support/cowsql_member.hpp"
 #endif
+#if defined(BENCH_HAS_GRPC)
+#include "support/grpc_member.hpp"
+#endif
 
 using namespace bench;
 
@@ -39,13 +42,18 @@ constexpr cluster::body tls_member = kit::tls_member;
 #else
 constexpr cluster::body tls_member = nullptr;
 #endif
+#if defined(BENCH_HAS_GRPC)
+constexpr cluster::body grpc_member = kit::grpc_member;
+#else
+constexpr cluster::body grpc_member = nullptr;
+#endif
 #if defined(BENCH_HAS_BASELINE)
 constexpr cluster::body baseline_member = baseline::member;
 #else
 constexpr cluster::body baseline_member = nullptr;
 #endif
 const unsigned default_spares = raftkit::wal_options().spare_segments;
-const std::array<system_kind, 13> known_systems{{
+const std::array<system_kind, 14> known_systems{{
     {"probe", probe::member<probe::no_duties>, write_mode::buffered, 0},
     {"probe-direct", probe::member<probe::no_duties>, write_mode::direct, 0},
     {"minimal-node", probe::member<probe::node_duties>, write_mode::direct, 0},
@@ -58,6 +66,7 @@ const std::array<system_kind, 13> known_systems{{
     {"keyed", kit::member<raftkit::exactly_once<kit::counter>>, write_mode::automatic,
      default_spares},
     {"tls", tls_member, write_mode::automatic, default_spares},
+    {"grpc", grpc_member, write_mode::automatic, default_spares},
     {"cowsql", cowsql_member, write_mode::automatic, 0},
     {"hashicorp", hashicorp::member, write_mode::automatic, 0},
     {"baseline", baseline_member, write_mode::automatic, default_spares},
@@ -77,6 +86,8 @@ struct settings {
 const char* obstacle(const system_kind& kind, const std::string& directory) {
     if (kind.name == "tls") return tls_unavailable_reason();
     if (kind.name == "hashicorp") return hashicorp::unavailable_reason();
+    if (kind.name == "grpc" && kind.member == nullptr)
+        return "it was not found at configure time; apt install libgrpc++-dev pkgconf";
     if (kind.name == "baseline" && kind.member == nullptr)
         return "configure with -DRAFTKIT_BENCH_BASELINE=DIR, the other version's include directory";
     if (kind.member == nullptr)

@@ -6,9 +6,9 @@ build_packages=("${basic_packages[@]}" libcurl4-openssl-dev libsqlite3-dev nlohm
                 libasio-dev libboost-dev libprotobuf-dev protobuf-compiler)
 test_packages=("${build_packages[@]}" redis-tools openssl sqlite3 curl)
 extended_packages=("${test_packages[@]}" g++ git pkgconf redis-server python3-redis prometheus
-                   nodejs npm flake8 mypy librocksdb-dev python3-yaml)
+                   nodejs npm flake8 mypy librocksdb-dev python3-yaml libgrpc++-dev)
 lint_packages=(git clang-format-16 clang-tidy-16 libclang-16-dev llvm-16-dev flake8 mypy librocksdb-dev
-               valgrind)
+               valgrind libgrpc++-dev)
 bench_packages=(libbenchmark-dev libraft-dev libuv1-dev valgrind golang-go golang-github-hashicorp-raft-dev
                 golang-github-hashicorp-raft-boltdb-dev iproute2)
 

@@ -36,7 +36,7 @@ BENCHES = (
           ("--seconds 10 --in-flight 1,64,1024" + EACH,
            "--seconds 3 --in-flight 64 --payload 1024,8192" + EACH,
            "--seconds 3 --in-flight 1024 --nodes 1,5" + EACH,
-           "--seconds 10 --in-flight 1024 --systems raftkit,raftkit-thread,keyed,tls" + EACH,
+           "--seconds 10 --in-flight 1024 --systems raftkit,raftkit-thread,keyed,tls,grpc" + EACH,
            "--seconds 1 --in-flight 1,1024 --systems probe-direct,forwarding-probe" + EACH,
            "--seconds 10 --in-flight 1024 --payload 4096 --systems raftkit" + EACH,
            "--seconds 10 --in-flight 64 --payload 262144 --systems raftkit" + EACH),

@@ -65,6 +65,19 @@ else()
     raftkit_adapter_not_tested(combinations_precompiled libssl-dev)
 endif()
 
+# Debian's CMake package of gRPC needs the plugin of protoc, which the adapter does not use.
+find_package(PkgConfig QUIET)
+if(PKG_CONFIG_FOUND)
+    pkg_check_modules(RAFTKIT_GRPC QUIET IMPORTED_TARGET grpc++)
+endif()
+if(RAFTKIT_GRPC_FOUND AND OPENSSL_FOUND)
+    raftkit_test_program(grpc "adapters;extended" "${CMAKE_CURRENT_LIST_DIR}/grpc_network_test.cpp")
+    target_link_libraries(raftkit_grpc_tests PRIVATE
+        PkgConfig::RAFTKIT_GRPC OpenSSL::SSL raftkit::compiled_groups)
+else()
+    raftkit_adapter_not_tested(grpc_network "libgrpc++-dev pkgconf")
+endif()
+
 # The same test cases run with standalone Asio and with Boost.Asio.
 function(raftkit_asio_test test include_directory package labels) # definitions...
     if(NOT include_directory)

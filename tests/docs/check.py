@@ -24,6 +24,7 @@ OPTIONAL_LIBRARIES = (("tls_", "openssl/core.h", "libssl-dev"), ("asio", "asio/v
                       ("sodium", "sodium/version.h", "libsodium-dev"), ("zstd", "zstd.h", "libzstd-dev"),
                       ("s3_", "curl/curl.h", "libcurl4-openssl-dev"),
                       ("rocksdb", "rocksdb/version.h", "librocksdb-dev"),
+                      ("grpc", "grpcpp/grpcpp.h", "libgrpc++-dev"),
                       ("protobuf", "google/protobuf/message.h", "libprotobuf-dev"))
 
 COMPILER = [os.environ.get("CXX", "clang++-16"), "-std=c++20", "-Wall", "-Wextra", "-Werror", "-DRAFTKIT_COMPILED",

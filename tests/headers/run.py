@@ -63,9 +63,9 @@ def detects_missing_include() -> bool:
 def main() -> int:
     default = pathlib.Path(__file__).resolve().parents[2] / "include"
     include = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else default
-    # RocksDB's own headers do not compile in a module.
+    # The headers of RocksDB and gRPC do not compile in a module.
     headers = sorted(path for path in include.rglob("*.hpp")
-                     if path.parent.name != "adapters" and not path.name.startswith("rocksdb_"))
+                     if path.parent.name != "adapters" and not path.name.startswith(("rocksdb_", "grpc_")))
     if not headers:
         sys.exit(f"There are no headers in {include}.")
     if not detects_missing_include():

@@ -68,7 +68,7 @@ GROUPS = [
           r"tests/(compiled/|examples/|groups/|packaging/|node/compiled_parts/"
           r"|node/(first_start|fixed_state_machine)|remote/(?!simulated|server_budget|http|support/simulated)"
           r"|compile_fail/open_(custom|immovable|typed)|e2e/(ledger|remote|rocksdb)"
-          r"|adapters/(tls_open|tls_host|asio|rocksdb_nodes|.*precompiled))",
+          r"|adapters/(grpc|tls_open|tls_host|asio|rocksdb_nodes|.*precompiled))",
           PRECOMPILED),
     Group("tests of the node", r"tests/(node|remote)/", ("-DRAFTKIT_TESTS_SHARE_NODE",)),
     Group("tests of the examples", r"tests/(backup|fuzz|inspect|kvd|serving|sqlited)/"),
