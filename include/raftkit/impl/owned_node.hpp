@@ -18,6 +18,7 @@
 #include <raftkit/node/detail/handle/admin_calls.hpp>
 #include <raftkit/node/detail/handle/exit_halt.hpp>
 #include <raftkit/node/detail/handle/stop_timeout.hpp>
+#include <raftkit/node/detail/recovery/directory_marks.hpp>
 #include <raftkit/node/detail/startup/first_start.hpp>
 #include <raftkit/node/detail/startup/node_setup.hpp>
 #include <raftkit/node/drive/loop.hpp>
@@ -62,10 +63,19 @@ public:
 
     Node& typed() noexcept { return node_; }
 
+    // Keeps a recovery from reading a custom Storage that is in use. A failure is ignored, because
+    // several such nodes may share one data directory.
+    void lock_directory() {
+        result<posix_file> held = posix_files{}.lock(directory_ + "/" + recovery::custom_log_lock);
+        if (held) lock_ = std::move(*held);
+    }
+
     // Opens the node and starts the thread of its event loop. If the node starts for the first
     // time, its progress in bootstrapping or joining a cluster is written to `log`, unless `log` is
     // null. `warning` is the result of store_warning().
     result<void> start(const open_options& options, presets::log_lines* log, const char* warning) {
+        if (recovery::has_file(posix_files{}, options.directory, recovery::unfinished_marker))
+            return about({errc::corrupt, 0, node_errors.recover_unfinished}, options.directory);
         const import_outcome backup = detail::import_backup(node_, options.begin_with);
         begin_with_ignored = !options.begin_with.empty() && !backup.imported;
         if (const error why = backup.failure ? backup.failure : loop_.open().why()) {
@@ -146,6 +156,7 @@ private:
 
     std::atomic<duration> stop_timeout_;
     std::string directory_;
+    posix_file lock_;
     first_start_log first_start_;
     Node node_;
     Loop loop_{node_};
@@ -190,6 +201,8 @@ struct typed_opener {
                                                     std::declval<Network>()));
         using node_type = node_for<parts, Machine, Policies, Store>;
         auto opened = make_owned<owned_node<node_type>>(options, machine, policies, components);
+        if (!std::is_same_v<Storage, default_component> && !options.directory.empty())
+            opened->lock_directory();
         opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;
         opened->has_custom_transport |= std::is_same_v<decltype(parts::transport), Network>;

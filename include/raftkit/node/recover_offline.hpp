@@ -13,9 +13,10 @@
 // the larger index). The id of the cluster is new, so that old members who come back after all are
 // refused, and two clusters never write into one another.
 //
-// Recovery supports a basic_wal and a snapshot store in files, with any state machine. The caller
-// must copy the files of a durable state machine. If that state machine cuts the log at its
-// durable_index(), those files may be the only state: see `state_in_machine`.
+// This header recovers a basic_wal and a snapshot store in files, and node/recover_components.hpp
+// any other components. The caller must copy the files of a durable state machine. If that state
+// machine cuts the log at its durable_index(), those files may be the only state: see
+// `state_in_machine`.
 
 #include <algorithm>
 #include <optional>
@@ -27,6 +28,8 @@
 #include <raftkit/core/run.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/node/detail/recovery/blocking_log.hpp>
+#include <raftkit/node/detail/recovery/directory_marks.hpp>
 #include <raftkit/node/detail/recovery/offline_store.hpp>
 #include <raftkit/node/detail/recovery/plan.hpp>
 #include <raftkit/node/detail/recovery/write_steps.hpp>
@@ -50,6 +53,8 @@ struct offline_recovery {
     // The machine has `cuts_log_at_durable_index`, and the caller takes its files along. Nothing in
     // the directory tells such a log from one whose snapshots are lost.
     bool state_in_machine = false;
+    /// The old node's id and cluster id. Only a Storage without stored_identity() needs them.
+    identity who{};
 };
 
 struct offline_findings {
@@ -66,8 +71,93 @@ struct offline_findings {
 
 namespace detail {
 
+// The plan for one node, and the part of the copy that does not depend on its components.
+class offline_plan {
+public:
+    offline_findings found;
+
+protected:
+    static constexpr u32 read_bytes = 1U << 20;
+
+    u64 entries() const noexcept { return found.last.index.value - base_.at.index.value; }
+    const std::vector<snapshot_id>& snapshots() const noexcept { return plan_.state.snapshots; }
+    const identity& new_identity() const noexcept { return plan_.self; }
+
+    // Requires that `found.was` is set.
+    error make(const recovered_log& log, const recovery::snapshot_listing& listing,
+               const offline_recovery& asked) {
+        const recovery::surviving_state state =
+            recovery::choose_state(log, listing, asked.state_in_machine);
+        if (!state.is_usable()) {
+            const auto lacks_base = [&](const snapshot_manifest& each) {
+                return chain_of(listing.intact, each.meta.id).empty();
+            };
+            const bool is_gap = state.start.row == 4;
+            if (is_gap && !listing.oldest_unusable &&
+                std::ranges::none_of(listing.intact, lacks_base))
+                return {errc::no_snapshot, 0, node_errors.recover_snapshot_gap,
+                        state.start.last.value};
+            return {errc::corrupt, 0, state.start.why, state.start.first.value};
+        }
+        result<recovery::plan> made =
+            recovery::make_plan(state, {found.was, os_random(), asked.members});
+        if (!made) return made.why();
+        plan_ = std::move(*made);
+        const bool has_snapshot = !state.snapshots.empty();
+        base_ = has_snapshot ? log_base{state.snapshot.id.at, state.snapshot.members} : state.base;
+
+        found.fenced = log.fence.has_value();
+        found.becomes = plan_.self;
+        found.members_were = state.members;
+        found.members_become = plan_.members;
+        found.snapshot = state.snapshot.id;
+        found.snapshot_bytes = state.snapshot_bytes;
+        found.last = state.last;
+        found.committed = state.committed;
+        if (!has_snapshot) found.only_in_machine = state.base.at.index;
+        return {};
+    }
+
+    // Copies the entries unchanged. The new configuration follows them, in a batch of its own.
+    error copy_entries(auto& load, auto& target, auto& goes_on) {
+        const auto append = [&](std::span<const run_view> runs, const log_base* reset) {
+            persist_batch batch;
+            batch.hard = &plan_.hard;
+            batch.append = runs;
+            batch.reset = reset;
+            return target.persist(batch);
+        };
+        if (const error why = append({}, &base_)) return why;
+        recovery_progress so_far{found.snapshot_bytes, found.snapshot_bytes, 0, entries()};
+        while (so_far.entries < so_far.entries_total) {
+            const index_t next{base_.at.index.next().value + so_far.entries};
+            const loaded read = load(load_request{{1}, next, found.last.index, read_bytes});
+            if (read.status) return read.status;
+            std::vector<run_view> taken;
+            taken.reserve(read.entries.size());
+            for (const run& each : read.entries) taken.push_back(each.view());
+            const auto is_sound = [](const run_view& each) {
+                return check_run({each.data(), each.bytes}, each.first, each.term, each.count)
+                    .sound;
+            };
+            if (taken.empty() || !std::ranges::all_of(taken, is_sound))
+                return {errc::corrupt, 0, node_errors.recover_entries_corrupt, next.value};
+            if (const error why = append(taken, nullptr)) return why;
+            for (const run_view& each : taken) so_far.entries += each.count;
+            if (!goes_on(so_far)) return {errc::cancelled, 0, "recover_offline"};
+        }
+        return recovery::write_membership_entry(plan_, [&](const run_view& entry) {
+            return append({&entry, 1}, nullptr);
+        });
+    }
+
+private:
+    recovery::plan plan_;
+    log_base base_;  // The base of the new log.
+};
+
 template <files Files>
-class offline_salvage {
+class offline_salvage : public offline_plan {
 public:
     offline_salvage(Files files, const offline_recovery& asked)
         : files_(std::move(files)), asked_(asked) {}
@@ -77,20 +167,13 @@ public:
     template <class GoesOn>
     error build(GoesOn& goes_on);
 
-    offline_findings found;
-
 private:
-    static constexpr u32 read_bytes = 1u << 20;
-
-    u64 entries() const noexcept { return found.last.index.value - base_.at.index.value; }
     error take_log();
     error plan_recovery();
     template <class GoesOn>
     error copy_state(const std::string& draft, GoesOn& goes_on);
     template <class GoesOn>
     error copy_log(const std::string& draft, GoesOn& goes_on);
-    template <class Log>
-    error append(Log& log, std::span<const run_view> entries, const log_base* reset);
 
     Files files_;
     const offline_recovery& asked_;
@@ -98,9 +181,6 @@ private:
     recovered_log log_;
     wal_disk::catalog places_;
     std::optional<recovery::offline_store<Files>> snapshots_;
-    recovery::plan plan_;
-    log_base base_;  // of the new log
-    ticket tickets_;
 };
 
 }  // namespace detail
@@ -148,6 +228,8 @@ error offline_salvage<Files>::take_log() {
     identity_store<Files> identities(files_, asked_.directory, asked_.log.file_mode);
     const result<std::optional<node_identity>> stored = identities.read();
     if (!stored) return stored.why();
+    if (!*stored && recovery::has_file(files_, asked_.directory, recovery::custom_log_lock))
+        return about({errc::not_found, 0, node_errors.recover_custom_log}, asked_.directory);
     if (!*stored) return nothing;
     result<typename Files::handle> lock = identities.lock();
     if (!lock) return lock.why();
@@ -164,7 +246,6 @@ error offline_salvage<Files>::take_log() {
     log_.term_runs = std::move(verdict->log.term_runs());
     log_.members = std::move(verdict->log.members());
     places_ = std::move(verdict->log.places());
-    found.fenced = log_.fence.has_value();
     return {};
 }
 
@@ -173,33 +254,7 @@ error offline_salvage<Files>::plan_recovery() {
     const std::string store =
         asked_.snapshots.empty() ? asked_.directory + "/snap" : asked_.snapshots;
     const recovery::snapshot_listing listing = snapshots_.emplace(files_, store).read_all();
-    const recovery::surviving_state state =
-        recovery::choose_state(log_, listing, asked_.state_in_machine);
-    if (!state.is_usable()) {
-        const auto lacks_base = [&](const snapshot_manifest& each) {
-            return chain_of(listing.intact, each.meta.id).empty();
-        };
-        const bool is_gap = state.start.row == 4;
-        if (is_gap && !listing.oldest_unusable && std::ranges::none_of(listing.intact, lacks_base))
-            return {errc::no_snapshot, 0, node_errors.recover_snapshot_gap, state.start.last.value};
-        return {errc::corrupt, 0, state.start.why, state.start.first.value};
-    }
-    result<recovery::plan> made =
-        recovery::make_plan(state, {found.was, os_random(), asked_.members});
-    if (!made) return made.why();
-    plan_ = std::move(*made);
-    const bool has_snapshot = !state.snapshots.empty();
-    base_ = has_snapshot ? log_base{state.snapshot.id.at, state.snapshot.members} : state.base;
-
-    found.becomes = plan_.self;
-    found.members_were = state.members;
-    found.members_become = plan_.members;
-    found.snapshot = state.snapshot.id;
-    found.snapshot_bytes = state.snapshot_bytes;
-    found.last = state.last;
-    found.committed = state.committed;
-    if (!has_snapshot) found.only_in_machine = state.base.at.index;
-    return {};
+    return make(log_, listing, asked_);
 }
 
 template <files Files>
@@ -217,55 +272,26 @@ error offline_salvage<Files>::build(GoesOn& goes_on) {
 template <files Files>
 template <class GoesOn>
 error offline_salvage<Files>::copy_state(const std::string& draft, GoesOn& goes_on) {
-    return snapshots_->copy(plan_.state.snapshots, {draft, plan_.self}, [&](u64 bytes) {
+    return snapshots_->copy(snapshots(), {draft, new_identity()}, [&](u64 bytes) {
         return goes_on(recovery_progress{bytes, found.snapshot_bytes, 0, entries()});
     });
 }
 
 template <files Files>
-template <class Log>
-error offline_salvage<Files>::append(Log& log, std::span<const run_view> entries,
-                                     const log_base* reset) {
-    persist_batch batch;
-    batch.id = tickets_ = tickets_.next();
-    batch.hard = &plan_.hard;
-    batch.append = entries;
-    batch.reset = reset;
-    const persisted done = log.persist(batch);
-    RAFTKIT_ASSERT(done.status || done.upto == batch.id);
-    return done.status;
-}
-
-// Entry by entry as they were; the new members are one more of them, in one group with nothing
-// else.
-template <files Files>
 template <class GoesOn>
 error offline_salvage<Files>::copy_log(const std::string& draft, GoesOn& goes_on) {
     wal_options numbers = asked_.log;
     numbers.directory = draft;
-    mailbox unheard;
     basic_wal<Files, inline_runner> log(std::move(numbers), files_);
-    result<recovered_log> opened = log.open(found.becomes, {&unheard});
+    recovery::blocking_log target(log);
+    result<recovered_log> opened = target.open(found.becomes);
     if (!opened) return opened.why();
     found.becomes = opened->self;
-    if (const error why = append(log, {}, &base_)) return why;
-
     wal_disk::log_reader<Files> from(files_, asked_.directory);
-    recovery_progress so_far{found.snapshot_bytes, found.snapshot_bytes, 0, entries()};
-    while (so_far.entries < so_far.entries_total) {
-        const index_t next{base_.at.index.next().value + so_far.entries};
-        const loaded read =
-            from.load(places_, log_.base.at.index, {{1}, next, found.last.index, read_bytes});
-        if (read.status) return read.status;
-        std::vector<run_view> taken;
-        for (const run& each : read.entries) taken.push_back(each.view());
-        if (const error why = append(log, taken, nullptr)) return why;
-        for (const run_view& each : taken) so_far.entries += each.count;
-        if (!goes_on(so_far)) return {errc::cancelled, 0, "recover_offline"};
-    }
-    return recovery::write_membership_entry(plan_, [&](const run_view& entry) {
-        return append(log, {&entry, 1}, nullptr);
-    });
+    const auto load = [&](const load_request& request) {
+        return from.load(places_, log_.base.at.index, request);
+    };
+    return copy_entries(load, target, goes_on);
 }
 
 }  // namespace detail

@@ -288,6 +288,22 @@ inline constexpr struct node_error_group : error_group {
         "the new directory[ @] already exists", "Choose a path that does not exist yet"};
     message recover_no_state{"recover_offline: there is no state to recover",
         "there is no state to recover[ in @]", "Give the path of a node's data directory"};
+    message recover_custom_log{"recover_offline: the log is in a custom Storage",
+        "the node[ in @] keeps its log in a custom Storage, which this program cannot read",
+        "Use the service's own recovery command, which must pass its components to "
+        "recover_offline()"};
+    message recover_needs_identity{"recover_offline: which node?",
+        "the Storage lacks stored_identity(), so the recovery does not know the old node",
+        "Set `who` to that node's id and cluster id"};
+    message recover_target_not_empty{"recover_offline: the new components are not empty",
+        "the new Storage or SnapshotStore already holds data, perhaps of an interrupted recovery",
+        "Repeat the recovery with empty ones"};
+    message recover_unfinished{"recover_offline: unfinished",
+        "the recovery into [@|this data directory] did not finish, so the node's components may "
+        "lack data", "Repeat the recovery with an empty Storage and SnapshotStore"};
+    message recover_entries_corrupt{"recover_offline: corrupt entries",
+        "the old log has corrupt or missing entries at or after index #",
+        "Recover another member, or restore a backup"};
     message recover_wrong_role{
         "recover_offline: this node must be the only voter, others may learn",
         "node # has the wrong role in the new configuration",
