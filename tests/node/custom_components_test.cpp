@@ -46,6 +46,9 @@ struct two_nodes {
             REQUIRE(nodes.back().inbox().open());
             REQUIRE(nodes.back().open());
         }
+        run();
+    }
+    void run() {
         for (int turn = 0; turn < 1000; ++turn) {
             now = now + milliseconds(10);
             for (auto& each : nodes) each.poll(now);
@@ -96,13 +99,12 @@ TEST_CASE("a transport is given the frame sizes before it opens and when the opt
 }
 
 TEST_CASE("the example's transport lets a cluster reach the highest feature level") {
+    operation request;
+    request.finish = [](operation&, error outcome, byte_span) noexcept { CHECK_FALSE(outcome); };
     two_nodes both;
-    for (auto& each : both.nodes) {
-        const node_status status = each.status();
-        CHECK(status.leader_speaks == core::wire_newest);
-        CHECK(status.level_waits_for_count == 0);
-    }
-    CHECK(both.nodes[0].status().level == core::level_newest);
+    both.nodes[both.nodes[0].status().leader.value - 1].raise_level(request);
+    both.run();
+    for (auto& each : both.nodes) CHECK(each.status().level == core::level_newest);
 }
 
 TEST_CASE("a node's status lists what its components lack") {
