@@ -185,6 +185,43 @@ TEST_CASE_FIXTURE(grpc_pair, "a node over gRPC stops while a peer accepts but do
     CHECK(monotonic_now() - began < seconds(8));  // The dial's own timeout is ten seconds.
 }
 
+TEST_CASE_FIXTURE(grpc_pair, "a node over gRPC stops while a frozen peer blocks its write") {
+    const std::string proxy = testing_support::reserve_address();
+    const tcp_socket listener = must(listen_tcp(*parse_address(proxy)));
+    add(2, second.emplace(addresses[1]));
+    tcp_support::tcp_node& caller = add(1, first.emplace(addresses[0]));
+    caller.transport.pin_address({2}, proxy);
+    tcp_socket near;
+    REQUIRE(all.until([&] { return (near = must(accept_tcp(listener))).is_open(); }));
+    const int small = 4096;
+    REQUIRE(::setsockopt(near.fd(), SOL_SOCKET, SO_RCVBUF, &small, sizeof small) == 0);
+    const tcp_socket far = tcp_support::raw_peer::connected(addresses[1]);
+    const auto forward = [](const tcp_socket& from, const tcp_socket& to) {
+        std::array<std::byte, 4096> bytes{};
+        const byte_span read = byte_span(bytes).first(receive_some(from, bytes).value_or(0));
+        REQUIRE(must(send_some(to, {&read, 1})) == read.size());
+    };
+    REQUIRE(all.until([&] {
+        forward(near, far);
+        forward(far, near);
+        return caller.programs.contains(2);
+    }));
+
+    // The proxy now reads nothing more.
+    const std::string command(core::passed_bytes_max, 'x');
+    const core::pass_ask large{1, 0, {bytes_view::of(as_bytes(command))}};
+    REQUIRE(all.until([&] {
+        caller.transport.send_note({{2}, 0, large});
+        return caller.transport.counters().frames_dropped > 0;
+    }));
+    auto stopped = std::async(std::launch::async, [&] { all.nodes[1].reset(); });
+    CHECK(stopped.wait_for(std::chrono::seconds(40)) == std::future_status::ready);
+    near.close();
+    stopped.get();
+    all.nodes.clear();
+    second->server->Shutdown(std::chrono::system_clock::now());
+}
+
 TEST_CASE("a gRPC network without credentials fails to open") {
     const hosts places(1);
     const grpc_network::service raft({});

@@ -55,6 +55,10 @@ public:
         // Each channel gets its own TCP connection, so that snapshots cannot delay heartbeats.
         // It also inherits no reconnection delay from earlier channels to the same address.
         options_.arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+        // TryCancel() cannot end a Write() that waits for the socket. These arguments make the
+        // kernel close such a socket, as it does on a server. The application's own values win.
+        options_.arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 300'000);
+        options_.arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 10'000);
     }
 
     // Handles one incoming call. Its stream is valid only until this function returns.
@@ -171,8 +175,8 @@ struct network {
 /// the application's server, which it must outlive. Each incoming connection occupies one of that
 /// server's threads.
 ///
-/// Stop the node before the server, or give Server::Shutdown() a deadline. Otherwise Shutdown()
-/// waits for the node's connections, which never end.
+/// Stop the node before the server, because Server::Shutdown() waits for the node's connections.
+/// Also give Shutdown() a deadline, because it waits for frozen peers.
 class service : public ::grpc::Service {
 public:
     explicit service(options chosen) {
