@@ -20,6 +20,7 @@ struct reporting_node {
             to->failures.push_back(now);
         }
         void operator()(const rejected& /*unrelated*/) const {}
+        void operator()(const node_components::limitation_found& /*unrelated*/) const {}
         reporting_node* to;
     };
 
