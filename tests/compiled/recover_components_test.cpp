@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <filesystem>
 #include <map>
 #include <string>
 
@@ -138,4 +139,24 @@ TEST_CASE_FIXTURE(lost_quorum, "a recovery never writes into the old components"
 TEST_CASE_FIXTURE(lost_quorum, "the recovery of files says that a node has a custom Storage") {
     const std::string advice = to_string(recover_offline(posix_files{}, asked).why());
     CHECK_MESSAGE(advice.find("custom Storage") != std::string::npos, advice);
+}
+
+TEST_CASE_FIXTURE(lost_quorum, "the new data directory may hold the new database already") {
+    std::filesystem::create_directories(asked.into + "/database");
+    custom_database copy;
+    REQUIRE(recover_into(copy));
+    CHECK(to_string(recover_into(copy).why()).find("already exists") != std::string::npos);
+    check_recovered(copy.open(new_options()));
+}
+
+TEST_CASE_FIXTURE(lost_quorum, "a member with custom components cannot be started twice") {
+    auto running = survivor.open(members.options(1));
+    REQUIRE(running);
+    open_options again = members.options(1);
+    again.listen = free_address();  // A custom network may not notice that its address is in use.
+    CHECK(survivor.open(again).why().code == errc::busy);
+    custom_database other;
+    CHECK(other.open(members.options(2).data_in(again.directory)));
+    running->stop();
+    CHECK(survivor.open(again));
 }

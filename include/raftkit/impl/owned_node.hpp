@@ -63,11 +63,12 @@ public:
 
     Node& typed() noexcept { return node_; }
 
-    // Keeps a recovery from reading a custom Storage that is in use. A failure is ignored, because
-    // several such nodes may share one data directory.
-    void lock_directory() {
-        result<posix_file> held = posix_files{}.lock(directory_ + "/" + recovery::custom_log_lock);
+    // Keeps a second process and a recovery away from a custom Storage until the node has closed.
+    // Other failures than `busy` are ignored, because such a node may have no usable directory.
+    error lock_custom_log(const identity& self) {
+        result<posix_file> held = recovery::lock_custom_log(directory_, self);
         if (held) lock_ = std::move(*held);
+        return held.why().code == errc::busy ? held.why() : error{};
     }
 
     // Opens the node and starts the thread of its event loop. If the node starts for the first
@@ -85,8 +86,8 @@ public:
         }
         node_.publish_status();
         first_start_.to = log;
-        if (first_start_.begin(node_.status(), options.directory))
-            loop_.on_turn_end(&log_first_start, this);
+        is_starting_ = first_start_.begin(node_.status(), options.directory);
+        if (is_starting_ || lock_.is_open()) loop_.on_turn_end(&after_iteration, this);
         if (const initial_watch& watcher = options.watcher; watcher.attach != nullptr)
             watcher.attach(*this, watcher.callback.get());
         if (warning != nullptr && log != nullptr) log->line("%s", warning);
@@ -102,11 +103,13 @@ public:
 private:
     static owned_node& of(node_ref& base) noexcept { return static_cast<owned_node&>(base); }
 
-    // Logs why a new node is still waiting to bootstrap or join a cluster. It runs after each
-    // event-loop iteration, and unregisters itself when the wait is over.
-    static void log_first_start(void* context) noexcept {
+    // Logs why a new node is still waiting to bootstrap or join a cluster, and releases the lock of
+    // a closed node. It runs after each event-loop iteration, until neither task is left.
+    static void after_iteration(void* context) noexcept {
         owned_node& self = *static_cast<owned_node*>(context);
-        if (!self.first_start_.look(self.node_.status())) self.loop_.on_turn_end(nullptr, nullptr);
+        if (self.is_starting_) self.is_starting_ = self.first_start_.look(self.node_.status());
+        if (self.node_.closed()) self.lock_ = posix_file();
+        if (!self.is_starting_ && !self.lock_.is_open()) self.loop_.on_turn_end(nullptr, nullptr);
     }
     static void stop(node_ref& base) noexcept {
         if (exit_halt::halt_if_exiting(of(base).loop_, base.inbox->steps())) return;
@@ -158,6 +161,7 @@ private:
     std::string directory_;
     posix_file lock_;
     first_start_log first_start_;
+    bool is_starting_ = false;
     Node node_;
     Loop loop_{node_};
 };
@@ -201,8 +205,9 @@ struct typed_opener {
                                                     std::declval<Network>()));
         using node_type = node_for<parts, Machine, Policies, Store>;
         auto opened = make_owned<owned_node<node_type>>(options, machine, policies, components);
-        if (!std::is_same_v<Storage, default_component> && !options.directory.empty())
-            opened->lock_directory();
+        if (!std::is_same_v<Storage, default_component> && !options.directory.empty()) {
+            if (const error why = opened->lock_custom_log(options.node.who)) return why;
+        }
         opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;
         opened->has_custom_transport |= std::is_same_v<decltype(parts::transport), Network>;

@@ -23,17 +23,18 @@ public:
         const auto invalid = [](const char* why) { return error{errc::invalid_option, 0, why}; };
         if (asked_->directory.empty()) return invalid(node_errors.recover_needs_directory);
         if (asked_->into.empty()) return invalid(node_errors.recover_needs_into);
-        if (files_.list(asked_->into).why().code != errc::not_found &&
-            !recovery::has_file(files_, asked_->into, recovery::unfinished_marker))
-            return about(invalid(node_errors.recover_target_exists), asked_->into);
-        result<posix_file> lock = files_.lock(asked_->directory + "/" + recovery::custom_log_lock);
-        if (lock.why().code == errc::busy)
-            return about({errc::busy, 0, storage_errors.locked}, asked_->directory);
-        if (!lock) return lock.why();
-        lock_ = std::move(*lock);
-
         const result<identity> owner = stored_owner();
         if (!owner) return owner.why();
+        result<posix_file> lock = recovery::lock_custom_log(asked_->directory, *owner);
+        if (!lock) return lock.why();
+        lock_ = std::move(*lock);
+        // The new directory may exist, because it may hold the new database.
+        const auto has = [this](const char* name) {
+            return recovery::has_file(files_, asked_->into, name);
+        };
+        if (!has(recovery::unfinished_marker) && (has(recovery::custom_log_lock) || has("node.")))
+            return about(invalid(node_errors.recover_target_exists), asked_->into);
+
         const result<recovered_log> opened = log_.open(*owner);
         if (!opened) return opened.why();
         if (opened->found) return {errc::corrupt, 0, opened->found->where, opened->found->offset};
@@ -45,16 +46,13 @@ public:
 
     error build(auto& empty_log, auto& empty_store, auto& on_progress) {
         const std::string marker = asked_->into + "/" + recovery::unfinished_marker;
-        const auto mark = [&](const std::string& draft) {
-            const std::string path = draft + "/" + recovery::unfinished_marker;
-            const error why =
-                snapshot_disk::write_file(files_, path, {}, {.write = true, .create = true}).why();
-            return why ? why : files_.sync_directory(draft).why();
-        };
-        error why;
-        if (!files_.list(asked_->into))
-            why = recovery::create_atomically(files_, asked_->into, mark);
-        if (!why) why = copy(empty_log, empty_store, on_progress);
+        const file_mode created{.write = true, .create = true};
+        error why = snapshot_disk::make_durable_directory(files_, asked_->into).why();
+        if (!why) why = snapshot_disk::write_file(files_, marker, {}, created).why();
+        if (!why) why = files_.sync_directory(asked_->into).why();
+        if (why) return why;
+        const result<posix_file> lock = recovery::lock_custom_log(asked_->into, found.becomes);
+        why = lock ? copy(empty_log, empty_store, on_progress) : lock.why();
         if (!why) why = files_.remove(marker).why();
         if (!why) why = files_.sync_directory(asked_->into).why();
         found.done = !why;

@@ -68,6 +68,9 @@ inline constexpr struct storage_error_group : error_group {
         "Keep that directory for node #, and give this node a different directory"};
     message directory_is_new{"node.identity: the directory is new",
         "the data directory does not contain a node's data yet"};
+    message member_running{"raftkit.lock: the member is running",
+        "this member is already running[ with the data directory @]",
+        "Stop it first. Two processes must never use one member's log"};
     message locked{"node.lock: the data directory is in use",
         "another process is using the data directory[ @]",
         "Stop that process, or give this node a different directory"};

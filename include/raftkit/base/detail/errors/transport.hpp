@@ -55,7 +55,7 @@ inline constexpr struct transport_error_group : error_group {
         "no answer from [@|a member]: the address accepts connections, but does not respond as a "
         "raftkit node",
         "Check the address. It may be the client port, or that node may require TLS or lack file "
-        "descriptors"};
+        "descriptors. Either both nodes or neither must use a custom network"};
     message unproven{"transport: not proven",
         "[@|an unidentified peer] was rejected, because it could not be authenticated as a member",
         "Check its certificate or shared secret"};
