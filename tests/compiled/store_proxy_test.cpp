@@ -66,9 +66,9 @@ struct full_store : store_with<full_writer, full_reader> {
 void check_capabilities(const detail::store_proxy& store, bool expected) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [metadata_only, deltas, merges, measures, forgets, chunks, leftovers, links,
-                 exposes] = store.capabilities();
-    CHECK(std::vector{deltas, measures, forgets, chunks, leftovers, links, exposes} ==
-          std::vector(7, expected));
+                 exposes, verifies, quarantines] = store.capabilities();
+    CHECK(std::vector{deltas, measures, forgets, chunks, leftovers, links, exposes, verifies,
+                      quarantines} == std::vector(9, expected));
     CHECK_FALSE(metadata_only);
     CHECK_FALSE(merges);
 }
