@@ -267,6 +267,19 @@ TEST_CASE("the proxies of precompiled mode pass destinations on") {
     CHECK(copied_from(store_decorator<sim_store, counting_reads>(snapshot.store, &counted)) == 200);
 }
 
+TEST_CASE("a derived reader that decodes its bytes is not mistaken for a corrupt one") {
+    struct inverting_store : sim_store {
+        using reader = inverting_reader<sim_store::reader>;
+        void leftover(const snapshot_manifest&) = delete;
+        result<reader> open(snapshot_id id) { return reader{std::move(*sim_store::open(id))}; }
+    };
+    stored_snapshot snapshot({std::string(200, 'a')});
+    const store_decorator<inverting_store> wrapped(inverting_store{snapshot.store});
+    detail::store_proxy proxy(detail::erase_store(wrapped));
+    u32 section = 0;
+    CHECK_FALSE(read_through(proxy, snapshot.meta.id, frame_bytes, section));
+}
+
 TEST_CASE("exactly_once and timers pass destinations on after their own sections") {
     const std::string table(
         as_text(any_member::once::table(any_member::once::bounds{}).freeze().encode()));

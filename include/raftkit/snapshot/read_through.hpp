@@ -67,7 +67,7 @@ result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes,
             return error{errc::corrupt, 0, detail::store_errors.section_truncated, at.offset};
         next.bytes = std::move(read->bytes);
     }
-    if (at.verifies) {
+    if (at.verifies && detail::matches_digests(reader)) {
         if (const error why = at.check.add(sections[at.section], at.offset, next.bytes.bytes()))
             return why;
     }

@@ -95,6 +95,25 @@ error commit_error_of(const Writer& writer) noexcept {
 template <class T>
 concept shares_files = std::same_as<typename T::file_sharing_type, T>;
 
+/// Holds for a reader that overrides read() and inherits manifest(), and for the wrappers of one.
+/// Such a reader may decode what its base class has stored, and the digests describe those bytes.
+template <class Reader>
+constexpr bool overrides_read() noexcept {
+    if constexpr (requires { requires !declared_together<&Reader::read, &Reader::manifest>; }) {
+        return true;
+    } else if constexpr (requires { typename Reader::inner_reader; }) {
+        return overrides_read<typename Reader::inner_reader>();
+    } else {
+        return false;
+    }
+}
+/// Returns whether the digests in the manifest of `reader` describe the bytes that it returns.
+template <class Reader>
+bool matches_digests([[maybe_unused]] const Reader& reader) noexcept {
+    if constexpr (requires { reader.matches_digests(); }) return reader.matches_digests();
+    return !overrides_read<Reader>();
+}
+
 /// Fills `into` with verified bytes. If the result is false, the caller must use read() instead.
 template <class Reader>
 result<bool> read_into(Reader& reader, u32 section, u64 offset, mutable_byte_span into) {

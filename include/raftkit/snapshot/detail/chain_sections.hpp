@@ -12,6 +12,7 @@
 
 #include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/port/detail/wrapper_sections.hpp>
@@ -80,10 +81,11 @@ public:
             return error{errc::invalid_option, 0, store_errors.chain_read_no_section, section};
         result<chunk> part = chain_.read(sections_.application[section], offset, bytes_max);
         if (!part) return part;
+        part->section = section;
+        if (!detail::matches_digests(chain_)) return part;
         const section_meta& described = manifest().sections[section];
         if (const error why = checks_[section].add(described, offset, part->bytes.bytes()))
             return why;
-        part->section = section;
         return part;
     }
     result<void> read_from_disk() noexcept
