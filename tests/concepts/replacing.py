@@ -17,9 +17,11 @@ CONCEPTS = {"Storage": "storage<{}>", "Transport": "transport<{}>", "writer": "s
             "reader": "snapshot_reader<{}>", "SnapshotStore": "snapshot_store<{}>", "Image": "snapshot_image<{}>",
             "RestoreWriter": "restore_writer<{}>", "StateMachine": "state_machine<{}>",
             "ObjectClient": "object_client<{}>", "Codec": "chunk_codec<{}>", "Cipher": "chunk_cipher<{}>",
-            "QuotaSlot": "group_quota<quota_with<{}>>", "Policies": "executor<{}>"}
+            "QuotaSlot": "group_quota<quota_with<{}>>", "Policies": "executor<{}>",
+            "connection": "std::movable<{}>", "Network": "std::movable<{}>"}
 # Declarations that the page describes in prose.
 NESTED = {"SnapshotStore": "using writer = ::writer; using reader = ::reader; ",
+          "Network": "using connection = ::connection; ",
           "QuotaSlot": "QuotaSlot(const auto&, bulk_use, completion_port); "}
 # Optional members that have no public concept.
 INTERNAL = {"cuts_log_at_durable_index": "detail::log_cutting_machine", "commands": "versions_commands",
@@ -36,6 +38,7 @@ LISTS = {"Storage": "storage", "Transport": "transport", "SnapshotStore": "store
 PRELUDE = """#include <raftkit/concepts/diagnose.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/refinements.hpp>
+#include <raftkit/transport/byte_stream.hpp>
 using namespace raftkit;
 struct Scrubber { result<log_scrubbed> step(); };
 template <class Slot> struct quota_with { using slot = Slot; };
@@ -111,6 +114,7 @@ def main(compiler: str, include: str) -> int:
             if f" {name}(" not in listed and not in_prose:
                 sys.exit(f"the node calls {component}::{name}, which {PAGE} does not list: add a row")
     lines = [PRELUDE, *(line for each in CONCEPTS for line in member_checks(each, members)), *field_checks(page)]
+    lines.append("auto adapted = byte_stream::adapter(Network{});")  # The adapter checks each member.
     command = [compiler, "-std=c++20", "-fsyntax-only", f"-I{include}", "-xc++", "-"]
     return subprocess.run(command, input="\n".join(lines), text=True, check=False).returncode
 

@@ -53,6 +53,7 @@
 #include <raftkit/testing/trace/checker.hpp>
 #include <raftkit/testing/trace/witness.hpp>
 #include <raftkit/timers.hpp>
+#include <raftkit/transport/byte_stream.hpp>
 #include <raftkit/transport/tcp_transport.hpp>
 #include <raftkit/typed_commands.hpp>
 #include <raftkit/watch.hpp>
@@ -66,6 +67,9 @@
 #endif
 #if __has_include(<openssl/core.h>)
 #include <raftkit/adapters/tls_stream.hpp>
+#endif
+#if __has_include(<grpcpp/grpcpp.h>)
+#include <raftkit/adapters/grpc_network.hpp>
 #endif
 
 using namespace raftkit;
@@ -275,6 +279,19 @@ void conforms_transport() {
     using transport = Transport;
 #include <example/include/raftkit/testing/conform/transport.hpp>
 }
+
+template <class counter, class my_network>
+void opens_over_network(const open_options& options) {
+#include <example/include/raftkit/transport/byte_stream.hpp>
+}
+
+#if __has_include(<grpcpp/grpcpp.h>)
+void opens_over_grpc(const open_options& options, grpc::ServerBuilder& builder,
+                     const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
+    using counter = words;
+#include <example/include/raftkit/adapters/grpc_network.hpp>
+}
+#endif
 
 #if __has_include(<curl/curl.h>)
 void stores_in_s3(const std::string& key, const std::string& secret) {

@@ -130,12 +130,12 @@ private:
 
     static error failure(int os, const char* cause) noexcept { return {errc::io, os, cause}; }
     static error failure_of(const ::grpc::Status& status) {
-        const std::string message = status.error_message();
+        const std::string text = status.error_message();
         switch (status.error_code()) {
             case ::grpc::StatusCode::UNAVAILABLE:
-                if (message == no_node) return failure(ECONNREFUSED, "its gRPC server has no node");
+                if (text == no_node) return failure(ECONNREFUSED, "its gRPC server has no node");
                 // gRPC passes the errno only as text. Without it, a failover is merely slower.
-                if (message.find("Connection refused") != std::string::npos)
+                if (text.find("Connection refused") != std::string::npos)
                     return failure(ECONNREFUSED, "gRPC");
                 return failure(0, "gRPC is unavailable; check the address and the credentials");
             case ::grpc::StatusCode::UNIMPLEMENTED:

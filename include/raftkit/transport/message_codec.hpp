@@ -28,6 +28,7 @@ public:
         announcement_ = own_ ? announcement_ + 1 : prng::scramble(seed);
         own_ = self;
         std::vector<core::note_envelope> messages;
+        messages.reserve(peers_.size());
         for (const auto& [id, peer] : peers_) messages.push_back({id, 0, self});
         return messages;
     }
@@ -37,17 +38,17 @@ public:
     template <class Mail>
     buffer encode(const Mail& mail) noexcept {
         const peer_record& peer = peers_[mail.peer];
-        encoded_frame capabilities, message;
+        encoded_frame capabilities, body;
         if (own_ && peer.acknowledged != announcement_ && !detail::encode_note(*own_, capabilities))
             return {};
-        if (!encode_frame(mail, message)) return {};
-        const u64 size = header_bytes + capabilities.size() + message.size();
+        if (!encode_frame(mail, body)) return {};
+        const u64 size = header_bytes + capabilities.size() + body.size();
         buffer bytes = buffer::allocate(static_cast<u32>(size));
         if (!bytes.valid()) return bytes;
         byte_writer out({bytes.data(), bytes.size()});
         out.put_u64(announcement_);
         out.put_u64(peer.announcement);
-        for (const encoded_frame* frame : {&capabilities, &message}) {
+        for (const encoded_frame* frame : {&capabilities, &body}) {
             out.put_bytes(frame->head_span());
             out.put_bytes(frame->tail.bytes());
         }

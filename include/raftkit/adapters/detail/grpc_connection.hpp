@@ -31,8 +31,8 @@ public:
     call(call&&) = delete;
     call& operator=(call&&) = delete;
     virtual ~call() = default;
-    virtual bool read(::grpc::ByteBuffer& message) = 0;
-    virtual bool write(const ::grpc::ByteBuffer& message) = 0;
+    virtual bool read(::grpc::ByteBuffer& bytes) = 0;
+    virtual bool write(const ::grpc::ByteBuffer& bytes) = 0;
     virtual void cancel() noexcept = 0;
 };
 
@@ -50,8 +50,8 @@ public:
         context_->AddInitialMetadata(accepted_key, "1");
         stream_->SendInitialMetadata();
     }
-    bool read(::grpc::ByteBuffer& message) override { return stream_->Read(&message); }
-    bool write(const ::grpc::ByteBuffer& message) override { return stream_->Write(message); }
+    bool read(::grpc::ByteBuffer& bytes) override { return stream_->Read(&bytes); }
+    bool write(const ::grpc::ByteBuffer& bytes) override { return stream_->Write(bytes); }
     void cancel() noexcept override { context_->TryCancel(); }
 
 private:
@@ -78,8 +78,8 @@ public:
         const ::grpc::Status ended = stream_->Finish();
         return ended.ok() ? ::grpc::Status(::grpc::StatusCode::UNKNOWN, "") : ended;
     }
-    bool read(::grpc::ByteBuffer& message) override { return stream_->Read(&message); }
-    bool write(const ::grpc::ByteBuffer& message) override { return stream_->Write(message); }
+    bool read(::grpc::ByteBuffer& bytes) override { return stream_->Read(&bytes); }
+    bool write(const ::grpc::ByteBuffer& bytes) override { return stream_->Write(bytes); }
     void cancel() noexcept override { context_->TryCancel(); }
 
 private:
