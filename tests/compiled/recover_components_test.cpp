@@ -129,10 +129,10 @@ TEST_CASE_FIXTURE(lost_quorum, "no node opens an interrupted copy, and a new att
 
 TEST_CASE_FIXTURE(lost_quorum, "a recovery never writes into the old components") {
     const auto old_rows = survivor.rows;
-    CHECK(recover_into(survivor).why().code == errc::invalid_option);
+    CHECK(to_string(recover_into(survivor).why()).find("with empty ones") != std::string::npos);
     custom_database copy;
     copy.snapshots = survivor.snapshots;
-    CHECK(recover_into(copy).why().code == errc::invalid_option);
+    CHECK(to_string(recover_into(copy).why()).find("with empty ones") != std::string::npos);
     CHECK(survivor.rows == old_rows);
 }
 

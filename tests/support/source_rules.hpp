@@ -191,7 +191,6 @@ inline findings foreign_macros(const std::string& path, std::string_view text) {
     findings found;
     const std::string code = code_of(text);
     for (const std::string name : names) {
-        if (name == "Status" && path.find("/grpc_") != path.npos) continue;  // gRPC's own class.
         for (const std::size_t at : places_of(code, name))
             found.push_back({path, line_at(code, at), "rename '" + name + "', a common macro"});
     }

@@ -62,7 +62,7 @@ public:
     }
 
     // Handles one incoming call. Its stream is valid only until this function returns.
-    ::grpc::Status serve(::grpc::ServerContext& context, server_stream& stream) {
+    call_status serve(::grpc::ServerContext& context, server_stream& stream) {
         if (options_.is_member && !options_.is_member(context))
             return {::grpc::StatusCode::PERMISSION_DENIED, "raftkit: not a member"};
         std::unique_lock hold(mutex_);
@@ -75,7 +75,7 @@ public:
         arrived_.notify_one();
         hold.unlock();
         released.wait();
-        return ::grpc::Status::CANCELLED;  // gRPC requires this status after TryCancel().
+        return call_status::CANCELLED;  // gRPC requires this status after TryCancel().
     }
 
     result<void> listen() {
@@ -109,7 +109,7 @@ public:
         auto call = std::make_unique<outgoing_call>(
             ::grpc::CreateCustomChannel(address, options_.credentials, options_.arguments),
             method_name, context);
-        const ::grpc::Status outcome = call->wait_for_confirmation();
+        const call_status outcome = call->wait_for_confirmation();
         const std::lock_guard hold(mutex_);
         dialling_.erase(context.get());
         if (!outcome.ok()) return failure_of(outcome);
@@ -129,7 +129,7 @@ private:
     static constexpr const char* no_node = "raftkit: no node is running";
 
     static error failure(int os, const char* cause) noexcept { return {errc::io, os, cause}; }
-    static error failure_of(const ::grpc::Status& status) {
+    static error failure_of(const call_status& status) {
         const std::string text = status.error_message();
         switch (status.error_code()) {
             case ::grpc::StatusCode::UNAVAILABLE:

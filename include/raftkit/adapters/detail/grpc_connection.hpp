@@ -21,6 +21,8 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace grpc_network::internal {
 
 using server_stream = ::grpc::ServerReaderWriter<::grpc::ByteBuffer, ::grpc::ByteBuffer>;
+// This is grpc::Status, whose name Xlib defines as a macro.
+using call_status = decltype(std::declval<::grpc::ByteBuffer&>().TrySingleSlice(nullptr));
 
 // The server sets this key in its initial metadata once its node has accepted the call.
 inline constexpr const char* accepted_key = "raftkit-accepted";
@@ -71,12 +73,11 @@ public:
                                   {method, ::grpc::internal::RpcMethod::BIDI_STREAMING},
                                   context_.get())) {}
 
-    ::grpc::Status wait_for_confirmation() {
+    call_status wait_for_confirmation() {
         stream_->WaitForInitialMetadata();
-        if (context_->GetServerInitialMetadata().count(accepted_key) != 0)
-            return ::grpc::Status::OK;
-        const ::grpc::Status ended = stream_->Finish();
-        return ended.ok() ? ::grpc::Status(::grpc::StatusCode::UNKNOWN, "") : ended;
+        if (context_->GetServerInitialMetadata().count(accepted_key) != 0) return call_status::OK;
+        const call_status ended = stream_->Finish();
+        return ended.ok() ? call_status(::grpc::StatusCode::UNKNOWN, "") : ended;
     }
     bool read(::grpc::ByteBuffer& bytes) override { return stream_->Read(&bytes); }
     bool write(const ::grpc::ByteBuffer& bytes) override { return stream_->Write(bytes); }
