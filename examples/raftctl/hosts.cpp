@@ -159,12 +159,16 @@ exit_status follow_plans(const arguments& args, u64 host, const auto& make_plan)
 void check_new_host(const std::vector<node_view>& nodes, u64 id, const std::string& address) {
     const auto found = std::ranges::find(nodes, id, &node_view::id);
     const std::string host = "host " + std::to_string(id);
+    // The address of a host with a custom network may have any form.
+    const bool is_own = found != nodes.end() && !address.empty() && found->address == address;
+    if (!is_own && raftkit::hosting::check_peer({id}, address))
+        throw failure{exit_status::usage, "'" + address + "' is not a HOST:PORT"};
     if (found == nodes.end() || found->unreachable) {
         throw failure{exit_status::failed,
                       "no endpoint is " + host + ". Start that host, and add its endpoint to -e"};
     }
     const std::string& own = found->address;
-    if (is_wildcard(own) || own == address) return;
+    if (is_wildcard(own) || is_own) return;
     throw failure{exit_status::failed, host + " was started with the peer address " + own +
                                            ". Pass that address, or restart it with " + address};
 }
@@ -173,8 +177,6 @@ void check_new_host(const std::vector<node_view>& nodes, u64 id, const std::stri
 
 exit_status run_add_host(const arguments& args) {
     const u64 host = parse_id(args.words[0], "a host id");
-    if (raftkit::hosting::check_peer({host}, args.words[1]))
-        throw failure{exit_status::usage, "'" + args.words[1] + "' is not a HOST:PORT"};
     return follow_plans(args, host, [&](const deployment& now, const auto& nodes) {
         check_new_host(nodes, host, args.words[1]);
         return plan_addition(now, host, args.words[1]);

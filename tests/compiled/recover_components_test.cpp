@@ -157,6 +157,12 @@ TEST_CASE_FIXTURE(lost_quorum, "a member with custom components cannot be starte
     CHECK(survivor.open(again).why().code == errc::busy);
     custom_database other;
     CHECK(other.open(members.options(2).data_in(again.directory)));
+    custom_database renamed, moved;  // These are members with the same id in other clusters.
+    open_options other_name = again, other_address = again;
+    other_name.node.cluster_name = "other";
+    other_address.addresses.front().second = other_address.listen = free_address();
+    CHECK(renamed.open(other_name));
+    CHECK(moved.open(other_address));
     running->stop();
     CHECK(survivor.open(again));
 }

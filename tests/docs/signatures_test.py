@@ -20,7 +20,7 @@ COMPLETE = ("open.hpp", "open_over.hpp", "node/open_options.hpp", "node/replicat
             "node/detail/handle/node_handle.hpp", "base/result.hpp",
             "node/node.hpp", "node/drive/impl/loop.hpp", "node/drive/impl/manual.hpp", "port/operation.hpp",
             "node/waited.hpp", "node/clocks.hpp", "snapshot/opened_snapshot.hpp", "node/recover_offline.hpp",
-            "node/recover_components.hpp",
+            "node/recover_components.hpp", "node/recover_custom_host.hpp",
             "node/restore_to.hpp", "groups.hpp", "groups_custom.hpp", "node/hosting/options.hpp")
 PARTIAL = ("admin.hpp", "base/error.hpp", "base/error_text.hpp", "base/instant.hpp", "core/types.hpp",
            "port/damage.hpp", "port/request_key.hpp", "io/clock.hpp", "io/watcher.hpp", "concepts/observer.hpp",

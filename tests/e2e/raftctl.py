@@ -336,6 +336,7 @@ def test_hosts():
         fourth, nodes = join_node(cluster), cluster.nodes
         mistyped = raftctl(nodes, "add-host", 4, "127.0.0.1:%d" % free_port(), status=FAILED)
         assert address(fourth) in mistyped["error"]
+        assert "not a HOST:PORT" in raftctl(nodes, "add-host", 4, "nowhere", status=USAGE)["error"]
         raftctl(nodes, "add-host", 4, address(fourth))
         nodes[0].kill()
         raftctl(nodes, "drain", 1)

@@ -280,6 +280,30 @@ TEST_CASE("a derived reader that decodes its bytes is not mistaken for a corrupt
     CHECK_FALSE(read_through(proxy, snapshot.meta.id, frame_bytes, section));
 }
 
+TEST_CASE("a reader that wraps a file store's reader may decode its bytes") {
+    struct wrapping_store : sim_store {
+        struct reader {
+            const snapshot_manifest& manifest() const noexcept { return inner.manifest(); }
+            result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
+                return inner.read(section, offset, bytes_max);
+            }
+            inverting_reader<sim_store::reader> inner;
+        };
+        void leftover(const snapshot_manifest&) = delete;
+        result<reader> open(snapshot_id id) { return reader{{std::move(*sim_store::open(id))}}; }
+    };
+    stored_snapshot snapshot({std::string(200, 'a')});
+    wrapping_store wrapped{snapshot.store};
+    u32 section = 0;
+    CHECK_FALSE(read_through(wrapped, snapshot.meta.id, frame_bytes, section));
+    detail::store_proxy proxy(detail::erase_store(wrapped));
+    CHECK_FALSE(read_through(proxy, snapshot.meta.id, frame_bytes, section));
+
+    // A store that keeps a copy of that manifest is verified by the node.
+    const snapshot_manifest copy = wrapped.open(snapshot.meta.id)->manifest();
+    CHECK_FALSE(copy.verified.is_set);
+}
+
 TEST_CASE("exactly_once and timers pass destinations on after their own sections") {
     const std::string table(
         as_text(any_member::once::table(any_member::once::bounds{}).freeze().encode()));

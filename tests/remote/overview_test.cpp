@@ -74,6 +74,15 @@ TEST_CASE("a healthy leader reports each member's progress and how many voters m
     CHECK(has(overview_page(now, "n"), "<title>OK: kvd node 1</title>"));
 }
 
+TEST_CASE("the size of a custom log that reports none is unknown") {
+    overview now = healthy_overview();
+    now.status.log_bytes = 0;
+    CHECK(has(overview_json(now), R"("log_bytes":0)"));
+    now.status.limitations.add_if(true, raftkit::node_components::limitation::no_log_repair);
+    CHECK(has(overview_json(now), R"("log_bytes":null)"));
+    CHECK(has(overview_page(now, "n"), "Log size</dt><dd>–"));
+}
+
 TEST_CASE("a follower reports no lag and links to the leader's page") {
     overview now = healthy_overview();
     now.status.self = {2};

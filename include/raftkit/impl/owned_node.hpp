@@ -64,19 +64,17 @@ public:
     Node& typed() noexcept { return node_; }
 
     // Keeps a second process and a recovery away from a custom Storage until the node has closed.
-    // Other failures than `busy` are ignored, because such a node may have no usable directory.
-    error lock_custom_log(const identity& self) {
-        result<posix_file> held = recovery::lock_custom_log(directory_, self);
+    error lock_custom_log(const open_options& options) {
+        result<posix_file> held = recovery::lock_running_member(options, options.node.who);
         if (held) lock_ = std::move(*held);
-        return held.why().code == errc::busy ? held.why() : error{};
+        return held.why();
     }
 
     // Opens the node and starts the thread of its event loop. If the node starts for the first
     // time, its progress in bootstrapping or joining a cluster is written to `log`, unless `log` is
     // null. `warning` is the result of store_warning().
     result<void> start(const open_options& options, presets::log_lines* log, const char* warning) {
-        if (recovery::has_file(posix_files{}, options.directory, recovery::unfinished_marker))
-            return about({errc::corrupt, 0, node_errors.recover_unfinished}, options.directory);
+        if (const error why = recovery::check_recovery_finished(options.directory)) return why;
         const import_outcome backup = detail::import_backup(node_, options.begin_with);
         begin_with_ignored = !options.begin_with.empty() && !backup.imported;
         if (const error why = backup.failure ? backup.failure : loop_.open().why()) {
@@ -206,7 +204,7 @@ struct typed_opener {
         using node_type = node_for<parts, Machine, Policies, Store>;
         auto opened = make_owned<owned_node<node_type>>(options, machine, policies, components);
         if (!std::is_same_v<Storage, default_component> && !options.directory.empty()) {
-            if (const error why = opened->lock_custom_log(options.node.who)) return why;
+            if (const error why = opened->lock_custom_log(options)) return why;
         }
         opened->machine = &opened->typed().machine();
         opened->deduplicates = keyed_machine<adapted>;

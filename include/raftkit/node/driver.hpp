@@ -532,9 +532,8 @@ private:
     node_status describe() const noexcept {
         node_status status = parts_.core ? node_status(parts_.core->status()) : node_status();
         status_.describe_node(status);
-        status.limitations =
-            detail::declared_limitations<decltype(Parts::storage), decltype(Parts::transport)>(
-                parts_.snapshots);
+        status.limitations = detail::declared_limitations<decltype(Parts::transport)>(
+            parts_.storage, parts_.snapshots);
         recovery_.describe(status);
         status_.describe_snapshots(status, snapshots_.get(), bootstrap_.listing);
         background_.divergence_check.describe(status);

@@ -25,9 +25,9 @@ public:
         if (asked_->into.empty()) return invalid(node_errors.recover_needs_into);
         const result<identity> owner = stored_owner();
         if (!owner) return owner.why();
-        result<posix_file> lock = recovery::lock_custom_log(asked_->directory, *owner);
-        if (!lock) return lock.why();
-        lock_ = std::move(*lock);
+        auto locks = recovery::lock_stopped_member(asked_->directory, *owner);
+        if (!locks) return locks.why();
+        locks_ = std::move(*locks);
         // The new directory may exist, because it may hold the new database.
         const auto has = [this](const char* name) {
             return recovery::has_file(files_, asked_->into, name);
@@ -45,16 +45,8 @@ public:
     }
 
     error build(auto& empty_log, auto& empty_store, auto& on_progress) {
-        const std::string marker = asked_->into + "/" + recovery::unfinished_marker;
-        const file_mode created{.write = true, .create = true};
-        error why = snapshot_disk::make_durable_directory(files_, asked_->into).why();
-        if (!why) why = snapshot_disk::write_file(files_, marker, {}, created).why();
-        if (!why) why = files_.sync_directory(asked_->into).why();
-        if (why) return why;
-        const result<posix_file> lock = recovery::lock_custom_log(asked_->into, found.becomes);
-        why = lock ? copy(empty_log, empty_store, on_progress) : lock.why();
-        if (!why) why = files_.remove(marker).why();
-        if (!why) why = files_.sync_directory(asked_->into).why();
+        const error why = recovery::copy_under_marker(
+            asked_->into, [&] { return copy(empty_log, empty_store, on_progress); });
         found.done = !why;
         return why;
     }
@@ -93,18 +85,15 @@ private:
     }
 
     error copy(auto& empty_log, auto& empty_store, auto& on_progress) {
-        const error not_empty{errc::invalid_option, 0, node_errors.recover_target_not_empty};
-        const auto explained = [&](error why) {
-            return why.code == errc::foreign ? not_empty : why;
-        };
         recovery::blocking_log target(empty_log);
-        const result<recovered_log> opened = target.open(found.becomes);
-        if (!opened) return explained(opened.why());
-        if (opened->last.index || opened->hard.term) return not_empty;
+        const result<recovered_log> opened = target.open_empty(found.becomes);
+        if (!opened) return opened.why();
         found.becomes = opened->self;
-        if (const error why = empty_store.recover(found.becomes).why()) return explained(why);
+        if (const error why = empty_store.recover(found.becomes).why())
+            return why.code == errc::foreign ? recovery::target_not_empty() : why;
         const result<std::vector<snapshot_manifest>> stored = empty_store.list();
-        if (!stored || !stored->empty()) return stored ? not_empty : stored.why();
+        if (!stored || !stored->empty())
+            return stored ? recovery::target_not_empty() : stored.why();
 
         u64 copied = 0;
         const auto report = [&](u64 bytes, u64) {
@@ -124,7 +113,7 @@ private:
     }
 
     posix_files files_;
-    posix_file lock_;
+    std::vector<posix_file> locks_;
     Storage* storage_;
     recovery::blocking_log<Storage> log_;
     Store* store_;

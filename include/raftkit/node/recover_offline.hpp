@@ -120,34 +120,15 @@ protected:
 
     // Copies the entries unchanged. The new configuration follows them, in a batch of its own.
     error copy_entries(auto& load, auto& target, auto& goes_on) {
-        const auto append = [&](std::span<const run_view> runs, const log_base* reset) {
-            persist_batch batch;
-            batch.hard = &plan_.hard;
-            batch.append = runs;
-            batch.reset = reset;
-            return target.persist(batch);
+        const auto report = [&](u64 copied) {
+            return goes_on(
+                recovery_progress{found.snapshot_bytes, found.snapshot_bytes, copied, entries()});
         };
-        if (const error why = append({}, &base_)) return why;
-        recovery_progress so_far{found.snapshot_bytes, found.snapshot_bytes, 0, entries()};
-        while (so_far.entries < so_far.entries_total) {
-            const index_t next{base_.at.index.next().value + so_far.entries};
-            const loaded read = load(load_request{{1}, next, found.last.index, read_bytes});
-            if (read.status) return read.status;
-            std::vector<run_view> taken;
-            taken.reserve(read.entries.size());
-            for (const run& each : read.entries) taken.push_back(each.view());
-            const auto is_sound = [](const run_view& each) {
-                return check_run({each.data(), each.bytes}, each.first, each.term, each.count)
-                    .sound;
-            };
-            if (taken.empty() || !std::ranges::all_of(taken, is_sound))
-                return {errc::corrupt, 0, node_errors.recover_entries_corrupt, next.value};
-            if (const error why = append(taken, nullptr)) return why;
-            for (const run_view& each : taken) so_far.entries += each.count;
-            if (!goes_on(so_far)) return {errc::cancelled, 0, "recover_offline"};
-        }
+        if (const error why =
+                recovery::copy_log(load, target, plan_.hard, base_, found.last.index, report))
+            return why;
         return recovery::write_membership_entry(plan_, [&](const run_view& entry) {
-            return append({&entry, 1}, nullptr);
+            return target.persist({{}, &plan_.hard, nullptr, nullptr, nullptr, {&entry, 1}});
         });
     }
 

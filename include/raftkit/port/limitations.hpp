@@ -19,6 +19,7 @@ enum class limitation : u8 {
     no_snapshot_space_check,
     no_quarantine,
     no_snapshot_digests,
+    no_host_log_salvage,
 };
 
 /// Returns a sentence that names the missing member and the consequence. Thread-safe.
@@ -54,6 +55,9 @@ constexpr const char* describe(limitation what) noexcept {
         case limitation::no_snapshot_digests:
             return "The SnapshotStore's publish() records no digests, so the node cannot detect a "
                    "corrupt snapshot";
+        case limitation::no_host_log_salvage:
+            return "A host can neither scrub nor salvage a custom Storage, so a corrupt log is "
+                   "found late, and prevents a restart";
     }
     return "?";
 }

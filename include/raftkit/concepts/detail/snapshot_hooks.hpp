@@ -107,11 +107,14 @@ constexpr bool overrides_read() noexcept {
         return false;
     }
 }
-/// Returns whether the digests in the manifest of `reader` describe the bytes that it returns.
+/// Returns whether the digests in the manifest of `reader` are known to describe the bytes that it
+/// returns. A reader that passes on the manifest of one of raftkit's readers may decode that
+/// reader's bytes, which have been verified already.
 template <class Reader>
-bool matches_digests([[maybe_unused]] const Reader& reader) noexcept {
+bool matches_digests(const Reader& reader) noexcept {
     if constexpr (requires { reader.matches_digests(); }) return reader.matches_digests();
-    return !overrides_read<Reader>();
+    if (shares_files<Reader>) return true;
+    return !overrides_read<Reader>() && !reader.manifest().verified.is_set;
 }
 
 /// Fills `into` with verified bytes. If the result is false, the caller must use read() instead.

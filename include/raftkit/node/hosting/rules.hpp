@@ -24,6 +24,8 @@ struct group_history {
 
 /// Returns an `invalid_option` error if `id` or `address` cannot belong to a host.
 error check_peer(node_id id, std::string_view address);
+/// Returns the identity with which a host opens its log.
+identity identity_of(const host_options& options);
 /// Calls check_peer(), but accepts an address of any form if `options` has a custom network.
 error check_peer_of(const host_options& options, node_id id, std::string_view address);
 /// Returns an `invalid_option` error for the first invalid option. It ignores the options that the

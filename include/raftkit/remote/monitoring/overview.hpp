@@ -192,6 +192,12 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     return row;
 }
 
+/// Returns the size of the log, or `unmeasured` if a custom Storage has not reported it.
+inline u64 log_bytes_of(const overview& view) {
+    const bool is_unknown = view.status.log_bytes == 0 && view.status.limitations.bits != 0;
+    return is_unknown ? unmeasured : view.status.log_bytes;
+}
+
 inline const char* role_of(const overview& view, const overview::member& node) {
     if (node.id == view.status.leader) return "leader";
     return node.voter ? "follower" : "learner";

@@ -257,14 +257,14 @@ inline std::string clients_section(const overview::client_totals& now) {
 inline std::string disk_section(const overview& view) {
     const node_status& now = view.status;
     const u64 newest = now.newest_snapshot.at.index.value;
-    const std::string free = view.free_bytes == unmeasured ? "–" : size_text(view.free_bytes);
+    const auto measured = [](u64 bytes) { return bytes == unmeasured ? "–" : size_text(bytes); };
     const std::string snapshots =
         !view.is_host ? definition_item("Newest snapshot",
                                         newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
                             definition_item("Snapshot index", newest == 0 ? "–" : number(newest))
                       : definition_item("Newest snapshots", size_text(now.snapshot_bytes));
-    return "<h2>Disk</h2>\n<dl>\n" + definition_item("Free space", free) +
-           definition_item("Log size", size_text(now.log_bytes)) + snapshots +
+    return "<h2>Disk</h2>\n<dl>\n" + definition_item("Free space", measured(view.free_bytes)) +
+           definition_item("Log size", measured(log_bytes_of(view))) + snapshots +
            definition_item("Snapshots kept", number(now.snapshots_kept)) +
            definition_item("Data directory", escape_html(view.directory), " class=\"whole\"") +
            "</dl>\n";

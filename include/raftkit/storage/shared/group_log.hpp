@@ -8,6 +8,7 @@
 #include <raftkit/core/types.hpp>
 #include <raftkit/port/completion_port.hpp>
 #include <raftkit/port/damage.hpp>
+#include <raftkit/port/limitations.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -85,6 +86,8 @@ public:
     std::optional<damage> take_damage();
     /// Stores the directory of the shared log in `found.file`.
     void locate(damage& found) const;
+    /// Returns the features that the host lacks because of a custom Storage.
+    node_components::limitation_set host_limitations() const noexcept;
 
     /// Releases the group. Queued writes still become durable, unless the group was never adopted.
     /// The handle posts no event afterwards.

@@ -291,7 +291,7 @@ inline constexpr struct node_error_group : error_group {
     message recover_custom_log{"recover_offline: the log is in a custom Storage",
         "the node[ in @] keeps its log in a custom Storage, which this program cannot read",
         "Use the service's own recovery command, which must pass its components to "
-        "recover_offline()"};
+        "recover_offline(), or to hosting::export_host() if it has many groups"};
     message recover_needs_identity{"recover_offline: which node?",
         "the Storage lacks stored_identity(), so the recovery does not know the old node",
         "Set `who` to that node's id and cluster id"};

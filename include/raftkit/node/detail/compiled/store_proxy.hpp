@@ -58,7 +58,7 @@ public:
     result<void> digests(u32 section, u64 first, std::span<digest128> into) {
         return calls_->digests(reader_.get(), section, first, into);
     }
-    bool matches_digests() const noexcept { return calls_->matches_digests; }
+    bool matches_digests() const noexcept { return calls_->matches_digests(reader_.get()); }
     void move_into(snapshot_ticket& request) { calls_->move_into(reader_.get(), request); }
 
     using file_sharing_type = store_reader_proxy;

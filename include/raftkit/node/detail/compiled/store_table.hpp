@@ -44,7 +44,7 @@ struct store_reader_calls {
     std::string (*shared_file)(void*, u32 section);
     // Moves the reader into `request`, which is an opened_snapshot of the user's store.
     void (*move_into)(void*, snapshot_ticket& request);
-    bool matches_digests;
+    bool (*matches_digests)(const void*);
 };
 
 struct store_calls {
@@ -141,9 +141,12 @@ struct store_reader_table {
     static void move_into(void* self, snapshot_ticket& request) {
         static_cast<opened_snapshot<Store>&>(request).reader.emplace(std::move(of(self)));
     }
-    static constexpr store_reader_calls calls{
-        &manifest, &read,        &read_into, &read_from_disk,
-        &digests,  &shared_file, &move_into, !overrides_read<Reader>()};
+    static bool matches_digests(const void* self) {
+        return detail::matches_digests(*static_cast<const Reader*>(self));
+    }
+    static constexpr store_reader_calls calls{&manifest,       &read,           &read_into,
+                                              &read_from_disk, &digests,        &shared_file,
+                                              &move_into,      &matches_digests};
 };
 
 template <class Store>

@@ -17,10 +17,12 @@ concept carries_metadata = requires(Transport& network) {
 };
 
 /// Returns the limitations that are known before the node runs.
-template <class Storage, class Transport, class Store>
-node_components::limitation_set declared_limitations([[maybe_unused]] const Store& store) noexcept {
+template <class Transport, class Storage, class Store>
+node_components::limitation_set declared_limitations([[maybe_unused]] const Storage& log,
+                                                     [[maybe_unused]] const Store& store) noexcept {
     using enum node_components::limitation;
     node_components::limitation_set found;
+    if constexpr (requires { log.host_limitations(); }) found = log.host_limitations();
     // A host provides these features for all of its groups.
     if constexpr (!need::transport_shared<Transport>) {
         found.add_if(!need::transport_notes<Transport>, no_extension_messages);

@@ -7,12 +7,17 @@
 #include <utility>
 #include <variant>
 
+#include <raftkit/base/detail/errors/node.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail::recovery {
+
+inline error target_not_empty() noexcept {
+    return {errc::invalid_option, 0, node_errors.recover_target_not_empty};
+}
 
 template <class Storage>
 class blocking_log {
@@ -23,6 +28,13 @@ public:
     ~blocking_log() { log_->close(); }
 
     result<recovered_log> open(const identity& who) { return log_->open(who, {&inbox_}); }
+    /// Opens the target of a copy, and fails if it already holds data.
+    result<recovered_log> open_empty(const identity& who) {
+        result<recovered_log> opened = open(who);
+        const bool has_data = opened && (opened->last.index || opened->hard.term);
+        if (has_data || opened.why().code == errc::foreign) return target_not_empty();
+        return opened;
+    }
     /// Gives `batch` the next ticket, and returns when it is durable.
     error persist(persist_batch batch) {
         batch.id = last_ticket_ = last_ticket_.next();

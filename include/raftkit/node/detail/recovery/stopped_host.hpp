@@ -11,6 +11,7 @@
 #include <raftkit/base/detail/error_subject.hpp>
 #include <raftkit/io/detail/file_status.hpp>
 #include <raftkit/node/detail/recovery/offline_store.hpp>
+#include <raftkit/node/detail/recovery/write_steps.hpp>
 #include <raftkit/port/mailbox.hpp>
 #include <raftkit/snapshot/store/durable_files.hpp>
 #include <raftkit/storage/shared/offline.hpp>
@@ -50,13 +51,6 @@ struct stopped_host {
 
 inline error disk_full(const std::string& directory) {
     return about({errc::no_space, 0, node_errors.recover_disk_full}, directory);
-}
-
-inline std::vector<run_view> views_of(const std::vector<run>& entries) {
-    std::vector<run_view> views;
-    views.reserve(entries.size());
-    for (const run& each : entries) views.push_back(each.view());
-    return views;
 }
 
 template <class Files>

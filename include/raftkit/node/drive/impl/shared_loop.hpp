@@ -14,6 +14,7 @@
 #include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/node/detail/recovery/directory_marks.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/node/hosting/components.hpp>
 #include <raftkit/node/hosting/detail/free_space_probe.hpp>
@@ -52,12 +53,7 @@ public:
         if (directory.empty())
             return error{errc::invalid_option, 0, detail::host_errors.no_directory};
         if (const error why = open_poller()) return why;
-        // The write-ahead log creates the data directory, but a custom Storage does not.
-        if (has_custom_log_) {
-            posix_files files;
-            if (const error why = snapshot_disk::make_durable_directory(files, directory).why())
-                return why;
-        }
+        if (const error why = has_custom_log_ ? claim_directory() : error{}) return why;
         const error failure =
             hosting::open_with_snapshots(scheduler_, posix_files{}, snapshot_root_).why();
         if (!failure && !log_->set_aside_in().empty()) {
@@ -84,6 +80,7 @@ public:
         if (has_custom_log_)
             (void)hosting::delete_obsolete_snapshots(*log_, posix_files{}, snapshot_root_);
         scheduler_.shut_down();
+        lock_ = {};
         running_here = outer;
     }
 
@@ -91,6 +88,18 @@ public:
 
 private:
     friend class shared_loop;
+
+    // The write-ahead log creates and locks the data directory, but a custom Storage does not.
+    error claim_directory() {
+        const host_options& options = scheduler_.options();
+        posix_files files;
+        if (const error why = snapshot_disk::make_durable_directory(files, options.directory).why())
+            return why;
+        auto held = detail::recovery::lock_running_member(options, hosting::identity_of(options));
+        if (!held) return held.why();
+        lock_ = std::move(*held);
+        return detail::recovery::check_recovery_finished(options.directory);
+    }
 
     // The steps of removing a group: on the event loop, after the log's commit, and on a snapshot
     // thread. The files are deleted last, because a crash before the commit keeps the replica.
@@ -235,6 +244,7 @@ private:
 
     const bool has_custom_log_;
     const std::string snapshot_root_;
+    posix_file lock_;
     poller poller_;
     wake_watcher wakes_;
     hosting::monitor monitor_;

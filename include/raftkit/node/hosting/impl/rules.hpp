@@ -59,6 +59,11 @@ RAFTKIT_INLINE error check_peer(node_id id, std::string_view address) {
     return detail::about({errc::invalid_option, 0, detail::host_errors.peer_address}, address);
 }
 
+RAFTKIT_INLINE identity identity_of(const host_options& options) {
+    return {cluster_id_of(options.node.cluster_name, {}), detail::host_directory_group,
+            options.node.who.self, 0};
+}
+
 RAFTKIT_INLINE error check_peer_of(const host_options& options, node_id id,
                                    std::string_view address) {
     const bool is_custom =

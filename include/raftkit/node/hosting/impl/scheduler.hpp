@@ -28,9 +28,7 @@ RAFTKIT_INLINE scheduler::scheduler(host_options options, shared_log& log, route
 
 RAFTKIT_INLINE result<void> scheduler::open() {
     if (const error why = check_host_options(options_)) return why;
-    identity host;
-    host.cluster = cluster_id_of(options_.node.cluster_name, {});
-    host.self = options_.node.who.self;
+    const identity host = identity_of(options_);
     if (const error why = log_.open(host, {&inbox_}).why()) {
         if (options_.found != nullptr && log_.found() != nullptr) *options_.found = *log_.found();
         return why;

@@ -19,7 +19,9 @@ public:
         : client_(client),
           read_bytes_(read_bytes),
           manifest_(std::move(manifest)),
-          place_(std::move(place)) {}
+          place_(std::move(place)) {
+        manifest_.verified.is_set = true;
+    }
 
     const snapshot_manifest& manifest() const noexcept { return manifest_; }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {

@@ -8,6 +8,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/io/clock.hpp>
+#include <raftkit/port/limitations.hpp>
 #include <raftkit/storage/shared/detail/contents.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -21,6 +22,7 @@ struct opening_report {
     std::optional<damage> found;
     std::string set_aside_in;
     u64 salvaged_records = 0;
+    node_components::limitation_set limitations;
 };
 
 struct disk_space {
@@ -160,6 +162,9 @@ public:
     }
     error open(const identity& host, completion_port port, log_contents& contents,
                opening_report& report) noexcept {
+        using enum node_components::limitation;
+        report.limitations.add_if(true, no_host_log_salvage);
+        report.limitations.add_if(!need::storage_ready_for<Storage>, no_log_space_check);
         result<recovered_log> found = log.open(host, port);
         if (!found) return found.why();
         report.self = found->self;

@@ -110,6 +110,10 @@ RAFTKIT_INLINE bool group_log::exceeds_capacity(u64 bytes) const noexcept {
     return open_ != nullptr && !open_->held && bytes > log_->space.batch_bytes_max(0);
 }
 
+RAFTKIT_INLINE node_components::limitation_set group_log::host_limitations() const noexcept {
+    return open_ != nullptr ? log_->report.limitations : node_components::limitation_set{};
+}
+
 RAFTKIT_INLINE bool group_log::wants_compaction() const noexcept {
     return open_ != nullptr && open_->wants_compaction;
 }
