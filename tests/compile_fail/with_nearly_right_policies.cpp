@@ -19,7 +19,7 @@ struct my_trigger {
 auto chosen = open_options().with(my_trigger());
 #else
 struct my_trigger {
-    bool due(const growth&, instant) noexcept;
+    bool due(const auto&, instant) noexcept;
 };
 struct my_compaction {
     index_t keep_from(const log_shape&);
@@ -29,6 +29,7 @@ struct my_retention {
 };
 struct my_throttle {
     duration admit(const bulk_request&, instant) noexcept;
+    duration admit(u64 bytes) noexcept;
 };
 struct my_executor {
     void run(operation&);

@@ -168,21 +168,30 @@ struct no_diagnosis {
     static constexpr bool checked = true;
 };
 // Selects the messages for a type that satisfies no policy concept, by the member that reveals
-// which policy it was meant to be.
+// which policy it was meant to be. A template or an overloaded member has no address, so it is
+// recognized by a call.
 // clang-format off
+#define RAFTKIT_HAS(name, ...) \
+    (requires { &T::name; } || requires(T& policy) { policy.name(__VA_ARGS__); })
 template <class T>
 using diagnose_intended_policy =
-    std::conditional_t<requires { &T::due; }, diagnose_trigger<T>,
-    std::conditional_t<requires { &T::keep_from; }, diagnose_compaction<T>,
-    std::conditional_t<requires { &T::keeps; }, diagnose_retention<T>,
-    std::conditional_t<requires { &T::admit; }, diagnose_throttle<T>,
+    std::conditional_t<RAFTKIT_HAS(due, std::declval<const growth&>(), instant{}),
+                       diagnose_trigger<T>,
+    std::conditional_t<RAFTKIT_HAS(keep_from, std::declval<const log_shape&>()),
+                       diagnose_compaction<T>,
+    std::conditional_t<RAFTKIT_HAS(keeps, std::declval<const kept_snapshot&>(), instant{}),
+                       diagnose_retention<T>,
+    std::conditional_t<RAFTKIT_HAS(admit, std::declval<const bulk_request&>(), instant{}),
+                       diagnose_throttle<T>,
     std::conditional_t<lax::decides_on_damage<T>, diagnose_corruption<T>,
-    std::conditional_t<requires { &T::decide; }, diagnose_install_conflict<T>,
+    std::conditional_t<RAFTKIT_HAS(decide, std::declval<const install_clash&>()),
+                       diagnose_install_conflict<T>,
     std::conditional_t<requires { &T::on; } || observed_events::any_heard<T>, diagnose_observer<T>,
-    std::conditional_t<requires { &T::run; }, diagnose_executor<T>,
+    std::conditional_t<RAFTKIT_HAS(run, std::declval<operation&>()), diagnose_executor<T>,
     std::conditional_t<requires { typename T::slot; }, diagnose_quota<T>,
     std::conditional_t<requires { &T::trigger; }, diagnose_policies<T>,
     no_diagnosis>>>>>>>>>>;
+#undef RAFTKIT_HAS
 // clang-format on
 
 }  // namespace detail
