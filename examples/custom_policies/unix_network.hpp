@@ -62,8 +62,12 @@ private:
         if (path.copy(address.sun_path, sizeof address.sun_path - 1) != path.size())
             return raftkit::error{raftkit::errc::io, ENAMETOOLONG, "cannot use a socket path"};
         connection opened{raftkit::tcp_socket(::socket(AF_UNIX, SOCK_STREAM, 0))};
-        if (attach(opened.socket.fd(), reinterpret_cast<sockaddr*>(&address), sizeof address) != 0)
+        const int fd = opened.socket.fd();
+        const timeval timeout{3, 0}, none{};  // connect() waits while the peer's backlog is full.
+        ::setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+        if (attach(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0)
             return failure("cannot open a Unix socket");
+        ::setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &none, sizeof none);
         return opened;
     }
 
