@@ -15,6 +15,7 @@
 #include <support/conform_checks.hpp>
 #include <support/example_defects.hpp>
 #include <support/reserved_port.hpp>
+#include <support/socket_defects.hpp>
 
 using namespace raftkit;
 using conform_support::each_check;
@@ -403,10 +404,13 @@ TEST_CASE("the in-process hub conforms, posting to a mailbox") {
 TEST_CASE("the TCP transport conforms") { conform::check_transport(tcp_places{}, each_check); }
 
 TEST_CASE("what is wrong about a transport is caught by name") {
+    conform_support::names caught_elsewhere =
+        conform_support::catchers_of(conform_support::post_cases);
+    caught_elsewhere.merge(conform_support::catchers_of(conform_support::socket_cases));
     conform_support::check_each_is_caught(
         crooked_cases,
         [](defect how, auto& report) { conform::check_transport(crooked_places{how}, report); },
-        conform_support::catchers_of(conform_support::post_cases));
+        caught_elsewhere);
 }
 
 TEST_CASE("what is wrong about a transport's notes is caught by name") {

@@ -75,6 +75,7 @@ public:
         }
         close_is_the_end();
         a_peer_comes_back();
+        check_wrong_address();
         strangers_are_not_heard();
         large_ids_are_kept();
         every_member_is_reached();
@@ -386,6 +387,40 @@ private:
         say("a restarted peer can send and receive again",
             met && both_lanes_work(a, b) && both_lanes_work(b, a),
             "a message to or from the restarted peer never arrived, or had its old incarnation");
+    }
+
+    // `a` and `b` first get the address of `c` for each other, and then the right addresses.
+    void check_wrong_address() {
+        bool is_dropped = true, is_followed = true;
+        for (const bool is_vacant : {true, false}) {
+            clear();
+            if (!start_endpoint(a) || !start_endpoint(b) || !start_endpoint(c)) return;
+            const configuration right = this->all_members();
+            at(c).members(right);
+            if (is_vacant) at(c).close();
+            for (const node_id id : {a, b}) {
+                configuration wrong = right;
+                wrong.members[id == a ? 1 : 0].address = right.members[2].address;
+                wrong.members.pop_back();
+                at(id).members(wrong);
+            }
+            for (u64 number = 1; number <= 10; ++number) {
+                at(a).send(keep_alive(mail_of(timeout_now{{number}})), b);
+                at(a).send(keep_alive(mail_with_piece(number, 10)), b);
+                poll_all(10);
+            }
+            is_dropped = is_dropped && at(c).mail.empty();
+            configuration next = right;
+            next.index = {++this->configurations_};
+            next.members.pop_back();
+            this->distribute(next, c);
+            is_followed = is_followed && both_lanes_work(a, b) && both_lanes_work(b, a);
+        }
+        say("a node drops a message for another node", is_dropped,
+            "a node with the former address of the destination received the message; send the "
+            "destination's id, and compare it");
+        say("a later members() changes a peer's address", is_followed,
+            "no message arrived at the new address; close the connections to the former one");
     }
 
     // Returns whether any message passes between `c` and the other nodes.

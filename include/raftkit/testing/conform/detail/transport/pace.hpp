@@ -25,6 +25,7 @@ public:
             if constexpr (need::transport_drain<transport>) check_messages_wake_node();
         }
         check_idle_node_sleeps();
+        if constexpr (requires { places_.lane_bytes_max(); }) check_backlog_is_sent();
         this->clear();
     }
 
@@ -135,6 +136,57 @@ private:
         check("a message that is waiting for drain() wakes the node", wakes,
               "the node was not woken; call completion_port::wake() after queueing a message, and "
               "when drain() leaves messages queued");
+    }
+    // Fills a lane, and then runs the sender only when it is woken. Returns true if messages stop
+    // for `quiet_iterations`, but resume once the sender is made to run.
+    bool backlog_stalls(int quiet_iterations, bool& sees_poller) {
+        if (!connect()) return false;
+        const own_message& large =
+            this->keep_alive(bulk_ ? mail_with_piece(1, 60'000) : mail_with_entries(1, 1, 60'000));
+        const u64 bytes = std::min<u64>(places_.lane_bytes_max(), 16U << 20);
+        for (u64 sent = 0; sent < bytes; sent += 60'000) at(a).send(large, b);
+        // A count that equals that of the idle third node comes from a shared poller.
+        if constexpr (counts_wakes)
+            sees_poller = poller_wakes(a) == 0 || poller_wakes(a) != poller_wakes(base::c);
+        at(a).deaf = true;
+        u64 wakes = poller_wakes(a);
+        for (int quiet = 0; quiet < quiet_iterations; ++quiet) {
+            const std::size_t before = at(b).mail.size();
+            poll_all();
+            at(b).flush();
+            if (at(b).mail.size() != before) quiet = 0;
+            const bool by_poller = std::exchange(wakes, poller_wakes(a)) != poller_wakes(a);
+            if (!at(a).woken() && !(sees_poller && by_poller)) continue;
+            at(a).listen();
+            at(a).flush();
+        }
+        const std::string words = large.words();
+        const std::size_t before = at(b).heard(words);
+        at(a).deaf = false;
+        at(a).send(numbered(++sent_), b);
+        for (int i = 0; i < iterations_to_settle; ++i) poll_and_flush();
+        return at(b).heard(words) != before;
+    }
+    u64 poller_wakes([[maybe_unused]] node_id id) {
+        if constexpr (counts_wakes) return places_.wakes(id);
+        return 0;
+    }
+    void check_backlog_is_sent() {
+        bool stalls = false, sees_poller = !need::transport_attach<transport>;
+        for (const bool bulk : {false, true}) {
+            bulk_ = bulk;
+            // The long wait rules out a thread of the transport that was merely slow.
+            stalls = stalls || (backlog_stalls(iterations_to_settle, sees_poller) &&
+                                backlog_stalls(iterations_max, sees_poller));
+        }
+        if (stalls && !sees_poller) {
+            RAFTKIT_NOT_CHECKED(report_, "waiting for a writable socket",
+                                "no wakes() that counts a separate poller for each node");
+            return;
+        }
+        check("a full socket is written again as soon as it is writable", !stalls,
+              "queued messages waited for the next send() or flush(); watch for poll_out while "
+              "bytes are queued");
     }
     void check_idle_node_sleeps() {
         bool sleeps = false;
