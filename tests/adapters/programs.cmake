@@ -71,11 +71,13 @@ if(PKG_CONFIG_FOUND)
     pkg_check_modules(RAFTKIT_GRPC QUIET IMPORTED_TARGET grpc++)
 endif()
 if(RAFTKIT_GRPC_FOUND AND OPENSSL_FOUND)
-    raftkit_test_program(grpc "adapters;extended" "${CMAKE_CURRENT_LIST_DIR}/grpc_network_test.cpp")
+    raftkit_test_program(grpc "adapters;extended" "${CMAKE_CURRENT_LIST_DIR}/grpc_network_test.cpp"
+        "${CMAKE_CURRENT_LIST_DIR}/grpc_conformance_test.cpp")
     target_link_libraries(raftkit_grpc_tests PRIVATE
         PkgConfig::RAFTKIT_GRPC OpenSSL::SSL raftkit::compiled_groups)
 else()
     raftkit_adapter_not_tested(grpc_network "libgrpc++-dev pkgconf")
+    raftkit_adapter_not_tested(grpc_conformance "libgrpc++-dev pkgconf")
 endif()
 
 # The same test cases run with standalone Asio and with Boost.Asio.
