@@ -67,7 +67,7 @@ public:
             if (bytes.size() - offset < frame_header_bytes) return malformed();
             const bool is_note = detail::is_note_frame(at);
             const auto head = is_note ? detail::peek_note(at) : peek_frame(at, bytes.size());
-            if (!head) return head.why();
+            if (!head) return head.why().code == errc::too_large ? malformed() : head.why();
             if (head->body_bytes > bytes.size() - offset - frame_header_bytes) return malformed();
             offset += frame_header_bytes + head->body_bytes;
             if (is_note) {
