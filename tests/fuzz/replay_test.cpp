@@ -42,7 +42,7 @@ std::vector<fs::path> files_in(const fs::path& folder) {
 std::size_t changes_max(const fuzz::target& of) {
     const std::string_view name = of.name;
     const bool slow = name == "log" || name == "snapshots" || name == "stream" ||
-                      name == "secured" || name == "options" || name == "sql";
+                      name == "secured" || name == "options" || name == "sql" || name == "blocks";
     return slow ? 40 : 4000;
 }
 

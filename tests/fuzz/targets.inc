@@ -1,6 +1,8 @@
 // The list of fuzz targets. The source of each target is NAME.cpp.
 RAFTKIT_FUZZ_EACH(wire)
 RAFTKIT_FUZZ_EACH(tagged)
+RAFTKIT_FUZZ_EACH(bus)
+RAFTKIT_FUZZ_EACH(blocks)
 RAFTKIT_FUZZ_EACH(resp)
 RAFTKIT_FUZZ_EACH(configuration)
 RAFTKIT_FUZZ_EACH(manifest)
