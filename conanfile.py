@@ -15,6 +15,7 @@ required_conan_version = ">=2.3"  # Older versions ignore test_package_folder.
 # Each option adds the library of one adapter. The package itself is the same with any options.
 ADAPTER_LIBRARIES = {
     "with_asio": "asio/[>=1.22 <2]",
+    "with_grpc": "grpc/[>=1.51 <2]",
     "with_protobuf": "protobuf/[>=3.21]",
     "with_rocksdb": "rocksdb/[>=7.8]",
     "with_s3": "libcurl/[>=7.88 <9]",

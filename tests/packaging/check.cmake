@@ -161,7 +161,7 @@ elseif(CASE STREQUAL "pkg_config")
     run("${WORK}/program")
 
 elseif(CASE MATCHES "^(conan|vcpkg)$")
-    set(adapters asio protobuf rocksdb s3 sodium tls zstd)
+    set(adapters asio grpc protobuf rocksdb s3 sodium tls zstd)
     include("${CMAKE_CURRENT_LIST_DIR}/${CASE}.cmake")
 
 elseif(CASE STREQUAL "plain_include")

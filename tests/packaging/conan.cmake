@@ -25,8 +25,8 @@ foreach(arch IN ITEMS armv7 s390x)
 endforeach()
 
 # The profile declares Debian 12's libraries as installed, so Conan needs no recipes for them.
-set(libraries asio/1.22.1 libcurl/7.88.1 libsodium/1.0.18 openssl/3.0.9 protobuf/3.21.12
-    rocksdb/7.8.3 zstd/1.5.4)
+set(libraries asio/1.22.1 grpc/1.51.1 libcurl/7.88.1 libsodium/1.0.18 openssl/3.0.9
+    protobuf/3.21.12 rocksdb/7.8.3 zstd/1.5.4)
 list(JOIN libraries "\n" lines)
 file(WRITE "${WORK}/adapters" "include(default)\n[platform_requires]\n${lines}\n[options]\n")
 foreach(adapter IN LISTS adapters)
