@@ -18,5 +18,5 @@ foreach(script IN LISTS scripts)
     raftkit_docs_test(${name} "${script}")
 endforeach()
 # These tests compile a program, or need an example that only CI builds.
-set_tests_properties(docs/backup docs/error_messages docs/installation docs/options docs/readme
-    docs/server_flags PROPERTIES LABELS "docs;extended")
+set_tests_properties(docs/backup docs/custom_components docs/error_messages docs/installation
+    docs/options docs/readme docs/server_flags PROPERTIES LABELS "docs;extended")
