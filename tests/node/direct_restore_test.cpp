@@ -298,10 +298,6 @@ TEST_CASE("a reader that wraps a file store's reader may decode its bytes") {
     CHECK_FALSE(read_through(wrapped, snapshot.meta.id, frame_bytes, section));
     detail::store_proxy proxy(detail::erase_store(wrapped));
     CHECK_FALSE(read_through(proxy, snapshot.meta.id, frame_bytes, section));
-
-    // A store that keeps a copy of that manifest is verified by the node.
-    const snapshot_manifest copy = wrapped.open(snapshot.meta.id)->manifest();
-    CHECK_FALSE(copy.verified.is_set);
 }
 
 TEST_CASE("exactly_once and timers pass destinations on after their own sections") {

@@ -27,23 +27,6 @@ struct section_meta {
 // The `codec` of a snapshot that has nothing of its state: a witness's (node/witness.hpp).
 inline constexpr u32 stateless_codec = 62;
 
-namespace detail {
-/// Marks the manifest object of a reader that verifies the stored bytes itself. A copy does not
-/// inherit the mark, which is neither stored nor compared.
-struct verified_mark {
-    verified_mark() = default;
-    verified_mark(const verified_mark&) noexcept {}
-    verified_mark(verified_mark&&) = default;
-    verified_mark& operator=(verified_mark other) noexcept {
-        is_set = other.is_set;
-        return *this;
-    }
-    friend bool operator==(const verified_mark&, const verified_mark&) noexcept { return true; }
-
-    bool is_set = false;
-};
-}  // namespace detail
-
 struct snapshot_manifest {
     snapshot_meta meta;
     u32 codec = 0, chunk_bytes = 0;
@@ -55,7 +38,6 @@ struct snapshot_manifest {
     // else.
     snapshot_id made_from;
     std::vector<section_meta> sections;
-    detail::verified_mark verified{};  ///< For raftkit's own readers.
 
     /// Returns the argument for a state machine's restore(), which is `meta` with its schema set.
     snapshot_meta meta_for_restore() const {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <raftkit/base/result.hpp>
+#include <raftkit/concepts/detail/verified_manifest.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
 #include <raftkit/port/manifest.hpp>
 
@@ -114,7 +115,7 @@ template <class Reader>
 bool matches_digests(const Reader& reader) noexcept {
     if constexpr (requires { reader.matches_digests(); }) return reader.matches_digests();
     if (shares_files<Reader>) return true;
-    return !overrides_read<Reader>() && !reader.manifest().verified.is_set;
+    return !overrides_read<Reader>() && !detail::has_verified_manifest(reader);
 }
 
 /// Fills `into` with verified bytes. If the result is false, the caller must use read() instead.

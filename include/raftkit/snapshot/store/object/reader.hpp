@@ -3,6 +3,7 @@
 // costs the same for a byte and for a megabyte: who reads on gets `read_bytes` at a time, who reads
 // here and there what he asked for. A reader is a pin; it may be used on any thread.
 
+#include <raftkit/concepts/detail/verified_manifest.hpp>
 #include <raftkit/port/apply.hpp>
 #include <raftkit/snapshot/detail/store/assemble_chunk.hpp>
 #include <raftkit/snapshot/store/object/catalog.hpp>
@@ -19,11 +20,9 @@ public:
         : client_(client),
           read_bytes_(read_bytes),
           manifest_(std::move(manifest)),
-          place_(std::move(place)) {
-        manifest_.verified.is_set = true;
-    }
+          place_(std::move(place)) {}
 
-    const snapshot_manifest& manifest() const noexcept { return manifest_; }
+    const snapshot_manifest& manifest() const noexcept { return detail::as_verified(manifest_); }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
         const auto fill = [&](u64 at, mutable_byte_span rest) -> result<std::size_t> {
             const auto skipped = std::size_t(at % manifest_.chunk_bytes);

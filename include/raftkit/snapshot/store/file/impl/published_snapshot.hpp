@@ -49,7 +49,6 @@ public:
     published_snapshot(Files files, std::shared_ptr<stored_place> place,
                        snapshot_manifest manifest) noexcept
         : files_(std::move(files)), place_(std::move(place)), manifest_(std::move(manifest)) {
-        manifest_.verified.is_set = true;
         place_->readers.fetch_add(1, std::memory_order_relaxed);
     }
     published_snapshot(published_snapshot&&) = delete;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include <raftkit/concepts/detail/verified_manifest.hpp>
 #include <raftkit/snapshot/store/file/impl/published_snapshot.hpp>
 #include <raftkit/snapshot/store/file/reader.hpp>
 
@@ -28,7 +29,7 @@ file_snapshot_reader<Files>::~file_snapshot_reader() = default;
 
 template <class Files>
 const snapshot_manifest& file_snapshot_reader<Files>::manifest() const noexcept {
-    return snapshot_->manifest();
+    return detail::as_verified(snapshot_->manifest());
 }
 template <class Files>
 result<chunk> file_snapshot_reader<Files>::read(u32 section, u64 offset, u32 bytes_max) noexcept {
