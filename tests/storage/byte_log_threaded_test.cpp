@@ -138,6 +138,28 @@ TEST_CASE_FIXTURE(blocked_log, "a threaded log follows changes of the store's fr
     CHECK(user.of().ready_for(5000));
 }
 
+TEST_CASE_FIXTURE(blocked_log, "a threaded log repeats a commit that has found the disk full") {
+    append(storage_run(2, 1, 1, 2));
+    table.is_full = true;
+    table.open_gate();
+    REQUIRE(eventually([&] { return table.commits_without_space >= 3; }));
+    user.turn();
+    CHECK((!user.seen().status && user.seen().upto == ticket{}));
+    CHECK_FALSE(user.of().ready_for(1));
+    table.is_full = false;
+    REQUIRE(finish());
+    CHECK(user.of().ready_for(1));
+    CHECK(user.holds(1, {1, 2}));
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log closes while a commit waits for space") {
+    append(storage_run(2, 1, 1, 2));
+    table.is_full = true;
+    table.open_gate();
+    user.close();
+    CHECK(table.commits == 0);
+}
+
 TEST_CASE_FIXTURE(threaded_fixture, "a threaded log fails to open if its thread cannot start") {
     conform::storage_user<threaded_log, threaded_fixture> user(fresh(), *this);
     {

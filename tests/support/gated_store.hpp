@@ -32,6 +32,8 @@ struct gated_table {
     }
 
     std::atomic<bool> is_blocked = false;
+    std::atomic<bool> is_full = false;  // Fails the commits, although ready_for() does not know.
+    std::atomic<raftkit::u64> commits_without_space = 0;
     std::atomic<raftkit::u64> commits = 0, commits_max = ~raftkit::u64{0};
     std::atomic<raftkit::u64> bytes_moved = 0, free_bytes = raftkit::u64{1} << 40;
 
@@ -56,6 +58,10 @@ struct gated_store {
         table->opened.wait(hold, [this] { return !table->is_closed; });
         table->is_blocked = false;
         if (table->commits >= table->commits_max) return raftkit::error{raftkit::errc::io};
+        if (table->is_full) {
+            ++table->commits_without_space;
+            return raftkit::error{raftkit::errc::no_space};
+        }
         bool is_valid = std::ranges::is_sorted(change.puts, {}, &raftkit::byte_log::row::key);
         for (raftkit::u64 key = change.erase_begin; key < change.erase_end; ++key)
             is_valid &= table->rows.erase(key) == 1;

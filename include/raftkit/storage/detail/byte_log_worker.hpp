@@ -128,12 +128,26 @@ private:
         const bool erases = next.erases();
         const instant began = monotonic_now();
         log_.head_ = std::move(next.head);
-        if (!durable.status) log_.commit(std::move(next.change));
+        if (!durable.status) commit_when_space_allows(next.change);
         if (!durable.status) durable.upto = next.upto;
         durable.sync = monotonic_now() - began;
         committed_bytes_ += next.bytes;
         if (erases || committed_bytes_ > measure_after_bytes_) measure_space();
         log_.port_.post(durable);
+    }
+    // The disk can fill up after the latest measurement. A failed commit has changed nothing, so it
+    // is repeated. Meanwhile has_space_for() is false, which makes the node reject new entries.
+    void commit_when_space_allows(const transaction& change) {
+        log_.commit(change);
+        while (need::storage_ready_for<Adapter> && log_.durable_.status.code == errc::no_space) {
+            bytes_limit_ = 0;
+            measure_after_bytes_ = 0;
+            std::unique_lock hold(guard_);
+            if (changed_.wait_for(hold, std::chrono::milliseconds(100), [&] { return stopping_; }))
+                return;
+            hold.unlock();
+            log_.commit(change);
+        }
     }
     // The event loop cannot call the store's ready_for(), so the thread searches for the largest
     // size that fits. It searches again once an eighth of that is used, because a store may need
