@@ -14,6 +14,11 @@ namespace {
 
 std::string socket_path_of(const hosts& places, u64 id) { return places.directory(id) + ".socket"; }
 
+// A network that can dial, but whose peers find nothing at its address.
+struct unreachable_network : custom::unix_network {
+    result<void> listen(const std::string& path) { return unix_network::listen(path + "2"); }
+};
+
 }  // namespace
 
 TEST_CASE("nodes over a custom network deduplicate, fail over and add a member by its path") {
@@ -56,4 +61,29 @@ TEST_CASE("hosts replicate their groups over a custom network") {
     }
     CHECK(all[1].add_peer(4, socket_path_of(all, 4)));
     CHECK(all[1].add_peer(5, "").why().code == errc::invalid_option);
+}
+
+TEST_CASE("a host on a custom network installs a snapshot if it can only dial") {
+    hosts all(3);
+    for (auto& [id, address] : all.common.addresses) address = socket_path_of(all, id.value);
+    replicas<> group;
+    const auto start = [&](u64 id, auto network) {
+        all.put(id, open_host(all.options(id).with(byte_stream::adapter(std::move(network)))));
+        group.put(id, all[id].open<words>(group_options(1).members({1, 2, 3}).with(
+                          trigger::entries{5}, compaction::trailing{0, 0})));
+    };
+    for (const u64 id : {1U, 2U, 3U}) start(id, custom::unix_network());
+    group.add("first");
+    REQUIRE(group.applies(3, "first"));
+    const index_t missed{group[3].status().last.value + 10};
+    group.erase(3);
+    all.stop(3);
+    int count = 0;
+    REQUIRE(eventually([&] {
+        group.add("word " + std::to_string(++count));
+        return group[1].status().first > missed && group[2].status().first > missed;
+    }));
+
+    start(3, unreachable_network());
+    CHECK(eventually([&] { return group[3].status().snapshots_installed != 0; }));
 }

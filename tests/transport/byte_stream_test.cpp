@@ -127,6 +127,22 @@ TEST_CASE_FIXTURE(stream_nodes,
     CHECK(second->transport.counters().garbage == 0);
 }
 
+TEST_CASE_FIXTURE(stream_nodes, "a peer on a custom network gets chunks if it can only dial") {
+    troubles[1].blocks_dials = true;
+    connect();
+    second->transport.pin_address({1}, path(1));
+    const buffer chunk = buffer::copy_of(as_bytes(std::string(20'000, 'x')));
+    snapshot_piece piece;
+    piece.bytes = bytes_view::of(chunk);
+    second->transport.send(bulk_envelope{{1}, 0, piece});
+    CHECK(all.until([&] { return first->bulk_bytes == chunk.size(); }));
+    CHECK(first->transport.counters().garbage == 0);
+
+    first->transport.send(bulk_envelope{{2}, 0, piece});  // This node can dial the bulk lane.
+    CHECK(all.until([&] { return second->bulk_bytes == chunk.size(); }));
+    CHECK(troubles[0].dials == 2);
+}
+
 TEST_CASE_FIXTURE(stream_nodes, "both ends of a custom network report another cluster") {
     first = &add(1);
     second = &add(2, 5);

@@ -49,6 +49,7 @@ template <class Stream>
 bool tcp_state<Stream>::send_bulk_frame(node_id to, encoded_frame& made) noexcept {
     tcp_peer* peer = open_ ? peers_.find(to) : nullptr;
     if (peer == nullptr) return false;
+    if (has_only_inbound_control(*peer)) return send_host_frame(to, true, made);
     if (tcp_connection* connection = peer->bulk.sender()) return write_frame(*connection, made);
     return queue_chunk_until_connected(to, *peer, made);
 }

@@ -18,7 +18,7 @@ void tcp_state<Stream>::send(const Mail& mail, node_id to) noexcept {
     tcp_peer* peer = peers_.find(to);
     const wire_lane lane = lane_of(mail);
     if (peer != nullptr && open_) {
-        const tcp_link& link = peer->link(lane);
+        const tcp_link& link = has_only_inbound_control(*peer) ? peer->control : peer->link(lane);
         tcp_connection* connection = is_append_reply(mail) ? link.answerer() : link.sender();
         if (write(connection, mail)) return;
         if constexpr (std::is_same_v<Mail, bulk_envelope>) {

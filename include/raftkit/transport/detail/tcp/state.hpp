@@ -90,6 +90,14 @@ private:
     using tcp_link = basic_link<Stream>;
     using tcp_peer = basic_peer<Stream>;
     using connection_list = lean_vector<owned<tcp_connection>>;
+
+    // Returns true if chunks must use the control connection that the peer has dialled. The server
+    // of a custom network may have stopped accepting, as gRPC's does after it has run out of
+    // descriptors, and the peer could then never receive a snapshot.
+    bool has_only_inbound_control(const tcp_peer& peer) const noexcept {
+        return options_.network && peer.bulk.sender() == nullptr &&
+               peer.control.sender() != nullptr && !peer.control.sender()->dialled();
+    }
     struct owned_watcher : watcher {
         tcp_state* owner = nullptr;
     };
