@@ -1,0 +1,149 @@
+// The SQLite components of the fault model's configuration custom_node conform, and report the
+// faults of their disk with the right error codes.
+
+#include <doctest/doctest.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+
+#include <raftkit/storage/byte_log.hpp>
+#include <raftkit/testing/conform/object_client.hpp>
+#include <raftkit/testing/conform/storage.hpp>
+
+#include <support/conform_checks.hpp>
+#include <support/sqlite_log.hpp>
+#include <support/sqlite_objects.hpp>
+#include <support/waiting.hpp>
+
+namespace sqlite_components_test {
+
+using namespace raftkit;
+using testing_support::sqlite_log;
+using testing_support::sqlite_objects;
+
+std::atomic<int> read_errno = 0, write_errno = 0;
+
+ssize_t faulty_read(int fd, void* into, std::size_t size, off_t at) {
+    if (read_errno == 0) return pread(fd, into, size, at);
+    errno = read_errno;
+    return -1;
+}
+ssize_t faulty_write(int fd, const void* from, std::size_t size, off_t at) {
+    if (write_errno == 0) return pwrite(fd, from, size, at);
+    errno = write_errno;
+    return -1;
+}
+
+// A temporary directory in which SQLite's reads and writes can fail. It is in memory, because the
+// suites commit thousands of times. The fault model's case power_cut checks durability.
+struct faulty_directory {
+    faulty_directory() {
+        REQUIRE(mkdtemp(path.data()) != nullptr);
+        sqlite3_vfs* const files = sqlite3_vfs_find(nullptr);
+        const auto replace = [&](const char* name, auto* call) {
+            return files->xSetSystemCall(files, name, reinterpret_cast<sqlite3_syscall_ptr>(call));
+        };
+        for (const char* name : {"pread", "pread64"}) replace(name, faulty_read);
+        for (const char* name : {"pwrite", "pwrite64"}) replace(name, faulty_write);
+    }
+    faulty_directory(faulty_directory&&) = delete;
+    faulty_directory& operator=(faulty_directory&&) = delete;
+    ~faulty_directory() {
+        mend();
+        std::filesystem::remove_all(path);
+    }
+
+    static void fail() { write_errno = EIO; }
+    static void fail_reads() { read_errno = EIO; }
+    static void mend() { read_errno = write_errno = 0; }
+    u64 bytes_used() const {
+        u64 sum = 0;
+        for (const auto& file : std::filesystem::directory_iterator(path)) sum += file.file_size();
+        return sum;
+    }
+    void wipe() const {
+        std::filesystem::remove_all(path);
+        std::filesystem::create_directory(path);
+    }
+    template <class Component>
+    Component open() const {
+        mend();
+        result<Component> opened = Component::open(path);
+        REQUIRE(opened);
+        return std::move(*opened);
+    }
+
+    std::string path = "/dev/shm/raftkit-sqlite-XXXXXX";
+};
+
+struct log_fixture : faulty_directory {
+    byte_log::threaded<sqlite_log>& fresh() {
+        log.reset();
+        wipe();
+        return again();
+    }
+    byte_log::threaded<sqlite_log>& again() {
+        log.reset();
+        pause.reset();
+        return log.emplace(open<sqlite_log>());
+    }
+    void wait() { pause.wait(); }
+
+    std::optional<byte_log::threaded<sqlite_log>> log;
+    testing_support::growing_pause pause{microseconds(100), 10'000};
+};
+
+struct objects_fixture : faulty_directory {
+    sqlite_objects fresh() const {
+        wipe();
+        return again();
+    }
+    sqlite_objects again() const { return open<sqlite_objects>(); }
+};
+
+TEST_CASE("a threaded log in SQLite conforms") {
+    log_fixture fixture;
+    conform::check_storage(fixture, conform_support::each_check);
+}
+
+TEST_CASE("an object client in SQLite conforms") {
+    objects_fixture fixture;
+    conform::check_object_client(fixture, conform_support::each_check);
+}
+
+TEST_CASE_FIXTURE(faulty_directory, "a SQLite commit on a full disk fails, and can be repeated") {
+    auto log = open<sqlite_log>();
+    REQUIRE(log.commit({0, 0, {{1, "old"}}}));
+    const byte_log::transaction change{1, 2, {{2, "new"}}};
+    write_errno = ENOSPC;
+    CHECK(log.commit(change).why().code == errc::no_space);
+    mend();
+    CHECK(log.get(1).value_or("") == "old");
+    CHECK(log.get(2).why().code == errc::not_found);
+    CHECK(log.commit(change));
+    CHECK(log.get(2).value_or("") == "new");
+}
+
+TEST_CASE_FIXTURE(faulty_directory, "a SQLite log has space for small commits in its files") {
+    auto log = open<sqlite_log>();
+    const u64 before = bytes_used();
+    const std::string entry(3000, 'e');
+    for (u64 key = 1; key <= 20; ++key) REQUIRE(log.commit({0, 0, {{key, entry}}}));
+    CHECK(bytes_used() == before);
+    CHECK(log.bytes() > 20 * entry.size());
+}
+
+TEST_CASE_FIXTURE(faulty_directory, "a SQLite log does not open if it is in use or corrupt") {
+    {
+        const auto first = open<sqlite_log>();
+        CHECK(sqlite_log::open(path).why().code == errc::busy);
+    }
+    std::fstream(path + "/log.sqlite", std::ios::in | std::ios::out) << "garbage";
+    CHECK(sqlite_log::open(path).why().code == errc::corrupt);
+}
+
+}  // namespace sqlite_components_test

@@ -1,0 +1,125 @@
+#pragma once
+// The SQLite connection that sqlite_log.hpp and sqlite_objects.hpp are built on.
+//
+// The database uses a rollback journal. SQLite's WAL mode would treat a corrupt frame as the end of
+// its log, and silently drop the committed transactions after it. The exclusive lock keeps the
+// journal open, so no transaction after the first one needs a new descriptor.
+
+#include <sqlite3.h>
+
+#include <cerrno>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <raftkit/base/bytes.hpp>
+#include <raftkit/base/result.hpp>
+
+namespace testing_support {
+
+/// One thread may use a connection at a time.
+class sqlite_database {
+public:
+    /// Opens or creates the file `name` in an existing directory, and runs `schema`. Errors refer
+    /// to `name`, which must be a string literal.
+    static raftkit::result<sqlite_database> open(const std::string& directory, const char* name,
+                                                 const char* schema) {
+        sqlite3* handle = nullptr;
+        const int code = sqlite3_open((directory + '/' + name).c_str(), &handle);
+        sqlite_database db(handle, name);
+        if (code != SQLITE_OK) return db.failure(code);
+        // Debian enables secure_delete, which copies every deleted page to the journal. The cache
+        // is small, so that reads meet the faults of the disk.
+        const char* const settings =
+            "pragma locking_mode = exclusive; pragma journal_mode = persist;"
+            "pragma synchronous = full; pragma secure_delete = off; pragma temp_store = memory;"
+            "pragma cache_size = 0; pragma cache_spill = off; pragma cell_size_check = on";
+        if (const raftkit::error why = db.run(settings)) return why;
+        if (const raftkit::error why = db.run(schema)) return why;
+        if (const raftkit::error why = db.run("pragma user_version = 1")) return why;
+        return db;
+    }
+
+    /// Runs statements that have no parameters.
+    raftkit::error run(const char* sql) {
+        return failure(sqlite3_exec(handle_.get(), sql, nullptr, nullptr, nullptr));
+    }
+    /// Runs one statement, and passes the first column of each row to `on_row`.
+    raftkit::error query(const char* sql, auto on_row, const auto&... parameters) {
+        sqlite3_stmt* prepared = nullptr;
+        int code = sqlite3_prepare_v2(handle_.get(), sql, -1, &prepared, nullptr);
+        const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> owner(prepared,
+                                                                          sqlite3_finalize);
+        [[maybe_unused]] int position = 0;
+        ((code = code == SQLITE_OK ? bind(prepared, ++position, parameters) : code), ...);
+        if (code != SQLITE_OK) return failure(code);
+        while ((code = sqlite3_step(prepared)) == SQLITE_ROW) {
+            const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(prepared, 0));
+            if (sqlite3_errcode(handle_.get()) == SQLITE_NOMEM) return failure(SQLITE_NOMEM);
+            on_row(std::string_view(bytes,
+                                    static_cast<std::size_t>(sqlite3_column_bytes(prepared, 0))));
+        }
+        return failure(code);
+    }
+    /// Runs one statement that returns no rows.
+    raftkit::error execute(const char* sql, const auto&... parameters) {
+        const auto ignore = [](std::string_view) {};
+        return query(sql, ignore, parameters...);
+    }
+    /// Returns the value of a statement that selects one row, or fails with `not_found`.
+    raftkit::result<std::string> value(const char* sql, const auto&... parameters) {
+        raftkit::result<std::string> found = raftkit::error{raftkit::errc::not_found, 0, name_};
+        const auto keep = [&](std::string_view bytes) { found = std::string(bytes); };
+        if (const raftkit::error why = query(sql, keep, parameters...)) return why;
+        return found;
+    }
+
+private:
+    sqlite_database(sqlite3* handle, const char* name)
+        : handle_(handle, sqlite3_close), name_(name) {}
+
+    // Keys and offsets above 2^63 become negative. Log indexes never get that far.
+    static int bind(sqlite3_stmt* statement, int position, raftkit::u64 number) {
+        return sqlite3_bind_int64(statement, position, static_cast<sqlite3_int64>(number));
+    }
+    static int bind(sqlite3_stmt* statement, int position, const std::string& text) {
+        return sqlite3_bind_text(statement, position, text.c_str(), -1, SQLITE_STATIC);
+    }
+    static int bind(sqlite3_stmt* statement, int position, raftkit::byte_span bytes) {
+        if (bytes.empty()) return sqlite3_bind_zeroblob(statement, position, 0);
+        return sqlite3_bind_blob64(statement, position, bytes.data(), bytes.size(), SQLITE_STATIC);
+    }
+
+    raftkit::error failure(int code) const {
+        using raftkit::errc;
+        switch (code) {
+            case SQLITE_OK:
+            case SQLITE_DONE: return {};
+            case SQLITE_FULL: return {errc::no_space, ENOSPC, name_};
+            case SQLITE_BUSY: return {errc::busy, 0, name_};
+            case SQLITE_TOOBIG: return {errc::too_large, 0, name_};
+            case SQLITE_CORRUPT:
+            case SQLITE_NOTADB:
+                // SQLite also reports a read that has failed with EIO as corruption.
+                if (last_errno() == EIO) return {errc::io, EIO, name_};
+                return {errc::corrupt, 0, name_};
+            case SQLITE_IOERR:
+            case SQLITE_CANTOPEN: {
+                // SQLite does not record the errno of a failed commit.
+                const int number = sqlite3_system_errno(handle_.get());
+                return {errc::io, number != 0 ? number : EIO, name_};
+            }
+            default: return {errc::io, 0, name_};
+        }
+    }
+    int last_errno() const {
+        int number = 0;
+        sqlite3_file_control(handle_.get(), "main", SQLITE_FCNTL_LAST_ERRNO, &number);
+        return number;
+    }
+
+    std::unique_ptr<sqlite3, int (*)(sqlite3*)> handle_;
+    const char* name_;
+};
+
+}  // namespace testing_support
