@@ -1,5 +1,5 @@
 """Checks that each tolerated fault on guarantees.md has a case in tests/e2e/fault_model.py, and that the simulator
-tests which that table names exist."""
+tests which that table names exist. Also checks that the docs explain the cells that cannot apply."""
 
 import importlib
 import os
@@ -26,4 +26,12 @@ problems += [f"fault_model.py: CI would not run {case.scenario.__name__}, becaus
 for _, _, file, name in table.SIMULATED:
     if f'"{name}"' not in (ROOT / "tests" / file).read_text(encoding="utf-8"):
         problems.append(f"fault_model.py: tests/{file} has no test case '{name}'")
+readme = (ROOT / "tests/e2e/README.md").read_text(encoding="utf-8").split("cases cannot apply to it:")[1]
+if dict(re.findall(r"^\| `(\w+)` \| (.+) \|$", readme.split("\n#")[0], re.MULTILINE)) != table.NOT_FOR_CUSTOM_NODE:
+    problems.append("tests/e2e/README.md: the cases that cannot apply differ from NOT_FOR_CUSTOM_NODE")
+problems += [f"guarantees.md: '{reason}' is missing" for reason in set(table.NOT_FOR_CUSTOM_NODE.values())
+             if reason not in page]
+names = {case.scenario.__name__ for case in table.CASES}
+problems += [f"fault_model.py: {name} is not a case"
+             for name in {*table.NOT_FOR_CUSTOM_NODE, *table.CUSTOM_NODE_IN_CI} - names]
 sys.exit("\n".join(problems) or None)

@@ -68,10 +68,12 @@ if(TARGET raftkit_rocksdb AND faults)
         "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
     set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60
         ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
-
-    # CI runs each case of the fault model in one configuration, and tests/run.sh --long runs all four.
+endif()
+if(TARGET raftkit_rocksdb AND TARGET PkgConfig::RAFTKIT_GRPC AND TARGET SQLite::SQLite3 AND faults)
+    # CI runs each case of the fault model in one or two configurations, and tests/run.sh --long runs all five.
     add_executable(ledger ledger.cpp)
-    target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb examples_tls)
+    target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb examples_tls
+        PkgConfig::RAFTKIT_GRPC SQLite::SQLite3)
     set(run_cells bash "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" fault_model "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>"
         "${faults}")
     add_test(NAME e2e/fault_model COMMAND ${run_cells})
@@ -80,6 +82,10 @@ if(TARGET raftkit_rocksdb AND faults)
         COST 100 ENVIRONMENT
         "LEDGER=$<TARGET_FILE:ledger>;RAFTCTL=$<TARGET_FILE:raftctl>;KVD_PROXY=$<TARGET_FILE:kvd_proxy>")
     set_property(TEST e2e/fault_model/all APPEND PROPERTY ENVIRONMENT FAULT_MODEL_CELLS=all)
+elseif(faults)
+    add_test(NAME e2e/fault_model COMMAND "${CMAKE_COMMAND}" -E echo
+        "raftkit: not run: a library was not found (apt install librocksdb-dev libgrpc++-dev libsqlite3-dev pkgconf)")
+    set_tests_properties(e2e/fault_model PROPERTIES LABELS "e2e;extended" SKIP_REGULAR_EXPRESSION "raftkit: not run: ")
 endif()
 if(TARGET ledger AND OPENSSL_FOUND)
     foreach(configuration IN ITEMS memory_node rocksdb_host)

@@ -43,7 +43,17 @@ SIMULATED = [
 ]
 
 CONFIGURATIONS = {"memory_node": {"state": "memory", "groups": 0}, "memory_host": {"state": "memory", "groups": 2},
-                  "rocksdb_node": {"state": "rocksdb", "groups": 0}, "rocksdb_host": {"state": "rocksdb", "groups": 2}}
+                  "rocksdb_node": {"state": "rocksdb", "groups": 0}, "rocksdb_host": {"state": "rocksdb", "groups": 2},
+                  "custom_node": {"state": "memory", "groups": 0, "components": "custom"}}
+
+# The cases that cannot apply to custom_node, and why. tests/docs/fault_model_test.py compares them with the docs.
+NO_ROCKSDB = "The fault affects RocksDB's files, and this configuration keeps its state in memory."
+NOT_FOR_CUSTOM_NODE = {
+    "repaired_log": "`byte_log` cannot repair a corrupt entry, so the node refuses to start and must be replaced.",
+    "adoption_lacks_space": NO_ROCKSDB, "install_lacks_descriptors": NO_ROCKSDB,
+    "corrupt_state_is_remembered": NO_ROCKSDB, "corrupt_manifest": NO_ROCKSDB}
+CUSTOM_NODE_IN_CI = "power_cut", "corrupt_state_is_sent"  # CI runs these cells besides those that @case names.
+
 MANUAL_SNAPSHOTS = {"snapshot_entries": 10**9}
 ROWS_THAT_FLUSH = 110  # These rows exceed a memtable.
 LONGER_THAN_AN_ELECTION = 3  # In seconds. The members have the default timeouts.
@@ -56,14 +66,24 @@ class Case:
     in_ci: Optional[str]  # The configuration in which CI runs the case, if there is one.
     options: dict
     needs_rocksdb: bool = False
+    needs_custom: bool = False
+
+    def applies_to(self, configuration):
+        if configuration == "custom_node":
+            return self.scenario.__name__ not in NOT_FOR_CUSTOM_NODE
+        return not self.needs_custom and ("rocksdb" in configuration or not self.needs_rocksdb)
+
+    def runs_in_ci(self, configuration):
+        return configuration == self.in_ci or (
+            configuration == "custom_node" and self.scenario.__name__ in CUSTOM_NODE_IN_CI)
 
 
 CASES = []
 
 
-def case(row, in_ci, needs_rocksdb=False, **options):
+def case(row, in_ci, needs_rocksdb=False, needs_custom=False, **options):
     """Adds a scenario to the table. `options` are those of Ledger."""
-    return lambda scenario: CASES.append(Case(row, scenario, in_ci, options, needs_rocksdb))
+    return lambda scenario: CASES.append(Case(row, scenario, in_ci, options, needs_rocksdb, needs_custom))
 
 
 class Disturbed(Exception):
@@ -78,6 +98,11 @@ class Cell(Ledger):
         self.victim, *self.others = self.nodes
         self.in_rocksdb = self.arguments["state"] == "rocksdb"
         self.is_host = self.arguments["groups"] != 0
+        self.is_custom = "components" in self.arguments
+        # Parts of the paths of the log and the snapshots.
+        self.log_path = "/log.sqlite" if self.is_custom else "/wal-"
+        self.snapshot_path = "/snapshots.sqlite" if self.is_custom else "/snap"
+        self.state_files = "db/*.sst" if self.in_rocksdb else "snapshots.sqlite" if self.is_custom else "snap-*/*"
         self.start_load()
         self.wait_for_service(20)
         self.make_leader(self.victim)
@@ -221,13 +246,22 @@ def clock_jumps(cell):
 
 @case(DESCRIPTORS, "rocksdb_node")
 def descriptors_taken(cell):
-    """a member without a free descriptor keeps creating log segments, and RocksDB's flushes wait"""
+    """a member without a free descriptor keeps creating log segments or SQLite snapshots, and RocksDB's flushes wait"""
     with cell.surviving(faults.descriptors_taken(cell.victim)):
         if cell.in_rocksdb:
             cell.wait_for_service(ROWS_THAT_FLUSH)
+        elif cell.is_custom:
+            check_snapshots_continue(cell)
         else:
             goal = newest_segment(cell.victim) + 5
             cell.wait(lambda: newest_segment(cell.victim) >= goal, "new segments")
+
+
+def check_snapshots_continue(cell):
+    """Reads the victim's database, because its ports cannot accept a connection without a descriptor."""
+    cell.wait_for_service()
+    marker, path = b"<row %d>" % cell.newest_row(), cell.victim.files(cell.state_files)[0]
+    cell.wait(lambda: marker in path.read_bytes(), "a new snapshot")
 
 
 def newest_segment(member):
@@ -236,11 +270,23 @@ def newest_segment(member):
 
 @case(DESCRIPTORS, "memory_host")
 def no_descriptors(cell):
-    """writes wait while no member can open a file, and resume without a restart"""
+    """writes that need a new file wait while no member can open one, and resume without a restart"""
     with faults.no_descriptors(*cell.nodes):
-        cell.check_writes_stop()
+        if cell.is_custom:  # SQLite keeps its files open.
+            check_snapshots_continue(cell)
+        else:
+            cell.check_writes_stop()
         cell.check_unready(cell.victim, answers=False)
     cell.check_recovery()
+
+
+@case(DESCRIPTORS, None, needs_custom=True)
+def reconnection_lacks_descriptors(cell):
+    """a member that loses its gRPC connections while it has no descriptor later reconnects and gets a snapshot"""
+    with cell.surviving(faults.no_descriptors(cell.victim)):
+        with faults.isolation(cell.victim):  # The proxy closes the connections when the isolation ends.
+            cell.check_leader_is_replaced()
+        cell.wait_for_service(3 * cell.arguments["snapshot_entries"])
 
 
 # ---- the network ----
@@ -284,6 +330,8 @@ def slow_inbound_links(cell):
 @case(FULL_DISK, "rocksdb_host", small_disks=True)
 def full_leader(cell):
     """a leader with a full disk transfers leadership, reports the lack of space, and resumes without a restart"""
+    if cell.is_custom and not cell.disks[cell.victim.id].mount:  # The fault would be that of commit_lacks_space.
+        raise NotRun("this host allows no mount namespace")
     with cell.surviving(faults.full_disk(cell.victim)):
         cell.check_leader_steps_down("space|full disk")
         cell.check_health(cell.victim, "no_space")
@@ -295,7 +343,8 @@ def all_disks_full(cell):
     """reads continue while every disk is full, and writes resume without a restart"""
     with faults.full_disk(*cell.nodes):
         cell.check_writes_stop()
-        if cell.disks[cell.victim.id].mount or not cell.in_rocksdb:  # Only a real disk returns RocksDB's reserve.
+        # Only a real disk returns RocksDB's reserve, or tells the SQLite log that it is full.
+        if cell.disks[cell.victim.id].mount or not (cell.in_rocksdb or cell.is_custom):
             cell.wait_for_calls("length", 3)
         cell.wait(lambda: "no_space" in cell.raftctl("status").stdout, "a report of the lack of space")
     cell.check_recovery()
@@ -314,6 +363,14 @@ def log_fills_disk(cell):
         cell.check_recovery()
 
 
+@case(FULL_DISK, "custom_node", needs_custom=True)
+def commit_lacks_space(cell):
+    """a leader whose log finds the disk full only in a commit is replaced, and resumes without a restart"""
+    with cell.surviving(faults.no_space(cell.victim, cell.log_path)):
+        cell.check_leader_steps_down("disk|log")
+        cell.check_unready(cell.victim)
+
+
 @contextlib.contextmanager
 def needing_snapshot(cell):
     """Yields a follower, which is isolated until the block ends and then needs a snapshot."""
@@ -327,7 +384,8 @@ def install_lacks_space(cell):
     """a member that has no space to store or to open a snapshot says so, and installs it later without a restart"""
     with contextlib.ExitStack() as fault:
         with needing_snapshot(cell) as member:
-            fault.enter_context(faults.no_space(member, ".dbtmp" if cell.in_rocksdb else "/staging-"))
+            path = ".dbtmp" if cell.in_rocksdb else cell.snapshot_path if cell.is_custom else "/staging-"
+            fault.enter_context(faults.no_space(member, path))
         cell.check_logs(member, "snapshot failed.* from=.*No space left on device. Free some disk space")
         cell.wait_for_service()
     cell.check_recovery()
@@ -359,7 +417,8 @@ def install_lacks_descriptors(cell):
 def stalled_disk(cell):
     """a leader whose disk hangs is replaced, and is not ready until the disk responds"""
     with cell.surviving(faults.stalled_disk(cell.victim)):
-        if cell.is_host:  # A node may sync a fast disk on its event loop, which then cannot transfer leadership.
+        # A node's default log may sync a fast disk on the event loop, which then cannot transfer leadership.
+        if cell.is_host or cell.is_custom:
             cell.check_leader_steps_down("disk|log")
             cell.check_health(cell.victim, "slow_log")
         cell.check_leader_is_replaced()
@@ -383,7 +442,7 @@ def log_io_error(cell):
     """a failed write or fsync of the log stops the member until it is restarted"""
     for call in "write", "fdatasync":
         cell.make_leader(cell.victim)
-        check_stops_until_restarted(cell, faults.io_errors(cell.victim, call, "/wal-"))
+        check_stops_until_restarted(cell, faults.io_errors(cell.victim, call, cell.log_path))
 
 
 @case(IO_ERROR, "rocksdb_host")
@@ -394,7 +453,7 @@ def state_io_error(cell):
         if cell.in_rocksdb:
             check_stops_until_restarted(cell, faults.io_errors(cell.victim, call, ".sst"))
             continue
-        with cell.surviving(faults.io_errors(cell.victim, call, "/snap")):
+        with cell.surviving(faults.io_errors(cell.victim, call, cell.snapshot_path)):
             cell.wait(lambda: "Input/output error" in cell.raftctl("snapshot", members=[cell.victim]).stderr,
                       "a failed snapshot")
         cell.operate("snapshot", members=[cell.victim])
@@ -427,7 +486,7 @@ def kill_and_corrupt_log(cell, contents):
         goal = max(member.replicas()[1]["commit_index"] for member in cell.nodes)
         cell.wait(lambda: cell.victim.replicas()[1]["applied_index"] >= goal, "the victim to apply the entry")
     cell.victim.kill()
-    path = faults.corrupt_row(cell.victim, "wal-*", row, contents)
+    path = faults.corrupt_row(cell.victim, "log.sqlite" if cell.is_custom else "wal-*", row, contents)
     if path is None:
         raise Disturbed("the victim has received the row in a snapshot")
     return path
@@ -435,12 +494,14 @@ def kill_and_corrupt_log(cell, contents):
 
 @case(BAD_SECTOR, "memory_node", **MANUAL_SNAPSHOTS)
 def corrupt_log(cell):
-    """a member refuses to start on a corrupt log, names the file, and can be replaced"""
-    path = kill_and_corrupt_log(cell, "garbage")
-    cell.check_start_fails(path.name)
-    cell.check_quorum_serves()
-    cell.replace_victim()
-    cell.check_recovery()
+    """a member refuses to start on a corrupt log, names the file or the entry, and can be replaced"""
+    for contents in faults.SECTOR_CONTENTS if cell.is_custom else ["garbage"]:
+        path = kill_and_corrupt_log(cell, contents)
+        # If SQLite does not notice the corruption, byte_log does, and names the entry.
+        cell.check_start_fails(r"corrupt.*log\.sqlite|the log store .* key \d+" if cell.is_custom else path.name)
+        cell.check_quorum_serves()
+        cell.replace_victim()
+        cell.check_recovery()
 
 
 @case(BAD_SECTOR, "rocksdb_host", repair="yes", **MANUAL_SNAPSHOTS)
@@ -457,8 +518,8 @@ def repaired_log(cell):
 def unreadable_log(cell):
     """a member that cannot read its log does not serve, and starts once it can"""
     cell.victim.kill()
-    with faults.io_errors(cell.victim, "read", "/wal-"):
-        cell.check_start_fails("wal-")
+    with faults.io_errors(cell.victim, "read", cell.log_path):
+        cell.check_start_fails(cell.log_path.removeprefix("/"))
         cell.check_quorum_serves()
     cell.victim.kill()
     assert cell.victim.start()
@@ -473,7 +534,7 @@ def corrupt_state(cell):
     cell.make_leader(cell.victim)
     if not cell.in_rocksdb:
         cell.operate("snapshot", members=[cell.victim])
-    path = faults.corrupt_row(cell.victim, "db/*.sst" if cell.in_rocksdb else "snap-*/*", row)
+    path = faults.corrupt_row(cell.victim, cell.state_files, row)
     if path is None:
         raise Disturbed("no file has the row")
     return path
@@ -617,5 +678,5 @@ if __name__ == "__main__":
     may_mount = enter_mount_namespace()
     runs_all = os.environ.get("FAULT_MODEL_CELLS") == "all"
     cells = [make_test(entry, configuration, may_mount) for entry in CASES for configuration in CONFIGURATIONS
-             if (runs_all or configuration == entry.in_ci) and ("rocksdb" in configuration or not entry.needs_rocksdb)]
+             if (runs_all or entry.runs_in_ci(configuration)) and entry.applies_to(configuration)]
     run([test_checks_notice_defects, *cells], together=4)

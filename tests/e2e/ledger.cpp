@@ -2,8 +2,9 @@
 // node or in each group of a host. ledger.py runs it, and every argument has the form NAME=VALUE.
 //
 //   ledger mode=serve id= directory= peers= listen= status= state=memory|rocksdb groups=
-//          snapshot_entries= [join=CLUSTER] [repair=yes] [backup=DIRECTORY]
+//          snapshot_entries= [join=CLUSTER] [repair=yes] [backup=DIRECTORY] [components=custom]
 //       Runs a member, which is a single node if `groups` is 0. See obey() for its standard input.
+//       With `components`, see run_custom_node().
 //   ledger mode=load servers= groups= first= padding= interval_ms= lifetime_s=
 //       Appends rows and reads the length until its standard input ends, and prints every call.
 //   ledger mode=list servers= group=
@@ -25,18 +26,23 @@
 #include <map>
 #include <sstream>
 
+#include <raftkit/adapters/grpc_network.hpp>
 #include <raftkit/adapters/rocksdb.hpp>
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/groups_custom.hpp>
-#include <raftkit/open.hpp>
+#include <raftkit/open_custom.hpp>
 #include <raftkit/remote/admin.hpp>
 #include <raftkit/remote/client.hpp>
 #include <raftkit/remote/commands.hpp>
 #include <raftkit/remote/status.hpp>
 #include <raftkit/replica_set.hpp>
+#include <raftkit/snapshot/store/object.hpp>
+#include <raftkit/storage/byte_log.hpp>
 #include <raftkit/timers.hpp>
 
 #include "../../examples/tls_directory.hpp"
+#include "../support/sqlite_log.hpp"
+#include "../support/sqlite_objects.hpp"
 
 using namespace raftkit;
 
@@ -290,14 +296,19 @@ void serve_operators(auto& node_or_host) {
     obey();
 }
 
-template <class Ledger>
-void run_node() {
-    using service = exactly_once<Ledger>;
-    wal_options log;
+open_options options_of_node(wal_options& log) {
     open_options options;
     configure(options, log);
     if (arguments.contains("join")) options.node.who.cluster = number("join");
     if (arguments.contains("backup")) options.begin_with = arguments.at("backup");
+    return options;
+}
+
+template <class Ledger>
+void run_node() {
+    using service = exactly_once<Ledger>;
+    wal_options log;
+    const open_options options = options_of_node(log);
     const auto open_node = [](auto chosen, service machine) {
         return raftkit::open<service>(std::move(chosen), std::move(machine));
     };
@@ -307,6 +318,41 @@ void run_node() {
             return opener<Ledger>::open_replica(1, options, open_node, certificates().peers);
 #endif
         return opener<Ledger>::open_replica(1, options, open_node);
+    }());
+    const auto commands = or_exit(remote::serve_commands<ledger_api>(node, command_port()));
+    serve_operators(node);
+}
+
+// Runs a node with its state in memory, its log and its snapshots in SQLite, and gRPC between the
+// members. It always has corruption::repair, because each set of policies compiles a whole node.
+void run_custom_node() {
+    wal_options ignored;
+    const open_options options = options_of_node(ignored);
+    std::filesystem::create_directory(options.directory);  // open() makes the directory durable.
+    byte_log::threaded log(or_exit(testing_support::sqlite_log::open(options.directory)));
+    object_snapshots snapshots(or_exit(testing_support::sqlite_objects::open(options.directory)));
+
+    grpc_network::options channels{grpc::InsecureChannelCredentials()};
+    channels.arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignores $http_proxy.
+    grpc_network::service raft(channels);
+    grpc::ServerBuilder builder;
+    builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+    builder.AddListeningPort(options.addresses.at(number("id") - 1).second,
+                             grpc::InsecureServerCredentials());
+    const auto server = builder.RegisterService(&raft).BuildAndStart();
+    RAFTKIT_ASSERT(server != nullptr);
+
+    const auto open_node = [&](auto... stream) {
+        return raftkit::open<exactly_once<memory_ledger>>(
+            options.with(std::move(log), std::move(snapshots), raft.network(), stream...,
+                         trigger::entries{number("snapshot_entries")}, compaction::to_snapshot{},
+                         corruption::repair{}));
+    };
+    auto node = or_exit([&] {
+#ifdef EXAMPLES_TLS
+        if (arguments.contains("tls")) return open_node(certificates().peers);
+#endif
+        return open_node();
     }());
     const auto commands = or_exit(remote::serve_commands<ledger_api>(node, command_port()));
     serve_operators(node);
@@ -420,6 +466,7 @@ int main(int argc, char** argv) {
     const std::string mode = arguments.at("mode");
     if (mode == "load") run_load();
     if (mode == "list") run_list();
+    if (mode == "serve" && arguments.contains("components")) run_custom_node();
     if (mode == "serve")
         arguments.at("state") == "memory" ? run_member<memory_ledger>()
                                           : run_member<rocksdb_ledger>();

@@ -86,7 +86,7 @@ def repaired_state(soak):
     soak.wait_for_service()
     soak.operate("snapshot", members=[soak.victim])
     with contextlib.nullcontext() if soak.in_rocksdb else faults.crash(soak.victim):
-        path = faults.corrupt_row(soak.victim, "db/*.sst" if soak.in_rocksdb else "snap-*/*", row)
+        path = faults.corrupt_row(soak.victim, soak.state_files, row)
     if path is None:
         raise table.Disturbed("no file has the row")
     soak.wait(lambda: table.has_logged_corruption(soak) or not path.exists(), f"{path} to be read or deleted")
@@ -311,7 +311,7 @@ def main():
                         help="where to write the chart and the samples (default: BUILD_DIRECTORY/soak)")
     options = parser.parse_args()
     cases = [case for case in CASES if options.only in case.scenario.__name__
-             and ("rocksdb" in options.configuration or not case.needs_rocksdb)]
+             and case.applies_to(options.configuration)]
     if not cases:
         parser.error(f"no case has '{options.only}' in its name")
     if options.minutes < 1 or not 10 <= options.rate <= 150:  # The rows that have not expired must fit into one page.

@@ -108,7 +108,7 @@ def test_measurements():
 def test_every_fault_is_run_and_drawn():
     """the soak test has a case for every row of the fault model, and the chart marks each one"""
     rows = {case.row for case in fault_model.CASES}
-    assert {case.row for case in soak.CASES if not case.needs_rocksdb} == rows
+    assert {case.row for case in soak.CASES if case.applies_to("memory_node")} == rows
     events = [{"lane": soak.LANES[row], "start": 60, "end": 70} for row in rows]
     chart = ElementTree.fromstring(soak_chart.draw([
         {"configuration": "a", "verdict": "passed", "samples": samples_of_an_hour("disk", float), "events": events}]))
