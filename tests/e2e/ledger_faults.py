@@ -27,7 +27,9 @@ def power_cut(*members):
     """Crashes the members, and undoes some of what they had not synced. Requires `can_lose_power`."""
     with crash(*members):
         for member in members:
-            member.cluster.lose_power(member, random.Random(member.cluster.seed + member.id))
+            cluster = member.cluster
+            cluster.lose_power(member, random.Random(cluster.seed + member.id),
+                               spares_tail="components" in cluster.arguments)  # SQLite overwrites pages in place.
         yield
 
 

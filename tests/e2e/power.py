@@ -40,8 +40,11 @@ def texts(rest, at):
     return made
 
 
-def cut(journal, kept, data, draw):
-    """`kept`: the directory of removed files. Returns how many sectors and changes of names were lost."""
+def cut(journal, kept, data, draw, spares_tail=False):
+    """`kept`: the directory of removed files. Returns how many sectors and changes of names were lost.
+
+    Without `spares_tail`, a lost write can also zero the rest of its file, even if that was synced. Only files that are
+    written from front to back can survive that."""
     path = os.path.join(journal, "journal")
     if not os.path.exists(path):
         return 0, 0
@@ -54,7 +57,7 @@ def cut(journal, kept, data, draw):
             synced[inode] = max(upto, synced.get(inode, 0))
     open_ones = [(kind, rest) for at, kind, rest in all_of
                  if kind != "S" and at >= synced.get(numbers(rest, 1)[0], 0)]
-    sectors = lose_sectors([rest for kind, rest in open_ones if kind == "W"], kept, data, draw)
+    sectors = lose_sectors([rest for kind, rest in open_ones if kind == "W"], kept, data, draw, spares_tail)
     names = lose_names([each for each in open_ones if each[0] != "W"], draw)
     os.unlink(path)
     for name in os.listdir(kept):
@@ -62,7 +65,7 @@ def cut(journal, kept, data, draw):
     return sectors, names
 
 
-def lose_sectors(writes, kept, data, draw):
+def lose_sectors(writes, kept, data, draw, spares_tail):
     where = {}
     for top in (data, kept):
         for folder, _, names in os.walk(top):
@@ -75,11 +78,11 @@ def lose_sectors(writes, kept, data, draw):
         old = rest[40:]
         if inode not in where:
             continue
-        mood = draw.random()
+        mood, reach = draw.random(), end if spares_tail else max(end, size)
         with open(where[inode], "r+b") as file:
             now = os.fstat(file.fileno()).st_size
-            for sector in range(begin // SECTOR, (max(end, size, begin + 1) - 1) // SECTOR + 1):
-                low, high = max(begin, sector * SECTOR), min(max(end, size), (sector + 1) * SECTOR)
+            for sector in range(begin // SECTOR, (max(reach, begin + 1) - 1) // SECTOR + 1):
+                low, high = max(begin, sector * SECTOR), min(reach, (sector + 1) * SECTOR)
                 if (inode, sector) in stays or mood < 0.3 or (mood > 0.7 and draw.random() < 0.5):
                     stays.add((inode, sector))
                     continue

@@ -160,9 +160,9 @@ class FaultyCluster(Cluster):
             os.makedirs(each, exist_ok=True)
         return made
 
-    def lose_power(self, node, draw):
+    def lose_power(self, node, draw, spares_tail=False):
         """Of a node that does not run: what it had not synced."""
-        return power.cut(*self.power_of(node), node.data, draw)
+        return power.cut(*self.power_of(node), node.data, draw, spares_tail)
 
     def begin(self, node):
         """Starts a node that does not run; its environment names its disk's switch."""
