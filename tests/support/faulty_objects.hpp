@@ -2,6 +2,8 @@
 // An object client with planted bugs, and a fixture with all the fault hooks of the suites.
 
 #include <map>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 
@@ -16,6 +18,7 @@ enum class object_bug {
     put_does_not_sync,
     put_writes_in_halves,
     put_erases_first,
+    put_erases_midway,
     erase_does_not_sync,
     put_ignores_errors,
     erase_ignores_errors,
@@ -44,15 +47,19 @@ struct object_database {
     std::optional<raftkit::u32> writes_left;
     bool reads_fail = false;
     raftkit::u64 leaked_bytes = 0;
+    std::shared_ptr<std::mutex> guard = std::make_shared<std::mutex>();
 };
 
 struct buggy_objects {
     using enum object_bug;
 
     raftkit::result<void> put(const std::string& name, raftkit::byte_span bytes) const {
+        const std::lock_guard hold(*database->guard);
         const std::string_view text = raftkit::as_text(bytes);
         if (bug == put_leaks) leak(name);
         if (bug == put_erases_first) (void)database->write(name, {}, true);
+        for (int call = 0; bug == put_erases_midway && call < 200; ++call)
+            (void)database->write(call == 100 ? name : "journal", {}, true);
         if (bug == put_writes_in_halves)
             (void)database->write(name, text.substr(text.size() / 2), true);
         const raftkit::error why = database->write(name, text, bug != put_does_not_sync);
@@ -60,6 +67,7 @@ struct buggy_objects {
     }
     raftkit::result<raftkit::u64> get(const std::string& name, raftkit::u64 offset,
                                       raftkit::mutable_byte_span into) const {
+        const std::lock_guard hold(*database->guard);
         if (database->reads_fail && bug == unreadable_is_empty) return raftkit::u64{0};
         if (database->reads_fail && bug != unreadable_is_missing)
             return raftkit::error{raftkit::errc::io};
@@ -72,6 +80,7 @@ struct buggy_objects {
     }
     raftkit::result<std::vector<std::string>> list(const std::string& prefix,
                                                    const std::string& after) const {
+        const std::lock_guard hold(*database->guard);
         std::vector<std::string> found;
         if (database->reads_fail && bug == unreadable_ends_listing) return found;
         if (database->reads_fail) return raftkit::error{raftkit::errc::io};
@@ -81,6 +90,7 @@ struct buggy_objects {
         return found;
     }
     raftkit::result<void> erase(const std::string& name) const {
+        const std::lock_guard hold(*database->guard);
         if (database->reads_fail && bug == erase_skips_unreadable) return {};
         if (bug == erase_leaks) leak(name);
         const raftkit::error why = database->write(name, {}, bug != erase_does_not_sync);

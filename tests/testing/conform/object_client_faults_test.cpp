@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <condition_variable>
+
 #include <raftkit/testing/conform/object_client.hpp>
 #include <raftkit/testing/sim/bucket.hpp>
 
@@ -19,6 +21,7 @@ constexpr defect_case<object_bug> cases[] = {
     {put_does_not_sync, "put() does not sync", new_object},
     {put_writes_in_halves, "put() writes in two steps", new_object},
     {put_erases_first, "put() erases the old object first", replaced_object},
+    {put_erases_midway, "put() erases the old object after 100 disk calls", replaced_object},
     {erase_does_not_sync, "erase() does not sync", "erase() is atomic and durable"},
     {put_ignores_errors, "put() ignores errors", "put() reports a failed write"},
     {erase_ignores_errors, "erase() ignores errors", "erase() reports a failed write"},
@@ -51,6 +54,41 @@ TEST_CASE("the object client suite skips checks only if it has no fixture") {
                                    "not checked: failed writes (no fail())",
                                    "not checked: failed reads (no fail_reads())",
                                    "not checked: leaks of space (no bytes_used())"});
+}
+
+// The copies of this client share the name that get() reads, as if it were bound to one prepared
+// statement. Each get() waits until another copy has bound its name, which forces the race.
+struct shared_statement_objects : buggy_objects {
+    struct statement {
+        std::mutex guard;
+        std::condition_variable rebound;
+        std::string name;
+        bool has_raced = false;
+    };
+    result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) const {
+        if (name.find("concurrent") == std::string::npos)
+            return buggy_objects::get(name, offset, into);
+        std::unique_lock hold(shared->guard);
+        shared->name = name;
+        shared->rebound.notify_all();
+        shared->rebound.wait(hold, [&] { return shared->has_raced || shared->name != name; });
+        shared->has_raced = true;
+        shared->rebound.notify_all();
+        return buggy_objects::get(shared->name, offset, into);
+    }
+
+    std::shared_ptr<statement> shared = std::make_shared<statement>();
+};
+
+TEST_CASE("the object client suite finds state that copies share without a lock") {
+    struct {
+        shared_statement_objects fresh() { return {objects.fresh()}; }
+        shared_statement_objects again() { return {objects.again()}; }
+        object_fixture objects;
+    } fixture;
+    findings seen;
+    conform::check_object_client(fixture, seen);
+    CHECK(seen.broken == names{"copies of the client can be used concurrently"});
 }
 
 struct simulated_fixture {

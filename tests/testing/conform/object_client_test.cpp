@@ -30,6 +30,9 @@ enum class defect {
     truncates_names,
     lists_in_lower_case,
     wraps_offsets,
+    hides_empty_objects,
+    has_a_wildcard,
+    ignores_case_of_prefix,
 };
 using enum defect;
 
@@ -54,6 +57,8 @@ public:
         if (how_ == forgets_in_copies && copied_) return error{errc::io, 0, "a copy"};
         if (how_ == wraps_offsets) offset %= 1U << 13;
         const result<u64> got = inner_.get(name, how_ == ignores_offsets ? 0 : offset, into);
+        if (how_ == hides_empty_objects && got && *got == 0 && offset == 0)
+            return error{errc::not_found};
         if (how_ == finds_what_is_gone && !got) return u64{0};
         if (how_ == wants_whole_parts && got && *got != 0 && *got < into.size() && offset != 0)
             return error{errc::io, 0, "a part"};
@@ -62,7 +67,10 @@ public:
     }
     result<std::vector<std::string>> list(const std::string& prefix, const std::string& after) {
         const std::string begin = how_ == begins_anew && after.ends_with("a0") ? "" : after;
-        auto names = inner_.list(how_ == lists_everything ? prefix.substr(0, 2) : prefix, begin);
+        std::string pattern = how_ == lists_everything ? prefix.substr(0, 2) : prefix;
+        if (how_ == has_a_wildcard && pattern.ends_with('_')) pattern.pop_back();
+        if (how_ == ignores_case_of_prefix) std::ranges::replace(pattern, 'C', 'c');
+        auto names = inner_.list(pattern, begin);
         if (how_ == lists_backwards) std::reverse(names->begin(), names->end());
         if (how_ == lists_in_lower_case) {
             for (std::string& name : *names) std::ranges::replace(name, 'Q', 'q');
@@ -102,6 +110,11 @@ constexpr conform_support::defect_case<defect> cases[] = {
     {truncates_names, "truncates long names", random_objects},
     {lists_in_lower_case, "lists a capital in lower case", random_objects},
     {wraps_offsets, "drops the high bits of an offset", random_objects},
+    {hides_empty_objects, "reports an empty object as missing",
+     "get() returns what put() stored, for any size"},
+    {has_a_wildcard, "treats _ as a wildcard", "list() returns exactly the names with the prefix"},
+    {ignores_case_of_prefix, "ignores the case of a prefix",
+     "list() returns exactly the names with the prefix"},
 };
 
 }  // namespace

@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <array>
+#include <future>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +36,25 @@ public:
         names_are_listed_in_order();
     }
 
+    /// Uses four copies of the client at once, each with an object of its own.
+    void check_concurrent_copies() {
+        const auto use = [this](Client copy, u64 size) {
+            const std::string name = prefix_ + "concurrent" + std::to_string(size);
+            const std::vector<std::byte> bytes = some(size);
+            bool same = true;
+            for (u32 round = 0; round < 400 && same; ++round)
+                same = (round % 20 != 0 || copy.put(name, bytes)) &&
+                       read(copy, name, 0, size) == bytes;
+            return copy.erase(name) && same;
+        };
+        std::vector<std::future<bool>> tasks;
+        for (u64 number = 1; number <= 4; ++number)
+            tasks.push_back(std::async(std::launch::async, use, client_, number << 15));
+        const auto passed = std::ranges::count_if(tasks, [](auto& each) { return each.get(); });
+        say("copies of the client can be used concurrently", passed == 4,
+            "a call failed or get() returned different bytes; lock the state that copies share");
+    }
+
 private:
     using names = std::vector<std::string>;
     static constexpr u64 large = (u64{5} << 20) + 17;  // more than one part of a multipart upload
@@ -45,12 +66,13 @@ private:
         for (std::byte& each : bytes) each = static_cast<std::byte>(random.next());
         return bytes;
     }
-    // As much as there is, at most `size`.
-    static std::vector<std::byte> read(Client& from, const std::string& name, u64 offset,
-                                       u64 size) {
+    // Reads up to `size` bytes. Returns nullopt after an error, which an empty object must not cause.
+    static std::optional<std::vector<std::byte>> read(Client& from, const std::string& name,
+                                                      u64 offset, u64 size) {
         std::vector<std::byte> bytes(static_cast<std::size_t>(size));
         const result<u64> got = from.get(name, offset, bytes);
-        bytes.resize(got && *got <= size ? static_cast<std::size_t>(*got) : 0);
+        if (!got || *got > size) return std::nullopt;
+        bytes.resize(static_cast<std::size_t>(*got));
         return bytes;
     }
     // A listing may be late, but not for ever.
@@ -77,7 +99,7 @@ private:
             same = same && client_.put(name, bytes) && read(client_, name, 0, size + 1) == bytes;
         }
         say("get() returns what put() stored, for any size", same,
-            "a call failed or get() returned different bytes");
+            "a call failed or get() returned different bytes; an object may be empty");
         Client copy = client_;
         say("a copy of the client reads the same objects",
             read(copy, name, 0, large) == some(large), "get() failed or returned different bytes");
@@ -140,9 +162,9 @@ private:
                 some(random.between(1, u64{2} << random.below(18)));
             const u64 offset = random.below(bytes.size());
             const u64 size = random.between(1, bytes.size() - offset);
+            const byte_span part = byte_span(bytes).subspan(offset, size);
             same = same && client_.put(name, bytes) &&
-                   std::ranges::equal(read(client_, name, offset, size),
-                                      byte_span(bytes).subspan(offset, size));
+                   read(client_, name, offset, size) == std::vector(part.begin(), part.end());
             wanted.push_back(name);
         }
         std::sort(wanted.begin(), wanted.end());
@@ -164,8 +186,9 @@ private:
             "list() returned different names or a different order");
         say("list() returns exactly the names with the prefix",
             lists(prefix_ + "list/b/", {wanted[3], wanted[4]}) &&
-                lists(prefix_ + "list/c", {wanted[5]}),
-            "list() returned extra names or omitted some");
+                lists(prefix_ + "list/c", {wanted[5]}) && lists(prefix_ + "list/b_", {}) &&
+                lists(prefix_ + "list/C", {}),
+            "list() returned extra names or omitted some; case matters, and _ is not a wildcard");
         const result<names> behind = client_.list(prefix_ + "list/", wanted[2]);
         say("list() continues after a given name",
             behind && !behind->empty() && behind->front() == wanted[3],
@@ -199,7 +222,9 @@ template <class Fixture, class Report>
 void check_object_client(Fixture&& fixture, Report&& report) {
     {
         auto client = fixture.fresh();
-        object_client_checks(client, "conform/", report).run();
+        object_client_checks checks(client, "conform/", report);
+        checks.run();
+        checks.check_concurrent_copies();
     }
     detail::object_client_faults(fixture, report).run();
 }

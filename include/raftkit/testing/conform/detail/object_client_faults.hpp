@@ -64,12 +64,13 @@ private:
     }
 
     // The first rounds cut the power just after the call, because unsynced data may survive by
-    // chance. The later ones cut it during the call.
+    // chance. The later ones cut it during the call, in growing steps until the call completes,
+    // because a database makes hundreds of disk calls for one object.
     void cut_power(const char* name, const content& before, const content& after) {
-        constexpr u32 rounds_after_call = 8, rounds = 40;
-        bool ok = true;
-        for (u32 round = 0; round < rounds && ok; ++round) {
-            bool acknowledged = false;
+        constexpr u32 rounds_after_call = 8, rounds = 40, rounds_max = 4096;
+        bool ok = true, acknowledged = false;
+        for (u32 round = 0; ok && round < (acknowledged ? rounds : rounds_max);
+             round += 1 + round / rounds) {
             {
                 auto client = fixture_.fresh();
                 ok = store(client, before);
