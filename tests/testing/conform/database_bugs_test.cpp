@@ -129,6 +129,59 @@ TEST_CASE("the storage suite finds narrow keys, hidden read errors and leaks") {
     CHECK(std::ranges::includes(whole.asked, conform_support::catchers_of(cases)));
 }
 
+// Erases at most `rows_max` rows in one transaction, and loses its power after `commits_left`.
+struct splitting_rows : buggy_rows {
+    result<void> commit(byte_log::transaction change) const {
+        for (; change.erase_begin + rows_max < change.erase_end; change.erase_begin += rows_max) {
+            byte_log::transaction part;
+            part.erase_begin = change.erase_begin;
+            part.erase_end = change.erase_begin + rows_max;
+            if (const error why = commit_once(part).why()) return why;
+        }
+        return commit_once(change);
+    }
+    result<void> commit_once(const byte_log::transaction& change) const {
+        if (*commits_left == 0) return error{errc::io};
+        --*commits_left;
+        return buggy_rows::commit(change);
+    }
+
+    u64 rows_max;
+    u32* commits_left;
+};
+
+struct splitting_fixture {
+    byte_log::adapter<splitting_rows>& fresh() {
+        table.rows.clear();
+        return again();
+    }
+    byte_log::adapter<splitting_rows>& again() {
+        commits_left = ~u32{0};
+        return log.emplace(splitting_rows{{&table, erases}, rows_max, &commits_left});
+    }
+    void wait() {}
+    void crash(u32 call) { commits_left = call == 0 ? 0 : call - 1; }
+
+    u64 rows_max;
+    log_table table{};
+    bool erases = true;
+    u32 commits_left = 0;
+    std::optional<byte_log::adapter<splitting_rows>> log{};
+};
+
+TEST_CASE("the storage suite finds a large compaction that is split into transactions") {
+    const auto failures = [](u64 rows_max) {
+        findings seen;
+        splitting_fixture fixture{rows_max};
+        conform::storage_power_cuts(fixture, seen).run();
+        return seen.broken;
+    };
+    CHECK(failures(1'000'000).empty());
+    CHECK(failures(1000) ==
+          conform_support::names{
+              "a power cut in a compaction keeps term, vote and the entries above the base"});
+}
+
 enum class store_bug {
     none,
     narrows_the_index,

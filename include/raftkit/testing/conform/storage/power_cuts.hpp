@@ -107,8 +107,32 @@ private:
                 return base <= 7 && found.last == log_id{{8}, {1}} &&
                        again.holds(base + 1, std::vector<u8>(8 - base, 86));
             });
-        say("a power cut in a compaction keeps term, vote and the entries above the base", kept,
-            "entries, term or vote were lost, or open() failed");
+        say("a power cut in a compaction keeps term, vote and the entries above the base",
+            kept && survives_large_compaction(),
+            kept ? "a compaction of 2,500 entries was not atomic; erase them in one transaction"
+                 : "entries, term or vote were lost, or open() failed");
+    }
+    // A store may split a large deletion into several transactions.
+    bool survives_large_compaction() {
+        constexpr u32 entries = 2560, run_entries = 256;
+        for (u32 moment = 2; moment <= 512; moment *= 2) {
+            {
+                user first(places_->fresh(), *places_);
+                if (!first.open()) return false;
+                for (u64 index = 1; index <= entries; index += run_entries) {
+                    if (!first.append(storage_run(index, 1, run_entries, 88))) return false;
+                }
+                places_->crash(moment);
+                first.compact(2500, 1);
+                first.run_briefly();
+            }
+            user again(places_->again(), *places_);
+            const auto found = again.open();
+            if (!found || found->found || found->base.at.index > index_t{2500}) return false;
+            const u64 base = found->base.at.index.value;
+            if (!again.holds(base + 1, std::vector<u8>(entries - base, 88))) return false;
+        }
+        return true;
     }
     void a_truncation() {
         const bool kept = at_any_moment(
