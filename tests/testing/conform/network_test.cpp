@@ -56,6 +56,7 @@ enum class bug {
     nagle_when_dialling,
     nagle_when_accepting,
     short_read_timeout,
+    keeps_dial_timeout,
     dial_never_ends,
     every_failure_is_refusal,
 };
@@ -122,8 +123,9 @@ public:
             } else if (has(bug::write_does_not_wait) ||
                        (has(bug::accepted_end_does_not_wait) && is_accepted_)) {
                 return failure();
-            } else {
-                wait_for(socket_.fd(), POLLOUT);
+            } else if (!wait_for(socket_.fd(), POLLOUT,
+                                 has(bug::keeps_dial_timeout) && !is_accepted_ ? 2000 : -1)) {
+                return failure(ETIMEDOUT);
             }
         }
         return {};
@@ -269,6 +271,7 @@ constexpr std::pair<bug, const char*> cases[] = {
     {bug::nagle_when_dialling, "small writes are not delayed"},
     {bug::nagle_when_accepting, "small writes are not delayed"},
     {bug::short_read_timeout, "a connection may be idle between two keep-alives"},
+    {bug::keeps_dial_timeout, "write() outlasts a pause of the reader"},
     {bug::dial_never_ends, gives_up},
     {bug::every_failure_is_refusal, gives_up},
 };

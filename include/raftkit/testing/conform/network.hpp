@@ -74,6 +74,8 @@ private:
               "most round trips took over 20 ms; set TCP_NODELAY on both ends");
         check(&checks::survives_idle_second, "a connection may be idle between two keep-alives",
               "read() or write() failed within 1.2 seconds");
+        check(&checks::waits_for_stalled_reader, "write() outlasts a pause of the reader",
+              "bytes were lost or write() failed within 3.5 seconds; clear the timeout of dial()");
         if constexpr (requires { fixture_.unresponsive_address(); })
             check(&checks::gives_up_dialling, "dial() gives up on an unresponsive peer",
                   "dial() reported ECONNREFUSED, which means that the peer has exited");

@@ -42,9 +42,12 @@ struct network_checks {
         return transfer(first.local, first.remote, 70'000, 65'540, 7) &&
                transfer(first.local, first.remote, 2000, 1, 1000);
     }
-    bool waits_for_slow_reader() {
+    bool waits_for_slow_reader() { return delivers_after_pause(300); }
+    // Only the dialled end can have kept the timeout of dial().
+    bool waits_for_stalled_reader() { return is_reversed || delivers_after_pause(3500); }
+    bool delivers_after_pause(int ms) {
         auto sent = in_background([this] { return first.local->send(16U << 20, 1); });
-        (void)is_waiting(sent, 300);
+        (void)is_waiting(sent, ms);
         const bool has_arrived = first.remote->receive(16U << 20, 1);
         if (!has_arrived) first.local->close();
         return sent.get() && has_arrived;
