@@ -42,8 +42,8 @@ public:
             const std::string name = prefix_ + "concurrent" + std::to_string(size);
             const std::vector<std::byte> bytes = some(size);
             bool same = true;
-            for (u32 round = 0; round < 400 && same; ++round)
-                same = (round % 20 != 0 || copy.put(name, bytes)) &&
+            for (u32 round = 0; round < 1000 && same; ++round)
+                same = (round % 50 != 0 || copy.put(name, bytes)) &&
                        read(copy, name, 0, size) == bytes;
             return copy.erase(name) && same;
         };
@@ -66,7 +66,7 @@ private:
         for (std::byte& each : bytes) each = static_cast<std::byte>(random.next());
         return bytes;
     }
-    // Reads up to `size` bytes. Returns nullopt after an error, which an empty object must not cause.
+    // Reads up to `size` bytes. Returns nullopt after an error, which differs from an empty object.
     static std::optional<std::vector<std::byte>> read(Client& from, const std::string& name,
                                                       u64 offset, u64 size) {
         std::vector<std::byte> bytes(static_cast<std::size_t>(size));
