@@ -39,6 +39,7 @@ enum class bug {
     hides_end_of_stream,
     close_leaves_read,
     close_leaves_write,
+    close_leaves_later_writes,
     write_hides_errors,
     raises_sigpipe,
     close_leaves_accept,
@@ -112,6 +113,10 @@ public:
                               std::defer_lock);
         if (has(bug::one_lock) || has(bug::one_write_lock_for_all)) hold.lock();
         if (has(bug::buffers_writes) && bytes.size() < 100) return {};
+        if (has(bug::close_leaves_later_writes) && own_->is_closed) {
+            if (++own_->late_writes <= 5) return {};  // The socket's buffer had this much space.
+            for (;;) ::pause();
+        }
         while (!bytes.empty()) {
             const int flags = has(bug::raises_sigpipe) ? 0 : MSG_NOSIGNAL;
             const ssize_t count = ::send(socket_.fd(), bytes.data(), bytes.size(), flags);
@@ -142,6 +147,7 @@ private:
     struct own_state {
         std::mutex mutex;
         std::atomic<bool> is_closed{false};
+        int late_writes = 0;
     };
     bool has(bug wanted) const { return shared_->planted == wanted; }
     bool is_one_of_many() const { return shared_.use_count() > 3; }
@@ -254,6 +260,7 @@ constexpr std::pair<bug, const char*> cases[] = {
     {bug::hides_end_of_stream, "read() ends when the peer closes"},
     {bug::close_leaves_read, "close() interrupts read()"},
     {bug::close_leaves_write, "write() blocks until close() if the peer stalls"},
+    {bug::close_leaves_later_writes, "write() blocks until close() if the peer stalls"},
     {bug::write_hides_errors, "write() fails after the peer has closed"},
     {bug::raises_sigpipe, "write() raises no SIGPIPE"},
     {bug::close_leaves_accept, "accept() waits until the network's close()"},
