@@ -33,6 +33,8 @@ enum class defect {
     hides_empty_objects,
     has_a_wildcard,
     ignores_case_of_prefix,
+    copy_misses_put,
+    copy_misses_erase,
 };
 using enum defect;
 
@@ -55,8 +57,19 @@ public:
     }
     result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) {
         if (how_ == forgets_in_copies && copied_) return error{errc::io, 0, "a copy"};
+        if (copied_ && name == last_name_) {
+            const bool exists = bool(inner_.get(name, offset, into));
+            if (how_ == (exists ? copy_misses_put : copy_misses_erase)) {
+                std::ranges::copy(last_bytes_, into.begin());
+                return u64{last_bytes_.size()};
+            }
+        }
         if (how_ == wraps_offsets) offset %= 1U << 13;
         const result<u64> got = inner_.get(name, how_ == ignores_offsets ? 0 : offset, into);
+        if (copied_ && got) {
+            last_name_ = name;
+            last_bytes_.assign(into.data(), into.data() + *got);
+        }
         if (how_ == hides_empty_objects && got && *got == 0 && offset == 0)
             return error{errc::not_found};
         if (how_ == finds_what_is_gone && !got) return u64{0};
@@ -90,9 +103,12 @@ private:
     sim_objects inner_;
     defect how_;
     bool copied_ = false;
+    std::string last_name_;
+    std::vector<std::byte> last_bytes_;
 };
 
 constexpr const char* random_objects = "objects with random names and sizes can be read and listed";
+constexpr const char* other_copy = "get() reflects put() and erase() in another copy";
 constexpr conform_support::defect_case<defect> cases[] = {
     {loses_the_last_byte, "loses the last byte", "get() returns what put() stored, for any size"},
     {forgets_in_copies, "has no copies", "a copy of the client reads the same objects"},
@@ -115,6 +131,8 @@ constexpr conform_support::defect_case<defect> cases[] = {
     {has_a_wildcard, "treats _ as a wildcard", "list() returns exactly the names with the prefix"},
     {ignores_case_of_prefix, "ignores the case of a prefix",
      "list() returns exactly the names with the prefix"},
+    {copy_misses_put, "caches an object that another copy replaces", other_copy},
+    {copy_misses_erase, "caches an object that another copy erases", other_copy},
 };
 
 }  // namespace

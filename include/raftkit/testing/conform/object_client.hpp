@@ -32,6 +32,7 @@ public:
         parts_are_read();
         a_name_has_what_was_put_last();
         what_is_gone_is_not_found();
+        check_copy_sees_changes();
         check_random_objects();
         names_are_listed_in_order();
     }
@@ -142,6 +143,18 @@ private:
             erased && client_.get(name, 0, any).why().code == errc::not_found,
             "erase() failed or get() gave a different result");
         say("erase() of a missing object succeeds", bool(client_.erase(name)), "erase() failed");
+    }
+
+    void check_copy_sees_changes() {
+        const std::string name = prefix_ + "shared";
+        Client copy = client_;
+        bool is_current = true;
+        for (const u64 size : {u64{30}, u64{40}})
+            is_current = is_current && client_.put(name, some(size)) &&
+                         read(copy, name, 0, 100) == some(size);
+        is_current = client_.erase(name) && is_current && !read(copy, name, 0, 100);
+        say("get() reflects put() and erase() in another copy", is_current,
+            "a call failed or get() returned old bytes; copies must not have separate caches");
     }
 
     // The numbers and the suffix keep the names apart for a client that stores objects as files.
