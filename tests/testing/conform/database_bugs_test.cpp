@@ -26,12 +26,15 @@ enum class log_bug {
     load_hides_read_errors,
     erases_one_too_few,
     reset_erases_nothing,
+    read_stays_open,
 };
 
 struct log_table {
     log_bug bug{};
     std::map<u64, std::string> rows{};
     bool reads_fail = false;
+    bool is_reading = false;  // While a read is open, the database cannot shorten its journal.
+    u64 journal_bytes = 0;
 };
 
 struct buggy_rows {
@@ -46,13 +49,17 @@ struct buggy_rows {
         if (table->reads_fail && table->bug != unreadable_is_missing) return error{errc::io};
         const auto found = table->rows.find(stored_key(key));
         if (table->reads_fail || found == table->rows.end()) return error{errc::not_found};
+        table->is_reading = table->bug == read_stays_open;
         return found->second;
     }
     result<void> commit(const byte_log::transaction& change) const {
         const u64 first = change.erase_begin + (table->bug == erases_one_too_few ? 1 : 0);
         for (u64 key = first; erases && key < change.erase_end; ++key)
             table->rows.erase(stored_key(key));
-        for (const auto& [key, value] : change.puts) table->rows[stored_key(key)] = value;
+        for (const auto& [key, value] : change.puts) {
+            table->rows[stored_key(key)] = value;
+            if (table->is_reading) table->journal_bytes += value.size();
+        }
         return {};
     }
 
@@ -88,12 +95,15 @@ struct log_fixture {
         table.rows.clear();
         return again();
     }
-    buggy_log& again() { return log.emplace(table); }
+    buggy_log& again() {
+        table.is_reading = false;
+        return log.emplace(table);
+    }
     void wait() {}
     void fail_reads() { table.reads_fail = true; }
     void mend() { table.reads_fail = false; }
     u64 bytes_used() const {
-        u64 sum = 0;
+        u64 sum = table.journal_bytes;
         for (const auto& [key, value] : table.rows) sum += value.size();
         return sum;
     }
@@ -117,6 +127,8 @@ TEST_CASE("the storage suite finds narrow keys, hidden read errors and leaks") {
          "a compaction frees the space of its entries"},
         {reset_erases_nothing, "keeps the entries of a reset log",
          "a reset frees the space of the old log"},
+        {read_stays_open, "leaves a read transaction open",
+         "a compaction frees the space of its entries"},
     };
     check_each_is_caught(cases, [](log_bug bug, findings& seen) {
         log_fixture fixture{{bug}};

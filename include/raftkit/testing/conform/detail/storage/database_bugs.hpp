@@ -95,17 +95,18 @@ private:
               "a failed read was treated as not_found or as the end of the log; return errc::io");
     }
 
-    // Each round discards one entry, so that a range that is one too short frees nothing.
+    // Each round discards one entry, so that a range that is one too short frees nothing. It
+    // loads the entry first, because a read transaction that stays open can keep the space in use.
     template <class Discard>
     void check_space(const char* name, Discard discard) {
         user log(places_.fresh(), places_);
         const auto round = [&](u64 index) {
             log.run_briefly();
             return log.append(storage_run(index, 1, 1, 4, round_bytes), &storage_vote) &&
-                   discard(log, index);
+                   log.holds(index, {4}) && discard(log, index);
         };
         check(name, log.open() && reuses_space(places_, round),
-              "a batch failed, or bytes_used() kept growing");
+              "a batch or a load failed, or bytes_used() kept growing; end each read transaction");
     }
 
     Places& places_;
