@@ -63,6 +63,18 @@ TEST_CASE("hosts replicate their groups over a custom network") {
     CHECK(all[1].add_peer(5, "").why().code == errc::invalid_option);
 }
 
+TEST_CASE("a group on a custom network adds a host by its path") {
+    hosts all(2);
+    for (auto& [id, address] : all.common.addresses) address = socket_path_of(all, id.value);
+    for (const u64 id : {1U, 2U})
+        all.put(id, open_host(all.options(id).with(byte_stream::adapter(custom::unix_network()))));
+    replicas<> group = all.create(1, {1});
+    group.add("word");
+    group.put(2, all[2].open<words>(group_options(1).join(group.cluster())));
+    must(group[1].add_learner({2}, socket_path_of(all, 2), hang_timeout));
+    CHECK(group.applies(2, "word"));
+}
+
 TEST_CASE("a host on a custom network installs a snapshot if it can only dial") {
     hosts all(3);
     for (auto& [id, address] : all.common.addresses) address = socket_path_of(all, id.value);

@@ -14,6 +14,7 @@
 #include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/thread.hpp>
+#include <raftkit/node/detail/handle/node_ref.hpp>
 #include <raftkit/node/detail/recovery/directory_marks.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/node/hosting/components.hpp>
@@ -312,6 +313,8 @@ RAFTKIT_INLINE result<hosting::group_parts> shared_loop::prepare(const group_opt
 RAFTKIT_INLINE result<void> shared_loop::add(hosting::hosted_node& node) {
     const instant began = monotonic_now();
     const u64 group = node.options().who.group;
+    if (node.handle != nullptr && impl_->scheduler_.options().network)
+        node.handle->has_custom_transport = true;
     const result<void> added = impl_->scheduler_.add(node);
     if (added) impl_->monitor_.forget_failure(group, began);
     if (!added && added.why().code != errc::busy) report_open_failure(group);
