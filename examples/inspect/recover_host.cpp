@@ -74,8 +74,8 @@ result<group_data> choose_data(const std::vector<survivor>& survivors, const ide
                   " has no usable state: add another --survivor, or restore a backup");
 }
 
-// Returns a member's address at which a process listens, or "".
-std::string find_running_member(const std::vector<survivor>& survivors) {
+// Returns a member's address for which `matches` is true, or "".
+std::string find_address(const std::vector<survivor>& survivors, const auto& matches) {
     std::set<std::string> addresses;
     for (const survivor& host : survivors) {
         for (const hosting::stored_group& group : host.log->groups()) {
@@ -84,7 +84,7 @@ std::string find_running_member(const std::vector<survivor>& survivors) {
             for (const member& each : members.members) addresses.insert(each.address);
         }
     }
-    const auto found = std::ranges::find_if(addresses, accepts_connections);
+    const auto found = std::ranges::find_if(addresses, matches);
     return found != addresses.end() ? *found : "";
 }
 
@@ -152,7 +152,8 @@ error recover_host(const request& req) {
     }
 
     // A rehearsal or a mistake must not stop a cluster that may still serve.
-    const std::string running = find_running_member(survivors);
+    const std::string running = find_address(survivors, accepts_connections);
+    const std::string custom = find_address(survivors, is_custom_address);
     const result<std::vector<recovered_group>> groups =
         plan_groups(survivors, req, !running.empty());
     if (!groups) return groups.why();
@@ -160,9 +161,15 @@ error recover_host(const request& req) {
     report_other_groups(survivors);
     print_plan(*groups);
     if (running.empty()) {
+        if (custom.empty())
+            std::printf("No host answers at the members' stored addresses. ");
+        else
+            std::printf(
+                "warning: inspect cannot tell whether a host runs at %s. Make sure that all "
+                "hosts\nare stopped. ",
+                custom.c_str());
         std::printf(
-            "No host answers at the members' stored addresses. Old replicas stop serving when "
-            "they\n"
+            "Old replicas stop serving when they\n"
             "meet the recovered host, so rehearse only in a separate network.\n");
         if (recovery::must_keep_address(survivors[0], *groups)) {
             std::printf(

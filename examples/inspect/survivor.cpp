@@ -83,4 +83,8 @@ bool accepts_connections(const std::string& address) {
            });
 }
 
+bool is_custom_address(const std::string& address) {
+    return !address.empty() && !server_tools::may_be_address(address);
+}
+
 }  // namespace inspect

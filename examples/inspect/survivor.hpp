@@ -24,5 +24,7 @@ wal_options wal_options_of(const survivor& host);
 
 /// Returns whether a process listens at a member's peer address. Blocks for up to a few seconds.
 bool accepts_connections(const std::string& address);
+/// Returns whether an address belongs to a custom network, which accepts_connections() cannot dial.
+bool is_custom_address(const std::string& address);
 
 }  // namespace inspect

@@ -124,6 +124,7 @@ stopped_replica::stopped_replica(const arguments& given) : args(given) {
 }
 
 // Returns the hosts of `known` and of any stored group that have no endpoint but an open peer port.
+// Refuses if it cannot dial such a host, unless the operator has checked the hosts.
 std::set<u64> stopped_replica::probe_other_hosts(std::vector<configuration> known) const {
     for (const raftkit::hosting::stored_group& each : host.log->groups())
         known.push_back(members_of(*host.log->log_of(each.self.group)));
@@ -131,8 +132,13 @@ std::set<u64> stopped_replica::probe_other_hosts(std::vector<configuration> know
     std::set<u64> running;
     for (const configuration& members : known) {
         for (const member& each : members.members) {
-            if (each.id != self && !surveyed.contains(each.id.value) &&
-                dialled.insert(each.address).second && accepts_connections(each.address))
+            if (each.id == self || surveyed.contains(each.id.value)) continue;
+            if (inspect::is_custom_address(each.address) && !args.unchecked)
+                refuse("may still have a quorum: raftctl cannot tell whether a host runs at " +
+                       each.address +
+                       ". Add every running host to --endpoints, make sure that the others are "
+                       "down, and add --unchecked");
+            if (dialled.insert(each.address).second && accepts_connections(each.address))
                 running.insert(each.id.value);
         }
     }

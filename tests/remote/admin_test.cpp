@@ -2,12 +2,14 @@
 
 #include <raftkit/remote/admin.hpp>
 
+#include <raftkit/groups_custom.hpp>
 #include <raftkit/remote/admin_client.hpp>
 #include <raftkit/replica_set.hpp>
 
 #include <fstream>
 #include <sstream>
 
+#include <custom_policies/unix_network.hpp>
 #include <groups/support/hosts.hpp>
 #include <support/table_files.hpp>
 
@@ -303,6 +305,39 @@ TEST_CASE("raftctl allow-deployment lets a host open another deployment's group"
         at(2) + "allow-deployment $(" + at(1) + "status | awk 'NR == 2 { print $NF }')";
     REQUIRE(std::system(command.c_str()) == 0);
     CHECK(eventually([&] { return set.find(7) && set.find(7)->status().ready(); }));
+}
+
+// Returns the standard output and the standard error of raftctl.
+static std::string output_of_raftctl(const hosts& places, const std::string& arguments) {
+    const std::string path = places.directory(1) + "-output";
+    const std::string command = "'" RAFTKIT_RAFTCTL "' " + arguments + " >'" + path + "' 2>&1";
+    REQUIRE(std::system(command.c_str()) != -1);
+    std::ostringstream text;
+    text << std::ifstream(path).rdbuf();
+    return text.str();
+}
+
+TEST_CASE("raftctl does not take the hosts on a custom network for lost") {
+    hosts places(3);
+    for (auto& [id, address] : places.common.addresses)
+        address = places.directory(id.value) + ".socket";
+    for (const u64 id : {1U, 2U, 3U}) {
+        places.put(
+            id, open_host(places.options(id).with(byte_stream::adapter(custom::unix_network()))));
+    }
+    auto group = places.create(7, {1, 2, 3});
+    group.add("word");
+    REQUIRE(group.applies(1, "word"));
+    group.erase(1);
+    places.stop(1);
+
+    const std::string directory = "'" + places.directory(1) + "'";
+    const auto prints = [&](const std::string& arguments, const char* text) {
+        return output_of_raftctl(places, arguments).find(text) != std::string::npos;
+    };
+    CHECK(prints("inspect recover " + directory + " " + directory + "-new", "cannot tell whether"));
+    CHECK(prints("--group 7 recover-group --yes " + directory, "cannot tell whether"));
+    CHECK(prints("--group 7 recover-group --unchecked " + directory, "add --yes"));
 }
 
 TEST_CASE("raftctl writes no backup of hosts that could lack a whole group") {
