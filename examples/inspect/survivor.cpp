@@ -14,8 +14,13 @@
 namespace inspect {
 
 result<survivor> open_survivor(const std::string& directory) {
-    if (kind_of_directory(directory) != directory_kind::host)
-        return refuse(directory + " is not the directory of a host with many groups");
+    if (kind_of_directory(directory) != directory_kind::host) {
+        return refuse(directory +
+                      (recovery::has_custom_log(directory)
+                           ? " keeps its log in a custom Storage. Use a copy from the service's "
+                             "own command, which must call hosting::export_host()"
+                           : " is not the directory of a host with many groups"));
+    }
     auto lock = identity_store<posix_files>({}, directory, 0).lock();
     if (lock.why().code == errc::busy)
         return refuse(directory + " is in use, or is named twice: stop the host before recovery");

@@ -27,8 +27,12 @@ using group_writer = raftkit::server_tools::recovery::group_writer<raftkit::posi
 
 template <class T>
 T value_or_failure(raftkit::result<T> outcome) {
-    if (!outcome) throw failure{exit_status::failed, inspect::words_of(outcome.why())};
-    return std::move(*outcome);
+    if (outcome) return std::move(*outcome);
+    // inspect::refuse() has printed the reason, and its error code means nothing.
+    const bool is_reported =
+        outcome.why().code == raftkit::errc::busy && *outcome.why().where == '\0';
+    throw failure{exit_status::failed,
+                  is_reported ? "nothing was done" : inspect::words_of(outcome.why())};
 }
 
 // inspect prints its findings to standard output, which raftctl reserves for the result.

@@ -5,6 +5,7 @@
 #include <raftkit/groups_custom.hpp>
 #include <raftkit/remote/admin_client.hpp>
 #include <raftkit/replica_set.hpp>
+#include <raftkit/storage/memory_storage.hpp>
 
 #include <fstream>
 #include <sstream>
@@ -338,6 +339,15 @@ TEST_CASE("raftctl does not take the hosts on a custom network for lost") {
     CHECK(prints("inspect recover " + directory + " " + directory + "-new", "cannot tell whether"));
     CHECK(prints("--group 7 recover-group --yes " + directory, "cannot tell whether"));
     CHECK(prints("--group 7 recover-group --unchecked " + directory, "add --yes"));
+}
+
+TEST_CASE("raftctl advises the export of a host with a custom Storage") {
+    hosts places(1);
+    must(open_host(places.options(1).with(memory_storage()))).stop();
+    const std::string output =
+        output_of_raftctl(places, "--group 7 recover-group '" + places.directory(1) + "'");
+    CHECK(output.find("export_host()") != std::string::npos);
+    CHECK(output.ends_with("raftctl: nothing was done\n"));
 }
 
 TEST_CASE("raftctl writes no backup of hosts that could lack a whole group") {

@@ -51,6 +51,11 @@ using detail::recovery::group_writer;
 /// the options, as the data of a single node. Blocks. A failure leaves an incomplete copy.
 using detail::recovery::unpack_replica;
 
+/// Returns whether a node or a host with a custom Storage has used `directory`. Blocks.
+inline bool has_custom_log(const std::string& directory) {
+    return detail::recovery::has_file(posix_files{}, directory, detail::recovery::custom_log_lock);
+}
+
 }  // namespace server_tools::recovery
 
 RAFTKIT_NAMESPACE_END
