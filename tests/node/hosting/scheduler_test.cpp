@@ -413,6 +413,21 @@ TEST_CASE("a host limits the lines about transfers, and reports how many it has 
     CHECK(lines_at(seconds(30)).empty());
 }
 
+TEST_CASE("a host logs each limitation once, and still logs the next problem") {
+    const testing_support::stderr_capture log;
+    hosting::monitor monitor(host_options().self(1), []() noexcept { return instant{}; });
+    using enum node_components::limitation;
+    for (u64 group = 1; group <= 100; ++group) {
+        hosting::group_observer observer(monitor, group);
+        tell(observer, node_components::limitation_found{no_host_log_salvage});
+        tell(observer, node_components::limitation_found{no_log_space_check});
+    }
+    monitor.log_for_group(7, "a problem");
+    const std::string lines = testing_support::new_log_lines(log);
+    CHECK(std::count(lines.begin(), lines.end(), '\n') == 3);
+    CHECK(lines.ends_with("group=7 a problem\n"));
+}
+
 TEST_CASE("a host merges the overload of 1,000 groups into a few lines and one set of metrics") {
     const testing_support::stderr_capture log;
     hosting::monitor monitor(host_options().self(1), []() noexcept { return instant{}; });

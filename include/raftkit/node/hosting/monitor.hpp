@@ -52,6 +52,11 @@ public:
     template <class Event>
     void on_group_event(u64 group, const Event& event) noexcept {
         const std::lock_guard hold(mutex_);
+        if constexpr (std::is_same_v<Event, node_components::limitation_found>) {
+            // One line for each group would leave no lines for the problems of a start.
+            if (logged_limitations_.contains(event.what)) return;
+            logged_limitations_.add_if(true, event.what);
+        }
         raftkit::tell(counters_, event);
         feed_.publish(event, group);
         if constexpr (requires { survey_.on(group, event, instant{}); })
@@ -152,6 +157,7 @@ private:
     presets::log_lines lines_;
     detail::join_steps join_steps_;
     logger_settings application_settings_{};  // Valid while a group's event is being logged.
+    node_components::limitation_set logged_limitations_;
     u32 lines_allowed_ = burst_lines;
     u64 lines_omitted_ = 0;
     instant refill_at_{}, summary_at_ = never;
