@@ -83,6 +83,16 @@ TEST_CASE("the size of a custom log that reports none is unknown") {
     CHECK(has(overview_page(now, "n"), "Log size</dt><dd>–"));
 }
 
+TEST_CASE("the summary of a host names the limitations of any of its groups") {
+    overview now = healthy_overview();
+    now.is_host = true;
+    auto group = now.status;
+    now.add_group(group, {});
+    group.limitations.add_if(true, raftkit::node_components::limitation::no_quarantine);
+    now.add_group(group, {});
+    CHECK(has(overview_json(now), ". The SnapshotStore lacks quarantine()"));
+}
+
 TEST_CASE("a follower reports no lag and links to the leader's page") {
     overview now = healthy_overview();
     now.status.self = {2};

@@ -316,7 +316,13 @@ inline health_report assess_health(const overview& view) {
         return {health::problem, failed ? "This node has failed: " + to_string(cause) + "."
                                         : "The application has stopped this node."};
     }
-    if (view.is_host) return detail::assess_groups(view);
+    if (view.is_host) {
+        health_report report = detail::assess_groups(view);
+        view.status.limitations.for_each([&](auto what) {
+            report.text += ' ' + std::string(node_components::describe(what)) + '.';
+        });
+        return report;
+    }
     health_report report;
     const node_status& now = view.status;
     const bool is_leader = now.role == role_kind::leader;

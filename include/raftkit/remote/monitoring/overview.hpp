@@ -168,11 +168,13 @@ inline void overview::add_progress(const snapshot_sends& sends) {
 inline overview::group& overview::add_group(const node_status& now, const snapshot_sends& sends) {
     const u64 bytes = status.snapshot_bytes + now.snapshot_bytes;
     const u64 kept = status.snapshots_kept + now.snapshots_kept;
+    const u64 limitations = status.limitations.bits | now.limitations.bits;
     node_load::report load = status.load;
     node_load::accumulate(load, now.load);
     if (groups.empty() || (status.ready() && !now.ready())) status = now;
     status.snapshot_bytes = bytes;
     status.snapshots_kept = kept;
+    status.limitations.bits = limitations;
     status.load = load;
     overview one;
     one.status = now;
