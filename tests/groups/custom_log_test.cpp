@@ -92,6 +92,7 @@ TEST_CASE_FIXTURE(lost_host, "a host with a custom Storage is exported, recovere
     CHECK(survivor.rows == old_rows);
     check_error(export_survivor().why(), errc::invalid_option, "already exists");
     recover();
+    check_error(open_host(recovered.with(survivor.log())).why(), errc::foreign, "import_host()");
     check_error(hosting::import_host(recovered, survivor.log()).why(), errc::invalid_option,
                 "with empty ones");
     CHECK(survivor.rows == old_rows);

@@ -283,11 +283,12 @@ TEST_CASE("a derived reader that decodes its bytes is not mistaken for a corrupt
 TEST_CASE("a reader that wraps a file store's reader may decode its bytes") {
     struct wrapping_store : sim_store {
         struct reader {
-            const snapshot_manifest& manifest() const noexcept { return inner.manifest(); }
+            const snapshot_manifest& manifest() const noexcept { return copy; }
             result<chunk> read(u32 section, u64 offset, u32 bytes_max) {
                 return inner.read(section, offset, bytes_max);
             }
             inverting_reader<sim_store::reader> inner;
+            snapshot_manifest copy = inner.manifest();
         };
         void leftover(const snapshot_manifest&) = delete;
         result<reader> open(snapshot_id id) { return reader{{std::move(*sim_store::open(id))}}; }

@@ -88,8 +88,9 @@ result<void> import_host(const host_options& options, Storage empty_log) {
     error why = recovery::copy_under_marker(
         directory, [&] { return recovery::copy_host_log(options, source, empty_log); });
     // Neither a host nor a tool may mistake the old log for the current one.
+    if (!why) why = snapshot_disk::remove_if_present(files, owner.path()).why();
+    if (!why) why = files.sync_directory(directory).why();
     if (!why) why = files.rename(log, log + ".imported").why();
-    if (!why) (void)files.remove(owner.path());
     return why ? why : files.sync_directory(directory).why();
 }
 

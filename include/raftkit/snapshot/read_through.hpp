@@ -54,6 +54,7 @@ result<chunk> next_chunk(Reader& reader, read_place& at, u32 chunk_bytes,
     RAFTKIT_ASSERT(!at.ended && at.section < sections.size());
     const u64 size = sections[at.section].bytes;
     chunk next{at.section, at.offset, {}, false, false};
+    detail::last_verified_digest = {};
     const result<bool> filled =
         into.empty() ? false : detail::read_into(reader, at.section, at.offset, into);
     if (!filled) return filled.why();

@@ -109,7 +109,7 @@ constexpr bool overrides_read() noexcept {
     }
 }
 /// Returns whether the digests in the manifest of `reader` are known to describe the bytes that it
-/// returns. A reader that passes on the manifest of one of raftkit's readers may decode that
+/// returns. A reader that reports the digests of one of raftkit's readers may decode that
 /// reader's bytes, which have been verified already.
 template <class Reader>
 bool matches_digests(const Reader& reader) noexcept {

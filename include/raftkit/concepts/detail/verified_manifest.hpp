@@ -1,7 +1,7 @@
 #pragma once
-// Recognizes a custom reader that wraps one of raftkit's readers, and passes on its manifest. The
-// types reveal nothing about that, and snapshot_manifest must not gain a member, because a custom
-// store may serialize it by reflection.
+// Recognizes a custom reader that wraps one of raftkit's readers, and reports the digests of that
+// reader's bytes. The types reveal nothing about that, and snapshot_manifest must not gain a
+// member, because a custom store may serialize it by reflection.
 
 #include <raftkit/port/manifest.hpp>
 
@@ -9,18 +9,19 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace detail {
 
-inline thread_local const snapshot_manifest* last_verified_manifest = nullptr;
+/// The digest of the snapshot whose verifying reader this thread has called last, or zeros.
+inline thread_local digest128 last_verified_digest{};
 
-/// A reader that verifies the stored bytes itself returns this from its manifest().
+/// Returns `own`. A reader that verifies the stored bytes itself calls this whenever it is used.
 inline const snapshot_manifest& as_verified(const snapshot_manifest& own) noexcept {
-    last_verified_manifest = &own;
+    last_verified_digest = own.meta.digest;
     return own;
 }
-/// Returns whether the manifest() of `reader` returns the result of as_verified().
+/// Returns whether the last read of `reader`, or its manifest(), has used a verifying reader with
+/// the same digest.
 bool has_verified_manifest(const auto& reader) noexcept {
-    last_verified_manifest = nullptr;
-    const snapshot_manifest& returned = reader.manifest();
-    return &returned == last_verified_manifest;
+    const digest128 reported = reader.manifest().meta.digest;
+    return reported == last_verified_digest && reported != digest128{};
 }
 
 }  // namespace detail

@@ -150,7 +150,10 @@ public:
         : home_(std::move(home)), whole_(std::move(whole)), links_(std::move(links)) {}
 
     const snapshot_manifest& manifest() const noexcept { return whole_; }
-    bool matches_digests() const noexcept { return detail::matches_digests(links_.front()); }
+    bool matches_digests() const noexcept {
+        return !detail::some_of(links_,
+                                [](const auto& each) { return !detail::matches_digests(each); });
+    }
     result<chunk> read(u32 section, u64 offset, u32 bytes_max) noexcept;
     /// Reads directly into a restore writer's memory. Returns false if read() must be used instead.
     result<bool> read_into(u32 section, u64 offset, mutable_byte_span into) noexcept {

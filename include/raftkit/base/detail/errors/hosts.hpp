@@ -29,6 +29,10 @@ inline constexpr struct host_error_group : error_group {
     message command_bytes{"host: command_bytes_max",
         "command_bytes_max% exceeds the 32 MiB that the log of a host accepts",
         "Lower the option, and split larger commands"};
+    message built_in_log{"host: the directory has a built-in log",
+        "the data directory[ @] has a built-in log, but the host was given a custom Storage",
+        "Move that log into an empty Storage with hosting::import_host(), start the host without "
+        "the Storage, or use another directory"};
     message log_budget{"host: live_log_bytes_max",
         "live_log_bytes_max% must not be 0", "Leave the default of 1 GiB, or set another size"};
 

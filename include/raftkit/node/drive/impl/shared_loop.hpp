@@ -99,7 +99,11 @@ private:
         auto held = detail::recovery::lock_running_member(options, hosting::identity_of(options));
         if (!held) return held.why();
         lock_ = std::move(*held);
-        return detail::recovery::check_recovery_finished(options.directory);
+        if (const error why = detail::recovery::check_recovery_finished(options.directory))
+            return why;
+        if (!detail::recovery::has_file(files, options.directory, "node.identity")) return {};
+        return detail::about({errc::foreign, 0, detail::host_errors.built_in_log},
+                             options.directory);
     }
 
     // The steps of removing a group: on the event loop, after the log's commit, and on a snapshot

@@ -30,7 +30,7 @@ public:
             if (!bytes) return bytes.why();
             return detail::copy_prefix(bytes->subspan(skipped), rest);
         };
-        return detail::assemble_chunk(manifest_, section, offset, bytes_max, fill);
+        return detail::assemble_chunk(manifest(), section, offset, bytes_max, fill);
     }
     // Somebody else may have emptied the bucket.
     result<void> read_from_disk() noexcept {

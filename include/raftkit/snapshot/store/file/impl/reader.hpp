@@ -33,6 +33,7 @@ const snapshot_manifest& file_snapshot_reader<Files>::manifest() const noexcept 
 }
 template <class Files>
 result<chunk> file_snapshot_reader<Files>::read(u32 section, u64 offset, u32 bytes_max) noexcept {
+    detail::as_verified(snapshot_->manifest());
     return snapshot_->read(section, offset, bytes_max);
 }
 template <class Files>
