@@ -14,7 +14,10 @@ namespace models::wal {
 using u8 = std::uint8_t;
 
 constexpr u8 files_max = 3;
-constexpr u8 sectors = 5;  // header, three of frames, one for the last mark or the seal
+// A file has a header, three sectors of frames, and one for the last mark or the seal. With pages,
+// it has four sectors of frames, and the pages are {0}, {1, 2}, {3, 4} and {5}.
+constexpr u8 sectors = 6;
+constexpr u8 page_start_from(u8 place) { return place | 1; }
 constexpr u8 pending_max = 6;
 constexpr u8 renames_max = 3;
 constexpr u8 index_max = 7;
@@ -35,6 +38,7 @@ struct sector {
     u8 index = 0;                    // of the entry; the base
     u8 hard = 0;                     // versions of term and vote only rise
     u8 base = 0, last = 0, seq = 0;  // header only: the checkpoint
+    bool is_copy = false;            // of a mark
 
     bool operator==(const sector&) const = default;
 };

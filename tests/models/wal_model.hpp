@@ -37,6 +37,9 @@ public:
             case 1: return "a crash alone is never refused";
             case 2: return "a crash alone loses nothing that was acknowledged";
             case 3: return "one fault is never silent outside of the residual";
+            case 4: return "one fault is never silent after a mark was synced";
+            case 5: return "a repair forgets no vote";
+            case 6: return "a repair does not underestimate what was acknowledged";
         }
         return nullptr;
     }
@@ -75,11 +78,14 @@ private:
         if (seen.refused()) {
             to.where = at::refused;
             if (from.faulted == 0) to.wrong = 1;
+            if (within_.pages && seen.row == 6) check_repair(to, seen.proof);
         } else if (!legal(from, seen.log)) {
             to.where = at::refused;
             if (from.faulted == 0) to.wrong = 2;
             if (from.faulted != 0 && !residual(from, seen)) to.wrong = 3;
+            if (from.faulted != 0 && from.settled != 0) to.wrong = 4;
         } else {
+            to.settled = 0;
             to.memory = seen.log;
             to.file = seen.newest;
             to.place = seen.end;
@@ -89,6 +95,12 @@ private:
             to.where = at::cut;
         }
         visit(to, [&] { return "open: row " + std::to_string(seen.row); });
+    }
+    void check_repair(state& to, const sector& proof) const {
+        if (proof.hard < to.acked.hard) to.wrong = 5;
+        const bool knows_last = !proof.is_copy || off(rule_off::copy_hides_last_entry);
+        const int newest = proof.what == kind::frame ? proof.number : proof.number - 1;
+        if (knows_last && newest < to.acked_number) to.wrong = 6;
     }
     static bool legal(const state& now, const content& log) {
         return log == now.acked || log == now.offered || log == now.first_offered;
@@ -122,12 +134,15 @@ private:
                 return "sync what is kept";
             case at::mark:
                 if (!off(rule_off::marks_unnumbered)) writer_.write_mark(to);
+                if (writer_.lacks_copy(to)) writer_.write_copy(to);
                 to.where = at::mark_sync;
                 return "write a mark";
             case at::mark_sync:
                 if (syncs) to.on.sync(to.file);
                 to.acked = to.offered = to.first_offered = to.memory;
                 to.group_first = group_of(to, to.number);
+                if (within_.pages) to.acked_number = to.number;
+                to.settled = within_.pages && to.faulted == 0;
                 to.where = at::stale;
                 return "sync the mark: reported";
             case at::stale: return drop_stale(to);
@@ -205,11 +220,12 @@ private:
             gone.on.names[file] = 0;
             gone.on.keep_renames(0);
             visit(gone, [&] { return "file " + std::to_string(file) + " is gone"; });
-            for (u8 place = 0; place < sectors; ++place) {
+            for (u8 place = 0; place < within_.file_sectors(); ++place) {
+                if (within_.pages && place != 0 && place != page_start_from(place)) continue;
                 become(from, file, place, {.what = kind::garbage}, visit);
                 become(from, file, place, {}, visit);
                 for (u8 other = 0; other < files_max; ++other) {
-                    for (u8 of = 0; of < sectors; ++of) {
+                    for (u8 of = 0; of < within_.file_sectors(); ++of) {
                         become(from, file, place, from.on.durable[other][of], visit);
                     }
                 }
@@ -223,10 +239,12 @@ private:
     template <class Visit>
     void become(const state& from, u8 file, u8 place, const sector& what, Visit& visit) const {
         const sector& was = from.on.durable[file][place];
-        if (was == what) return;
+        const bool is_pair = within_.pages && place != 0 && place + 1 < sectors;
+        if (was == what && !is_pair) return;
         state to = from;
         mark_fault(to);
         to.on.durable[file][place] = what;
+        if (is_pair) to.on.durable[file][place + 1u] = what;
         if (off(rule_off::frames_alone_in_sectors) && (place == 1 || place == 2)) {
             to.on.durable[file][place == 1 ? 2 : 1] = what;
         }
@@ -237,8 +255,10 @@ private:
     }
     // The last synced group may be lost unnoticed if nothing whole on the disk says that it was
     // durable; a file that is gone is more than that. No rule of the table is used here.
-    static bool residual(const state& now, const verdict& seen) {
-        if (now.faulted == 2 || seen.number + 1 < now.group_first) return false;
+    // A bad page also takes the one other frame that has a sector in it.
+    bool residual(const state& now, const verdict& seen) const {
+        const int neighbours = within_.pages ? 1 : 0;
+        if (now.faulted == 2 || seen.number + 1 + neighbours < now.group_first) return false;
         const u8 newest = now.on.seen(seen.newest, 0).seq;
         const u8 life = now.on.seen(seen.newest, 0).life;
         for (u8 file = 0; file < files_max; ++file) {

@@ -24,6 +24,9 @@ enum class rule_off : u8 {
     place_in_checksum,
     sealed_needs_successor,
     durable_before_judges,
+    mark_copied,
+    vote_refreshes_copy,
+    copy_hides_last_entry,
 };
 
 struct verdict {
@@ -36,6 +39,7 @@ struct verdict {
     std::array<bool, sectors> cut{};
     std::array<u8, index_max + 1> file_of{};  // where a live entry lies
     u8 lowest = 0;                            // seq of the run
+    sector proof;                             // row 6: the header that a repair relies on
 
     bool refused() const { return row < 8; }
 };
@@ -196,8 +200,9 @@ private:
             if (head == nullptr) continue;
             any = out.cut[place] = true;
             if (off_ == rule_off::durable_before_judges) continue;
-            if (head->proves > out.number) return 6;
+            if (head->proves > out.number && head->number > out.proof.number) out.proof = *head;
         }
+        if (out.proof.number != 0) return 6;
         if (out.end < sectors && on_->seen(out.newest, out.end).what != kind::zero) {
             out.cut[out.end] = true;
         }

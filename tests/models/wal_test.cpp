@@ -19,6 +19,7 @@ constexpr const char* silent = "one fault is never silent outside of the residua
 constexpr bounds crashes{.operations = 4, .crashes = 2, .faults = 0, .groups = 1};
 constexpr bounds crash_and_fault{.operations = 3, .crashes = 1, .faults = 1, .groups = 1};
 constexpr bounds fault_between_crashes{.operations = 3, .crashes = 2, .faults = 1, .groups = 0};
+constexpr bounds bad_page{.operations = 3, .crashes = 1, .faults = 1, .groups = 0, .pages = true};
 
 void fault_is_not_silent(bounds wide) {
     const wal::model wrong(wide, rule_off::sealed_needs_successor);
@@ -47,6 +48,25 @@ TEST_CASE("one fault after a crash is never silent outside of the residual") {
 TEST_CASE("one fault before, between or after two crashes is never silent") {
     must_hold(wal::model(fault_between_crashes, rule_off::none), 900'000);
     if (scale() > 1) fault_is_not_silent({4, 2, 1, 1});
+}
+
+TEST_CASE("one bad page is never silent after a mark was synced, and its repair is safe") {
+    must_hold(wal::model(bad_page, rule_off::none), 100'000);
+    must_hold(wal::model({2, 2, 1, 1, true}, rule_off::none), 100'000);
+}
+
+TEST_CASE("a mark without a copy is lost together with the frames in its page") {
+    must_break(wal::model(bad_page, rule_off::mark_copied),
+               "one fault is never silent after a mark was synced");
+}
+
+TEST_CASE("a vote that does not refresh the mark's copy is forgotten by a repair") {
+    must_break(wal::model(bad_page, rule_off::vote_refreshes_copy), "a repair forgets no vote");
+}
+
+TEST_CASE("a repair that trusts the last entry in a mark's copy sets its fence too low") {
+    must_break(wal::model(bad_page, rule_off::copy_hides_last_entry),
+               "a repair does not underestimate what was acknowledged");
 }
 
 TEST_CASE("frames that share a sector of the device are torn with each other") {

@@ -9,7 +9,10 @@ namespace models::wal {
 
 struct bounds {
     u8 operations = 3, crashes = 2, faults = 0;
-    u8 groups = 1;  // of two frames with one sync
+    u8 groups = 1;       // of two frames with one sync
+    bool pages = false;  // A fault destroys a whole page, and synced marks have a copy.
+
+    u8 file_sectors() const { return pages ? sectors : sectors - 1; }
 };
 
 enum class at : u8 {
@@ -54,6 +57,8 @@ struct state {
     u8 group_first;  // of the last group that was synced: its first frame
     u8 retired_first, groups, grouped;
     u8 wrong;
+    u8 settled;       // With pages: a mark was synced, and no write or open() has begun since.
+    u8 acked_number;  // With pages: the last frame that was acknowledged or reported.
 };
 
 class writer {
@@ -89,13 +94,18 @@ public:
         const sector& here = from.on.seen(from.file, from.place);
         const bool has_mark = here.what == kind::mark && here.number == from.number + 1 &&
                               here.life == life(from) && here.proves == from.number;
-        if (from.on.writes_open != 0) {
+        if (from.on.writes_open != 0 && lacks_copy(from)) {
+            state to = from;
+            write_copy(to);
+            visit(to, [] { return std::string("copy the mark"); });
+        } else if (from.on.writes_open != 0) {
             state to = from;
             to.on.sync(to.file);
             to.synced = to.number;
+            to.settled = within_.pages;
             visit(to, [] { return std::string("idle sync"); });
-        } else if (!has_mark && from.number != 0 && from.operations != 0) {
-            if (off(rule_off::marks_unnumbered) && from.place + 1 >= sectors) return;
+        } else if (!has_mark && from.number != 0 && (from.operations != 0 || within_.pages)) {
+            if (off(rule_off::marks_unnumbered) && from.place + 1 >= within_.file_sectors()) return;
             state to = from;
             write_mark(to);
             visit(to, [] { return std::string("idle mark"); });
@@ -114,6 +124,20 @@ public:
         ++to.place;
         to.chain = mark.name;
     }
+    sector copy_of_mark(const state& now) const {
+        sector copy = stamped(now, kind::mark);
+        copy.place = page_start_from(now.place);
+        copy.is_copy = true;
+        return copy;
+    }
+    bool lacks_copy(const state& now) const {
+        const u8 place = page_start_from(now.place);
+        return within_.pages && !off(rule_off::mark_copied) && place != now.place &&
+               now.on.seen(now.file, place) != copy_of_mark(now);
+    }
+    void write_copy(state& to) const {
+        to.on.put(to.file, page_start_from(to.place), copy_of_mark(to));
+    }
     sector stamped(const state& now, kind what) const {
         return {.what = what,
                 .life = life(now),
@@ -127,7 +151,7 @@ public:
     bool may_group(const state& now) const {
         const bool plain = now.does == change::append || now.does == change::append_large;
         return now.where == at::sync && plain && now.groups != 0 && now.grouped == 0 &&
-               now.place + 1 < sectors && now.memory.last < index_max;
+               now.place + 1 < within_.file_sectors() && now.memory.last < index_max;
     }
     const char* advance(state& to) const {
         switch (to.where) {
@@ -177,7 +201,7 @@ public:
     }
     const char* make_room(state& to) const {
         const u8 length = to.does == change::append_large ? 2 : 1;
-        if (to.place + length < sectors) {
+        if (to.place + length < within_.file_sectors()) {
             to.where = at::write;
             if (off(rule_off::base_recorded_before_retiring) && to.does == change::base) {
                 to.memory.base = to.index;
@@ -220,6 +244,11 @@ public:
         for (u8 index = 0; index <= index_max; ++index) {
             if (index <= log.base || index > log.last) log.value[index] = 0;
         }
+        to.settled = 0;
+        const sector& ahead = to.on.seen(to.file, page_start_from(to.place));
+        if (to.does == change::vote && ahead.is_copy && ahead.life == life(to) &&
+            ahead.place != to.place && !off(rule_off::vote_refreshes_copy))
+            write_copy(to);
         sector frame = stamped(to, kind::frame);
         frame.chain = to.chain;
         frame.name = name;
@@ -243,6 +272,7 @@ public:
         to.on.sync(to.file);
         to.group_first = static_cast<u8>(to.synced + 1);
         to.synced = to.number;
+        if (within_.pages) to.acked_number = to.number;
         to.acked = to.offered = to.first_offered = to.memory;
         to.grouped = 0;
         const bool retires = to.does == change::base || to.does == change::reset;

@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include <raftkit/testing/sim/disk_actions.hpp>
+
 #include <storage/shared/model.hpp>
 
 namespace shared_log_salvage_test {
@@ -126,6 +128,86 @@ TEST_CASE("damage to any one sector costs only the groups with live entries in i
     CHECK(salvaged > 60);
     CHECK(fenced > 20);
     CHECK(rejected > 0);
+}
+
+// The smallest segments that reserve a page for the copy of a mark.
+wal_options protected_segments() {
+    wal_options options = small_segments();
+    options.segment_bytes = 64U << 10;
+    return options;
+}
+
+// Damages each 4 KiB sector of a stopped host's log in turn. The host must either fail to open, or
+// keep `made` in every group that it does not report.
+void check_each_4k_sector(const sim_disk& original, const promises& made) {
+    using testing::disk_fault;
+    std::set<u64> groups;
+    for (const auto& [id, allowed] : made) groups.insert(id);
+    u64 reported = 0;
+    for (const std::string& path : segments_on(original)) {
+        for (u64 offset = 0; offset < original.content(path).size(); offset += 4096) {
+            for (const disk_fault fault :
+                 {disk_fault::zeros, disk_fault::garbage, disk_fault::broken_sector}) {
+                INFO(testing::name_of(fault), " ", path, " at ", offset);
+                sim_disk disk(offset);
+                copy_files(original, disk);
+                (void)testing::damage_4k_sector(disk, fault, {path, offset}, {path, offset}, 0);
+                test_host host(disk, small_limits(), protected_segments());
+                const result<void> opened = host.open();
+                reported += host.log.found() != nullptr ? 1U : 0U;
+                if (opened) (void)check_salvaged(host, made, groups);
+                if (!opened) REQUIRE(opened.why().code == errc::corrupt);
+            }
+        }
+    }
+    CHECK(reported >= 6);
+}
+
+TEST_CASE("one bad 4 KiB sector never silently drops a write of a host that was shut down") {
+    bool is_full = false;
+    SUBCASE("with free space") {}
+    SUBCASE("on a full disk") { is_full = true; }
+    for (u32 steps = 20; steps <= 160; steps += 20) {
+        CAPTURE(steps);
+        sim_disk original(1);
+        promises made;
+        {
+            test_host host(original, small_limits(), protected_segments());
+            REQUIRE(host.open());
+            workload work(host, made, 5, 4, true);
+            REQUIRE(work.run_steps(steps) == "");
+            work.settle();
+            if (is_full) {
+                test_group blocked(host, 99);
+                REQUIRE(blocked.open());
+                original.set_capacity(original.used_bytes());
+                blocked.append(1, 1, 1, 0, 70'000);
+                host.settle();
+                REQUIRE(!blocked.is_acknowledged());
+            }
+        }
+        check_each_4k_sector(original, made);
+    }
+}
+
+TEST_CASE("a host does not salvage up to a mark's copy if the page before the copy is lost") {
+    // The frame before the copy has no record, so the intact records reach as far as the copy says.
+    // The lost page could still have held a later frame with a vote.
+    sim_disk disk(1);
+    testing::sim_files files = disk.files();
+    const wal_options options = small_segments("/log");
+    const identity owner{5, raftkit::detail::host_directory_group, {2}, 0};
+    disk_thread thread;
+    wal_engine log(files, options, stepped_runner::clock_type{&thread}, 7);
+    REQUIRE(log.open(owner, {}, {}));
+    const log_base start = base_at(0, 0);
+    log.enqueue({{1}, nullptr, nullptr, nullptr, &start, {}});
+    REQUIRE(!log.commit_group().status);
+    log.close();
+    const testing::disk_place frames{"/log/wal-0000000000000001.log", 4096};
+    REQUIRE(testing::damage_4k_sector(disk, testing::disk_fault::zeros, frames, frames, 0));
+    const error why = shared_disk::log_survey(files, options.directory).examine(owner);
+    CHECK(std::string(why.where) == raftkit::detail::shared_log_errors.end_in_doubt.where);
 }
 
 // Group 1 has the entries 1 to 5, each in its own frame and with the mark 100 + index. Its vote is

@@ -28,7 +28,7 @@ TEST_CASE("row 6: a damaged last frame that only the mark behind it proves durab
     sim_disk disk(1);
     play(disk, three_frames, true);
     const auto frames = frames_of(disk, 1);
-    REQUIRE(frames.size() == 4);
+    REQUIRE(frames.size() == 5);  // with the mark and its copy
     REQUIRE(frames[3].header.kind == wal_disk::frame_kind::mark);
     zero_sector(disk, wal_path(1), frames[2].offset);
     EXPECT_MARK(wal_row_6_proven, check_damage(disk, damaged_part::log, wal_path(1)));
@@ -53,7 +53,7 @@ TEST_CASE("row 8: a torn frame of which only the header is there is cut") {
     REQUIRE(disk.flip_bits(wal_path(1), frames[2].offset + 100));
     EXPECT_MARK(wal_row_8_torn, check_last(disk, 4));
     const auto left = frames_of(disk, 1);
-    REQUIRE(left.size() == 3);
+    REQUIRE(left.size() == 4);  // with the mark and its copy
     CHECK(left[2].header.kind == wal_disk::frame_kind::mark);
     check_last(disk, 4);
 }

@@ -65,4 +65,7 @@ TEST_CASE("a segment of its own has room for its frame, its mark and its seal") 
         CHECK(frame_room(bytes) + wal_disk::frame_header_bytes >= frame);
     }
     CHECK(frame_room(16384) == 11200);
+    CHECK(frame_room(65536) == 57280);  // The last page is reserved for the copy of a mark.
+    for (u64 frame = 56'000; frame < 70'000; frame += 500)
+        CHECK(frame_room(oversize_bytes(frame)) + wal_disk::frame_header_bytes >= frame);
 }

@@ -328,7 +328,9 @@ void wal_engine<Files, Clock>::note_written(u64 offset, instant now) noexcept {
                           options_->spare_segments > 1 && !copies_on_write_);
     if (now >= renew_recycling_at_ && pace_.busy(now)) keep_recycling(now);
     const wal_disk::segment_header& current = writer_.segment();
-    const bool ends_soon = end + pace_.lead_bytes() + wal_disk::page_bytes >= current.bytes;
+    const bool ends_soon =
+        end + pace_.lead_bytes() + writer_.early_footer_bytes() - wal_disk::sector_bytes >=
+        current.bytes;
     if (ends_soon && works_in_background(now) && !writer_.has_holes() && successor_.want(current))
         keep_recycling(now);
 }

@@ -171,6 +171,7 @@ private:
     void queue_retired() noexcept;
     void retire_segments() noexcept;
     void check_background() noexcept;
+    void sync_mark_while_blocked() noexcept;
     result<void> switch_to_prepared_segment() noexcept;
     bool check_io(const result<void>& done, bool spoilt) noexcept;
     bool halted() const noexcept { return failed_ || waits_; }

@@ -31,7 +31,7 @@ RAFTKIT_NAMESPACE_BEGIN
 namespace wal_disk {
 
 inline constexpr u64 sector_bytes = 512;  // what a disk writes as a whole
-inline constexpr u64 page_bytes = 4096;  // what the page cache reads before it changes a part of it
+inline constexpr u64 page_bytes = 4096;   // the unit of the page cache, and of a bad sector
 inline constexpr u32 frame_header_bytes = 64;
 inline constexpr u32 frame_body_max = 8u << 20;  // or one record, if that is more
 inline constexpr u32 frame_records_max = 65535;
@@ -41,6 +41,9 @@ static_assert(page_bytes % sector_bytes == 0);
 // A mark and a seal stand where the next frame would: they carry its number, and nothing is chained
 // to them.
 enum class frame_kind : u8 { data = 1, mark = 2, seal = 3 };
+// The flag of a mark's copy, which stands at the start of the following page. The frames between
+// the two may be newer than the copy, but they have its term and vote.
+inline constexpr u8 mark_flag_copy = 1;
 
 struct frame_header {
     u32 header_crc = 0, body_crc = 0;
@@ -58,6 +61,9 @@ struct frame_header {
     // The highest frame that was known to be on disk when this one was written.
     u64 durable_before() const noexcept { return number - durable_delta; }
     u64 sectors_bytes() const noexcept { return round_up(bytes, sector_bytes); }
+    bool is_mark_copy() const noexcept {
+        return kind == frame_kind::mark && (flags & mark_flag_copy) != 0;
+    }
 };
 
 /// Returns the nonce of segment `seq`. Clients must not be able to predict `seed`.

@@ -10,7 +10,10 @@ RAFTKIT_NAMESPACE_BEGIN
 template <files Files, class Clock>
 instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     if (!is_open_ || failed_) return never;
-    if (waits_ || !unread_.empty()) return retry_blocked_io(now);
+    if (waits_ || !unread_.empty()) {
+        if (marks_.is_idle(clock_.now())) sync_mark_while_blocked();
+        return failed_ ? now : retry_blocked_io(now);
+    }
     check_background();
     if (!failed_ && marks_.owes_mark() && writer_.writes_directly()) {
         const duration left = marks_.direct_write_at() - clock_.now();
@@ -23,7 +26,7 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
         check_io(writer_.write_mark(hard_, last_), true);
     } else if (!failed_ && marks_.sync_is_due(now)) {
         RAFTKIT_MARK(wal_idle_mark);
-        if (check_io(writer_.sync(), true)) {
+        if (check_io(writer_.sync_mark(hard_, last_), true)) {
             const result<void> done = switch_to_prepared_segment();
             check_io(done, writer_.spoilt());
         }
@@ -37,6 +40,17 @@ instant wal_engine<Files, Clock>::idle_step(instant now) noexcept {
     return marks_.sync_at();
 }
 
+// The commits before a blocked write are acknowledged, so they need their proof although the log
+// may never become idle.
+template <files Files, class Clock>
+void wal_engine<Files, Clock>::sync_mark_while_blocked() noexcept {
+    if (writer_.has_synced_mark()) return;
+    const result<void> done = writer_.sync_mark(hard_, last_);
+    if (done || detail::lacks_descriptor(done.why())) return;
+    failed_ = done.why();
+    publish();
+}
+
 // Switches to the next segment if that file was given its name in advance. Such a file has a
 // placeholder header, which requires disk format 2. Completing the switch leaves an idle or closed
 // log in disk format 1.
@@ -48,8 +62,7 @@ result<void> wal_engine<Files, Clock>::switch_to_prepared_segment() noexcept {
     if (auto done = rotate(0); !done) return done;
     report_room();
     if (auto done = writer_.sync(); !done) return done;
-    if (auto done = writer_.write_mark(hard_, last_); !done) return done;
-    return writer_.sync();
+    return writer_.sync_mark(hard_, last_);
 }
 
 // Performs one step of background work. Renaming segment files takes priority over zero-filling
@@ -173,12 +186,12 @@ void wal_engine<Files, Clock>::close() noexcept {
         commit_group();
     } while (!waits_ && waiting());
     is_open_ = false;
-    if (halted()) return;  // the jobs that still wait were never acknowledged
+    if (failed_) return;
+    if (waits_) return sync_mark_while_blocked();  // The waiting jobs were never acknowledged.
     // Write a new mark (the record that proves earlier commits durable) even if one exists. With
     // wal_sync::none_unsafe, the existing mark does not cover the commits that are only synced now.
     if (!check_io(writer_.sync(), true)) return;
-    if (!check_io(writer_.write_mark(hard_, last_), true) || !check_io(writer_.sync(), true))
-        return;
+    if (!check_io(writer_.sync_mark(hard_, last_), true)) return;
     // The pending rotation and the retirement of old segments come last, because they may fail for
     // lack of file descriptors.
     const result<void> entered = switch_to_prepared_segment();

@@ -98,8 +98,7 @@ result<recovered_log> wal_engine<Files, Clock>::open_new(const identity& who) no
     if (auto done = identities_.make_name_durable(); !done) return done.why();
     if (auto done = writer_.create(identity_.self); !done) return done.why();
     if (auto done = writer_.secure(wal_disk::frame_header_bytes); !done) return done.why();
-    if (auto done = writer_.write_mark({}, {}); !done) return done.why();
-    if (auto done = writer_.sync(); !done) return done.why();
+    if (auto done = writer_.sync_mark({}, {}); !done) return done.why();
     if (auto done = identities_.write(identity_); !done) return done.why();
     const wal_disk::segment_header& first = writer_.segment();
     places_.reserve();
@@ -132,9 +131,7 @@ result<recovered_log> wal_engine<Files, Clock>::open_found(wal_verdict&& verdict
                                    verdict.placeholder_copy);
         !done)
         return done.why();
-    if (auto done = writer_.secure(wal_disk::frame_header_bytes); !done) return done.why();
-    if (auto done = writer_.write_mark(hard_, last_); !done) return done.why();
-    if (auto done = writer_.sync(); !done) return done.why();
+    if (auto done = writer_.sync_mark(hard_, last_); !done) return done.why();
     // After its early seal is gone for good.
     if (verdict.placeholder != 0) verdict.stale.push_back(verdict.placeholder);
     if (auto done = drop_stale(verdict); !done) return done.why();

@@ -80,8 +80,9 @@ result<bool> wal_repair<Files>::mend(wal_verdict& seen, node_identity& owner,
     ++owner.self.incarnation;
     if (auto done = identities.write(owner); !done) return done.why();
 
-    // Of an earlier fence nobody knows whether its mark is among what is lost.
-    const fence_mark mark{fences == 0, word.last, word.term};
+    // The last acknowledged entry is unknown if the record of an earlier fence may be lost, or if
+    // the lost frames may be newer than the header that proves their loss.
+    const fence_mark mark{fences == 0 && !word.is_mark_copy(), word.last, word.term};
     std::vector<std::byte> records(record_bytes(fence_payload_bytes));
     store_fence_record(records.data(), mark);
     if (anew != nullptr) add_base_record(records, *anew, local_record::reset);
@@ -136,6 +137,17 @@ result<void> wal_repair<Files>::write_segment(segment_header header, frame_heade
     if (auto done = files_.truncate(*file, header.bytes); !done) return done;
     const std::array<byte_span, 2> pieces{byte_span(bytes), records};
     if (auto done = files_.write_at(*file, 0, pieces); !done) return done;
+    // Without a mark, open() would write the frame again, and a power cut could tear the fence.
+    const chain_place end = chain_place{}.after(frame);
+    frame_header mark{.chain = end.chain,
+                      .kind = frame_kind::mark,
+                      .number = end.number + 1,
+                      .term = frame.term,
+                      .voted_for = frame.voted_for,
+                      .last = frame.last};
+    store_frame_header(bytes.data(), mark, header.nonce, end.offset);
+    const byte_span piece = byte_span(bytes).first(frame_header_bytes);
+    if (auto done = files_.write_at(*file, end.offset, std::span(&piece, 1)); !done) return done;
     if (auto done = files_.sync_data(*file); !done) return done;
     const std::string name = path_of(options_->directory, {file_kind::segment, header.seq});
     if (auto done = files_.rename(draft, name); !done) return done;

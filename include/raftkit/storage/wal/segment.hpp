@@ -30,6 +30,12 @@ inline constexpr u32 segment_flag_filled = 1;
 // One sector for a mark or a seal after the last frame, and the last one for an early seal.
 inline constexpr u64 segment_footer_bytes = 2 * sector_bytes;
 
+/// Returns the bytes that the writer leaves free at the end of a segment. Unlike 0.5, it leaves a
+/// whole page for a mark's copy, unless that would take up to a quarter of a very small segment.
+constexpr u64 reserved_footer_bytes(u64 segment_bytes) noexcept {
+    return segment_bytes >= 16 * page_bytes ? page_bytes : segment_footer_bytes;
+}
+
 struct segment_header {
     u32 version = segment_version;
     identity owner;  // without the incarnation: a fence changes it
@@ -48,13 +54,14 @@ struct segment_header {
 
 // Bytes of records that one frame can hold in a segment of this size.
 constexpr u64 frame_room(u64 segment_bytes) noexcept {
-    return segment_bytes - segment_header_bytes - segment_footer_bytes - frame_header_bytes;
+    return segment_bytes - segment_header_bytes - reserved_footer_bytes(segment_bytes) -
+           frame_header_bytes;
 }
 // The size of a segment of its own for a frame of this many bytes.
 constexpr u64 oversize_bytes(u64 frame_bytes) noexcept {
-    return round_up(
-        segment_header_bytes + round_up(frame_bytes, sector_bytes) + segment_footer_bytes,
-        page_bytes);
+    const u64 end = segment_header_bytes + round_up(frame_bytes, sector_bytes);
+    const u64 least = round_up(end + segment_footer_bytes, page_bytes);
+    return round_up(end + reserved_footer_bytes(least), page_bytes);
 }
 
 // Requires: `into` has segment_header_bytes.

@@ -4,7 +4,7 @@
 // for want of a descriptor or of room may be made again, unless spoilt() says that it is unknown
 // what the disk has now.
 //
-//   4 KiB header | frame | frame | ... | mark, overwritten by the next frame, or seal | early seal
+//   4 KiB header | frame | frame | ... | mark or seal | copy of the mark | early seal
 
 #include <raftkit/storage/wal/scan.hpp>
 #include <raftkit/storage/wal/successor.hpp>
@@ -74,11 +74,13 @@ public:
                        u64 body_bytes) noexcept;
     // Tells whoever opens the log that the frame before is durable. Not synced by itself.
     result<void> write_mark(const hard_state& hard, log_id last) noexcept {
-        const auto done = write_note(frame_kind::mark, hard, last);
-        // It is evidence, not data: a full disk may go without.
-        if (!done && done.why().code == errc::no_space) return {};
-        return done;
+        return ignore_no_space(write_note(frame_kind::mark, hard, last));
     }
+    /// Writes and syncs a mark, with a copy in the next page if the mark shares a frame's page.
+    /// No single bad page can then destroy both a frame and the proof that it was durable.
+    result<void> sync_mark(const hard_state& hard, log_id last) noexcept;
+    /// Returns true if sync_mark() has succeeded since the last frame was written.
+    bool has_synced_mark() const noexcept { return has_synced_mark_; }
     // Ensures: what was written is on disk.
     result<void> sync() noexcept {
         const u64 written = at_.number;
@@ -116,6 +118,11 @@ public:
     u64 room_allocated() const noexcept {
         return room_below(file_.allocated ? header_.bytes : zeroed_);
     }
+    // Whole pages are written, so marks and their copies stay out of the page of an early seal.
+    u64 early_footer_bytes() const noexcept {
+        const bool has_page = reserved_footer_bytes(header_.bytes) == page_bytes;
+        return page_bytes + (has_page ? page_bytes : sector_bytes);
+    }
 
 private:
     u64 room_below(u64 end) const noexcept {
@@ -127,15 +134,19 @@ private:
         spoilt_ = !detail::lacks_descriptor(failed.why());
         return failed;
     }
-    // Whole pages are written, so frames and marks stay out of the page of an early seal.
-    static constexpr u64 early_footer_bytes = page_bytes + sector_bytes;
+    // A mark is only evidence, so a full copy-on-write disk may go without one.
+    static result<void> ignore_no_space(const result<void>& done) noexcept {
+        return done.why().code == errc::no_space ? result<void>() : done;
+    }
     u64 footer_bytes() const noexcept {
-        return sealed_early_ ? early_footer_bytes : segment_footer_bytes;
+        return sealed_early_ ? early_footer_bytes() : reserved_footer_bytes(header_.bytes);
     }
     result<void> erase_copy(u64 bytes) noexcept;
     result<void> seal_early(u64 frame_bytes) noexcept;
     frame_header note_of(frame_kind kind, const hard_state& hard, log_id last) const noexcept;
     result<void> write_note(frame_kind kind, const hard_state& hard, log_id last) noexcept;
+    result<void> write_mark_copy(u64 offset, const hard_state& hard, log_id last) noexcept;
+    result<void> refresh_mark_copy(const frame_header& next) noexcept;
     result<void> zero_ahead(u64 end) noexcept;
     result<u64> make_file(u64 bytes) noexcept;
     u64 make_allocated_file() noexcept;
@@ -160,6 +171,9 @@ private:
     bool unsynced_page_ = false;  // an early seal, or this segment's header
     bool spoilt_ = false;
     bool streaming_ = false;
+    bool has_synced_mark_ = false;
+    u64 mark_copy_at_ = 0;  // The offset of the newest copy of a mark in this segment, or 0.
+    hard_state mark_copy_hard_;
     chain_place at_;
     u64 durable_ = 0;  // the highest frame that is known to be on disk
     u64 zeroed_ = 0;   // Zero-filling continues here. The file has no holes below this offset.
@@ -192,7 +206,8 @@ result<void> segment_writer<Files>::resume(typename Files::handle file,
     header_ = header;
     at_ = end;
     durable_ = end.number;
-    zeroed_ = header.filled ? header.bytes : round_up(end.offset + sector_bytes, page_bytes);
+    const u64 secured = round_up(end.offset + reserved_footer_bytes(header.bytes), page_bytes);
+    zeroed_ = header.filled ? header.bytes : std::min(secured, header.bytes);
     return pages_.resume(file_, end.offset, header.filled);
 }
 
@@ -310,6 +325,7 @@ result<void> segment_writer<Files>::enter_next() noexcept {
     next_named_ = false;
     header_ = next_;
     at_.offset = segment_header_bytes;
+    mark_copy_at_ = 0;
     file_.cached = segment_header_bytes;
     // A segment of its own is filled by its one frame.
     const bool whole = next_.filled || next_.bytes != options_->segment_bytes;
@@ -381,28 +397,30 @@ result<void> segment_writer<Files>::erase_copy(u64 bytes) noexcept {
 template <files Files>
 result<void> segment_writer<Files>::seal_early(u64 frame_bytes) noexcept {
     if (sealed_early_ || !successor_->named()) return {};
-    if (at_.offset + round_up(frame_bytes, sector_bytes) + early_footer_bytes > header_.bytes)
+    if (at_.offset + round_up(frame_bytes, sector_bytes) + early_footer_bytes() > header_.bytes)
         return {};
     frame_header seal = note_of(frame_kind::seal, {}, {});
     page_.fill({});
     store_frame_header(page_.data() + page_bytes - sector_bytes, seal, header_.nonce,
                        header_.bytes - sector_bytes);
     if (auto done = pages_.put_page(file_, header_.bytes - page_bytes, page_); !done) return done;
+    if (mark_copy_at_ == header_.bytes - page_bytes) mark_copy_at_ = 0;
     sealed_early_ = unsynced_page_ = true;
     return {};
 }
 
 template <files Files>
 result<void> segment_writer<Files>::zero_ahead(u64 end) noexcept {
-    end = std::min(round_up(end + segment_footer_bytes, page_bytes), header_.bytes);
+    end = std::min(round_up(end + reserved_footer_bytes(header_.bytes), page_bytes), header_.bytes);
     if (skips_zeros()) zeroed_ = std::max(zeroed_, end);
     if (header_.filled || end <= zeroed_) return {};
-    const u64 wanted = std::min(end + zero_ahead_bytes, header_.bytes);
+    u64 wanted = std::min(end + zero_ahead_bytes, header_.bytes);
     while (zeroed_ < wanted) {
         const u64 bytes = std::min(fill_piece_bytes, wanted - zeroed_);
         const byte_span piece = byte_span(zero_bytes).first(static_cast<std::size_t>(bytes));
         const auto done = files_.write_at(file_.handle, zeroed_, std::span(&piece, 1));
         if (!done && end <= zeroed_) return {};  // enough for this write and its mark
+        if (done.why().code == errc::no_space && std::exchange(wanted, end) > end) continue;
         if (!done) return done;
         zeroed_ += bytes;
     }
@@ -416,6 +434,8 @@ result<void> segment_writer<Files>::write(frame_header& header, std::vector<byte
     RAFTKIT_ASSERT(fits(header.bytes));
     if (auto done = erase_copy(header.bytes); !done) return done;
     if (auto done = seal_early(header.bytes); !done) return done;
+    if (auto done = refresh_mark_copy(header); !done) return done;
+    has_synced_mark_ = false;
     header.kind = frame_kind::data;
     header.number = at_.number + 1;
     header.chain = at_.chain;
@@ -454,6 +474,43 @@ result<void> segment_writer<Files>::write_note(frame_kind kind, const hard_state
     frame_header note = note_of(kind, hard, last);
     store_frame_header(frame_bytes_.data(), note, header_.nonce, at_.offset);
     return pages_.note(file_, at_.offset, frame_bytes_);
+}
+
+template <files Files>
+result<void> segment_writer<Files>::sync_mark(const hard_state& hard, log_id last) noexcept {
+    if (auto done = write_mark(hard, last); !done) return done;
+    // A very small segment, or one that 0.5 has filled, may have no page left for the copy.
+    const u64 offset = round_up(at_.offset, page_bytes);
+    if (offset != at_.offset && offset < header_.bytes - (sealed_early_ ? page_bytes : 0)) {
+        if (auto done = ignore_no_space(write_mark_copy(offset, hard, last)); !done) return done;
+    }
+    if (auto done = sync(); !done) return done;
+    has_synced_mark_ = true;
+    return {};
+}
+
+template <files Files>
+result<void> segment_writer<Files>::write_mark_copy(u64 offset, const hard_state& hard,
+                                                    log_id last) noexcept {
+    if (auto done = erase_copy(offset + page_bytes - at_.offset); !done) return done;
+    frame_header copy = note_of(frame_kind::mark, hard, last);
+    copy.flags = mark_flag_copy;
+    page_.fill({});
+    store_frame_header(page_.data(), copy, header_.nonce, offset);
+    mark_copy_at_ = offset;
+    mark_copy_hard_ = {};  // A failed write leaves either version.
+    if (auto done = pages_.put_page(file_, offset, page_); !done) return done;
+    mark_copy_hard_ = hard;
+    return {};
+}
+
+// A repair may take the term and the vote from the copy. If the frame `next` changes them and does
+// not overwrite the copy, the copy must therefore change in the same sync.
+template <files Files>
+result<void> segment_writer<Files>::refresh_mark_copy(const frame_header& next) noexcept {
+    if (at_.offset + next.sectors_bytes() > mark_copy_at_) return {};
+    if (next.term == mark_copy_hard_.term && next.voted_for == mark_copy_hard_.voted_for) return {};
+    return write_mark_copy(mark_copy_at_, {next.term, next.voted_for, {}}, next.last);
 }
 
 }  // namespace wal_disk

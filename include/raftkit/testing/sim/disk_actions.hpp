@@ -160,6 +160,18 @@ inline bool damage_sector(sim_disk& disk, disk_fault what, const disk_place& her
                     as_text(disk.content(other.path)) != as_text(there));
 }
 
+/// Applies damage_sector() to each part of the 4 KiB sector that starts at `here`, as a disk with
+/// such sectors fails. Returns false if nothing changed.
+inline bool damage_4k_sector(sim_disk& disk, disk_fault what, const disk_place& here,
+                             const disk_place& other, u64 detail) {
+    bool changed = false;
+    for (u64 part = 0; part < 4096; part += sector_bytes) {
+        changed |= damage_sector(disk, what, {here.path, here.at + part},
+                                 {other.path, other.at + part}, detail);
+    }
+    return changed;
+}
+
 /// Returns true if the places are in the first and the last page of one file. A spare that is about
 /// to become the newest segment has its placeholder and the placeholder's only copy there.
 inline bool are_at_both_ends(const sim_disk& disk, const disk_place& one, const disk_place& other) {

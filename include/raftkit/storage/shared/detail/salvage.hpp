@@ -101,6 +101,9 @@ error log_survey<Files>::examine(const identity& owner) {
         // frame, it is a torn write.
         const bool torn = newest->records != 0 && newest->number == reader.last_frame + 1;
         end = torn ? last_ : newest->last.index.value;
+        // The page before a mark's copy may have held newer frames than the copy knows of.
+        if (newest->is_mark_copy() && newest->number != reader.last_frame + 1)
+            return refuse(detail::shared_log_errors.end_in_doubt);
     }
     if (last_ < end) return refuse(detail::shared_log_errors.end_in_doubt);
     return check_gaps_are_echoed();

@@ -24,6 +24,8 @@ public:
         frame_at_ = engine_now;
     }
     bool owes_mark() const noexcept { return owes_mark_; }
+    /// Returns true if no frame has been written for a second, by the engine's clock.
+    bool is_idle(instant engine_now) const noexcept { return engine_now >= frame_at_ + sync_delay; }
     /// Returns the earliest time, by the engine's clock, for writing the mark with a direct write.
     instant direct_write_at() const noexcept {
         RAFTKIT_ASSERT(owes_mark_);
