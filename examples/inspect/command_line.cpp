@@ -89,6 +89,8 @@ Options of recover:
   --learner ID=ADDRESS    add a learner to the new cluster; repeatable (default: no learners)
   --survivor DIR          also read the surviving host DIR, and give each group the newest log
                           that any survivor has; repeatable (default: no other survivors)
+  --discard-corrupt-tail  accept a node's corrupt log, and lose all entries from the corruption
+                          on, even acknowledged ones (default: refuse a corrupt log)
 
 Option of the summary, verify and recover:
   --durable-machine       the state machine stores its state in its own files, so a compacted
@@ -117,6 +119,8 @@ bool take_word(request& into, int count, char** words, int& at) {
         into.entries = true;
     } else if (std::strcmp(word, "--yes") == 0) {
         into.yes = true;
+    } else if (std::strcmp(word, "--discard-corrupt-tail") == 0) {
+        into.discard_corrupt_tail = true;
     } else if (std::strcmp(word, "--durable-machine") == 0) {
         into.durable_machine = true;
     } else if (std::strcmp(word, "--level") == 0 && at + 1 < count &&
@@ -150,6 +154,8 @@ error dispatch(const command_row& command, const request& asked) {
             return refuse(place + " contains only the log of a host: name the host's directory");
         warn_if_node_diverged(place);
         if (kind != directory_kind::host) continue;
+        if (asked.discard_corrupt_tail)
+            return refuse("--discard-corrupt-tail applies only to a single node, not to a host");
         if (command.run_on_host != nullptr) return command.run_on_host(asked);
         return refuse(place + " belongs to a host with many groups: run inspect unpack " + place +
                       " GROUP NEW first, and then use NEW");
@@ -173,6 +179,8 @@ int run_command(const command_row& command, const request& asked) {
         return bad_arguments("--level applies only to export");
     if (!asked.survivors.empty() && command.run != recover)
         return bad_arguments("--survivor applies only to recover");
+    if (asked.discard_corrupt_tail && command.run != recover)
+        return bad_arguments("--discard-corrupt-tail applies only to recover");
     if (asked.words.size() == command.words) return exit_code_of(command, asked);
     remark(std::string(command.name) + " takes " + std::to_string(command.words) +
            (command.words == 1 ? " argument" : " arguments") + ", not " +

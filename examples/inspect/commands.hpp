@@ -21,6 +21,7 @@ struct request {
     bool level_1 = false;                // --level 1
     std::string key_file;                // --key-file FILE
     std::vector<std::string> survivors;  // --survivor DIR
+    bool discard_corrupt_tail = false;   // --discard-corrupt-tail
 };
 
 // The snapshot in that directory; a store's newest; or a node's state: as it is now if a server

@@ -138,7 +138,7 @@ error unpack_group(const request& req) {
         return refuse(out + " already exists: name a new directory");
     // The log and the snapshots must be from the same moment.
     posix_files files;
-    const auto lock = identity_store<posix_files>(files, directory, 0).lock();
+    const auto lock = identity_store<posix_files>(files, directory, 0).lock_for_reading();
     if (lock.why().code == errc::busy)
         return refuse(directory + " is in use: stop the host before you unpack a group");
 

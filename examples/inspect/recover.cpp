@@ -48,6 +48,28 @@ void print(const offline_findings& seen) {
         std::printf(
             "this member is fenced: it lost log entries earlier and has not received all of them "
             "again\n");
+    if (!seen.discarded) return;
+    const damage& lost = *seen.discarded;
+    std::printf("the log is corrupt in %s at offset %llu\n", lost.file.c_str(), n(lost.offset));
+    if (lost.last) {
+        std::printf("LOST: the entries %llu to %llu and any later ones, even acknowledged ones\n",
+                    n(lost.first.value), n(lost.last.value));
+    } else {
+        std::printf("LOST: any entries from index %llu on, even acknowledged ones\n",
+                    n(lost.first.value));
+    }
+}
+
+// Names --discard-corrupt-tail if that option would let the recovery proceed.
+void advise_discarding(offline_recovery order) {
+    order.discard_corrupt_tail = true;
+    const result<offline_findings> seen = recover_offline(posix_files{}, order);
+    if (!seen) return;
+    std::printf(
+        "the log is corrupt. Prefer an intact member or a backup. Otherwise add "
+        "--discard-corrupt-tail,\n  which keeps the data up to index %llu and loses all later "
+        "entries\n",
+        n(seen->last.index.value));
 }
 
 }  // namespace
@@ -70,12 +92,14 @@ error recover(const request& asked) {
     order.into = asked.words[1];
     order.dry_run = true;
     order.state_in_machine = asked.durable_machine;
+    order.discard_corrupt_tail = asked.discard_corrupt_tail;
     posix_files files;
     result<offline_findings> seen = recover_offline(files, order);
     if (seen.why().code == errc::no_snapshot) {
         complain_of_no_state(order.directory, {seen.why().detail});
         return {};
     }
+    if (seen.why().code == errc::corrupt && !order.discard_corrupt_tail) advise_discarding(order);
     if (!seen) return seen.why();
     print(*seen);
     order.members = seen->members_become;

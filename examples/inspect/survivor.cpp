@@ -21,7 +21,7 @@ result<survivor> open_survivor(const std::string& directory) {
                              "own command, which must call hosting::export_host()"
                            : " is not the directory of a host with many groups"));
     }
-    auto lock = identity_store<posix_files>({}, directory, 0).lock();
+    auto lock = identity_store<posix_files>({}, directory, 0).lock_for_reading();
     if (lock.why().code == errc::busy)
         return refuse(directory + " is in use, or is named twice: stop the host before recovery");
     if (!lock) return lock.why();

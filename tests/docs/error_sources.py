@@ -44,7 +44,7 @@ INDIRECT = [
     ("sender: the peer", "timed_out"),
     ("sender$", "no_snapshot no_space"),
     ("snapshot/store/file: .* missing", "corrupt"),
-    ("wal/scrub: |wal: (node|the log|the newest segment( is|'s)|a frame (before|that))", "corrupt"),
+    ("wal/scrub: |wal: (node|the log|the newest segment( is|'s)|a frame (before|that)|a sector)", "corrupt"),
     ("transport: (?!damaged|hangs|no hello)", "foreign"),
     (r"transport/router\.\w+_cluster", "foreign"),
     ("transport: damaged", "corrupt"),

@@ -192,6 +192,22 @@ TEST_CASE("rename replaces the target") {
 }
 
 // Scenario K145: a second process on the same directory is refused.
+TEST_CASE("a read-only lock and a lock exclude each other") {
+    scratch directory;
+    posix_files files;
+    const std::string path = directory / "node.lock";
+    CHECK(files.lock_read_only(path));
+    CHECK(files.open(path, {}).why().code == errc::not_found);
+    {
+        const auto held = files.lock(path);
+        REQUIRE(held);
+        CHECK(files.lock_read_only(path).why().code == errc::busy);
+    }
+    const auto held = files.lock_read_only(path);
+    REQUIRE(held);
+    CHECK(files.lock(path).why().code == errc::busy);
+}
+
 TEST_CASE("a lock is held by one handle until it closes") {
     scratch directory;
     posix_files files;

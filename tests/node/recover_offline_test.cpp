@@ -2,6 +2,9 @@
 
 #include <raftkit/node/recover_offline.hpp>
 
+#include <raftkit/testing/conform/snapshot_store.hpp>
+#include <raftkit/testing/conform/storage/user.hpp>
+
 #include <doctest/doctest.h>
 
 #include <node/support/crash_bench.hpp>
@@ -279,4 +282,125 @@ TEST_CASE("a survivor that once replaced a wiped directory may vote in the recov
     REQUIRE(recover_offline(disk.files(), as_asked()));
     std::vector<u32> written;
     CHECK(opens(disk, written, true) == "");
+}
+
+namespace {
+
+// A stopped sole voter whose log has the entries 1 to 30, one to a frame and seven to a segment.
+struct corrupt_survivor {
+    corrupt_survivor() {
+        wal_options options = as_asked().log;
+        options.directory = "log";
+        basic_wal<testing::sim_files, inline_runner> log(options, disk.files());
+        REQUIRE(log.open({0x1234, 1, {1}, 0}, {&unheard}));
+        const hard_state hard{{1}, {1}, {}};
+        const log_base start{{}, manifest(1).meta.members};
+        REQUIRE(!log.persist({{1}, &hard, nullptr, nullptr, &start, {}}).status);
+        for (u64 index = 1; index <= 30; ++index) {
+            const run entry = conform::storage_run(index, 1, 1, static_cast<u8>(100 + index), 1300);
+            const persist_batch batch{{index + 1}, &hard,   nullptr,
+                                      nullptr,     nullptr, {&entry.view(), 1}};
+            REQUIRE(!log.persist(batch).status);
+        }
+    }
+    static snapshot_manifest manifest(u64 index) {
+        return conform::captured_manifest(index, 1, index, 64);
+    }
+    void save_snapshot(u64 index) {
+        basic_file_snapshots<testing::sim_files> store("snap", disk.files());
+        REQUIRE(store.recover({0x1234, 1, {1}, 0}));
+        const auto contents = conform::some_contents(std::array<u64, 1>{100}, 5);
+        REQUIRE(conform::save(store, manifest(index), contents, 64));
+    }
+    // Returns the file and the offset of the entry's body.
+    std::pair<std::string, u64> place_of(u64 index) const {
+        const std::string pattern(100, static_cast<char>(100 + index));
+        for (const auto& [path, bytes] : files_on(disk)) {
+            const std::size_t at = as_text(bytes).find(pattern);
+            if (path.starts_with("log/wal-") && at != std::string::npos) return {path, at};
+        }
+        return {};
+    }
+    // Expects a refusal, and then a recovery up to `last`. Returns the reported loss.
+    damage recover_up_to(u64 last) {
+        const disk_files before = files_on(disk);
+        offline_recovery asked = as_asked();
+        CHECK(recover_offline(disk.files(), asked).why().code == errc::corrupt);
+        asked.discard_corrupt_tail = true;
+        const result<offline_findings> made = recover_offline(disk.files(), asked);
+        REQUIRE(made);
+        CHECK(made->last.index == index_t{last});
+        disk_files now = files_on(disk);
+        std::erase_if(now, [](const auto& each) { return each.first.starts_with("new/"); });
+        CHECK(now == before);
+
+        offline_recovery again;
+        again.directory = "new";
+        again.into = "unused";
+        const result<offline_findings> copy = recover_offline(disk.files(), again);
+        REQUIRE(copy);
+        CHECK(copy->last.index == index_t{last + 1});  // The new configuration follows.
+        CHECK(!copy->discarded);
+        REQUIRE(made->discarded);
+        CHECK(made->discarded->first == index_t{last + 1});
+        return *made->discarded;
+    }
+
+    sim_disk disk{1};
+    mailbox unheard;
+};
+
+}  // namespace
+
+TEST_CASE("discard_corrupt_tail keeps the entries before a corrupt or unreadable one") {
+    for (const auto spoil : {&sim_disk::garble_sector, &sim_disk::break_sector}) {
+        for (const u64 snapshot : {0U, 10U}) {
+            for (u64 index = 2; index <= 30; ++index) {
+                CAPTURE(snapshot);
+                CAPTURE(index);
+                corrupt_survivor left;
+                if (snapshot != 0) left.save_snapshot(snapshot);
+                const auto [path, offset] = left.place_of(index);
+                REQUIRE((left.disk.*spoil)(path, offset + 600));
+                CHECK(left.recover_up_to(std::max(index - 1, snapshot)).last == index_t{30});
+            }
+        }
+    }
+}
+
+TEST_CASE_FIXTURE(corrupt_survivor, "discard_corrupt_tail handles a lost segment header") {
+    u64 index = 0, last = 0;
+    SUBCASE("of the newest segment") { index = 30, last = 28; }
+    SUBCASE("of a segment in the middle") { index = 17, last = 14; }
+    SUBCASE("of a segment that the snapshot covers") {
+        save_snapshot(15);
+        index = 10, last = 30;
+    }
+    REQUIRE(disk.zero_sector(place_of(index).first, 0));
+    recover_up_to(last);
+}
+
+TEST_CASE_FIXTURE(corrupt_survivor, "discard_corrupt_tail fails if nothing is intact") {
+    REQUIRE(disk.zero_sector(place_of(1).first, 0));
+    offline_recovery asked = as_asked();
+    asked.discard_corrupt_tail = true;
+    CHECK(recover_offline(disk.files(), asked).why().code == errc::corrupt);
+    CHECK(!disk.exists("new"));
+}
+
+TEST_CASE_FIXTURE(corrupt_survivor, "a survivor on a read-only mount is locked for reading") {
+    struct read_only_files : testing::sim_files {
+        result<handle> lock(const std::string& path) noexcept {
+            if (path.starts_with("log/")) return error{errc::io, EROFS};
+            return sim_files::lock(path);
+        }
+        result<handle> lock_read_only(const std::string& path) noexcept {
+            return sim_files::lock(path);
+        }
+    };
+    offline_recovery asked = as_asked();
+    asked.dry_run = true;
+    CHECK(recover_offline(read_only_files{disk.files()}, asked));
+    const auto running = disk.files().lock("log/node.lock");
+    CHECK(recover_offline(read_only_files{disk.files()}, asked).why().code == errc::busy);
 }

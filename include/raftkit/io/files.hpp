@@ -116,6 +116,9 @@ public:
     // Exclusive against other processes and other handles, until the handle closes; `busy` if
     // somebody has it.
     result<handle> lock(const std::string& path) noexcept;
+    /// Excludes lock() without write access. If the file is missing, no process holds the lock, and
+    /// the result is a closed handle.
+    result<handle> lock_read_only(const std::string& path) noexcept;
     /// Returns the largest u64 if the file system reports no size.
     result<u64> free_bytes(const std::string& directory) noexcept;
     bool copies_on_write(const std::string& directory) noexcept {
@@ -464,6 +467,14 @@ inline result<void> posix_files::sync_directory(const std::string& path) noexcep
     if (detail::full_sync(directory.fd()) != 0)
         return detail::path_error(detail::io_errors.sync_directory, errno, path);
     return {};
+}
+
+inline result<posix_file> posix_files::lock_read_only(const std::string& path) noexcept {
+    posix_file file(detail::open_file(path.c_str(), O_RDONLY | O_CLOEXEC, 0));
+    if (file.is_open() ? ::flock(file.fd(), LOCK_SH | LOCK_NB) == 0 : errno == ENOENT) return file;
+    if (errno == EWOULDBLOCK)
+        return detail::about({errc::busy, errno, detail::io_errors.lock}, path);
+    return detail::path_error(detail::io_errors.lock, errno, path);
 }
 
 inline result<posix_file> posix_files::lock(const std::string& path) noexcept {

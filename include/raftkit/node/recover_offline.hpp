@@ -39,6 +39,7 @@
 #include <raftkit/snapshot/delta.hpp>
 #include <raftkit/snapshot/store/file.hpp>
 #include <raftkit/snapshot/store/file_published.hpp>
+#include <raftkit/storage/wal/detail/tolerant_files.hpp>
 #include <raftkit/storage/wal/impl/wal.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -55,6 +56,9 @@ struct offline_recovery {
     bool state_in_machine = false;
     /// The old node's id and cluster id. Only a Storage without stored_identity() needs them.
     identity who{};
+    /// Accepts a corrupt `wal`, and keeps only its entries before the corruption. **The later
+    /// entries are lost, even acknowledged ones.** A custom Storage ignores this option.
+    bool discard_corrupt_tail = false;
 };
 
 struct offline_findings {
@@ -67,6 +71,9 @@ struct offline_findings {
     bool fenced = false;      // it had lost entries before, and not yet got all of them back
     bool done = false;        // the new directory is there, and durable
     index_t only_in_machine;  // the new directory starts only with a machine that is this far
+    /// The corruption that `discard_corrupt_tail` has accepted. The entries from `first` on are
+    /// lost. They reach at least to `last`, which is 0 if the log does not show any.
+    std::optional<damage> discarded{};
 };
 
 namespace detail {
@@ -149,8 +156,10 @@ public:
     error build(GoesOn& goes_on);
 
 private:
-    error take_log();
-    error plan_recovery();
+    error lock_directory();
+    error take_log(const recovery::snapshot_listing& listing);
+    error keep_intact_prefix(wal_disk::wal_verdict& verdict,
+                             const recovery::snapshot_listing& listing);
     template <class GoesOn>
     error copy_state(const std::string& draft, GoesOn& goes_on);
     template <class GoesOn>
@@ -168,9 +177,9 @@ private:
 
 // Blocks. `goes_on(const recovery_progress&)` is asked after each chunk; false: `cancelled`.
 // Refuses a directory that is in use (`busy`), holds no state (`not_found`), no snapshot that
-// reaches its log (`no_snapshot`) or a damaged log (`corrupt`; `detail` is the offset), and an
-// `into` that exists (`invalid_option`). After any error, and after a crash, `into` is not there,
-// and the next attempt begins anew.
+// reaches its log (`no_snapshot`) or, without `discard_corrupt_tail`, a corrupt log (`corrupt`;
+// `detail` is the offset), and an `into` that exists (`invalid_option`). After any error, and after
+// a crash, `into` is not there, and the next attempt begins anew.
 template <files Files, class GoesOn>
 result<offline_findings> recover_offline(Files files, const offline_recovery& asked,
                                          GoesOn&& goes_on) {
@@ -195,13 +204,17 @@ error offline_salvage<Files>::look() {
     if (asked_.into.empty()) return invalid(node_errors.recover_needs_into);
     if (files_.list(asked_.into).why().code != errc::not_found)
         return about(invalid(node_errors.recover_target_exists), asked_.into);
-    if (const error why = take_log()) return why;
-    return plan_recovery();
+    if (const error why = lock_directory()) return why;
+    const std::string store =
+        asked_.snapshots.empty() ? asked_.directory + "/snap" : asked_.snapshots;
+    const recovery::snapshot_listing listing = snapshots_.emplace(files_, store).read_all();
+    if (const error why = take_log(listing)) return why;
+    return make(log_, listing, asked_);
 }
 
 // The lock stays until the end: nobody may write to what is being read.
 template <files Files>
-error offline_salvage<Files>::take_log() {
+error offline_salvage<Files>::lock_directory() {
     const error nothing =
         about({errc::not_found, 0, node_errors.recover_no_state}, asked_.directory);
     if (const error why = files_.list(asked_.directory).why())
@@ -212,14 +225,25 @@ error offline_salvage<Files>::take_log() {
     if (!*stored && recovery::has_file(files_, asked_.directory, recovery::custom_log_lock))
         return about({errc::not_found, 0, node_errors.recover_custom_log}, asked_.directory);
     if (!*stored) return nothing;
-    result<typename Files::handle> lock = identities.lock();
+    result<typename Files::handle> lock = identities.lock_for_reading();
     if (!lock) return lock.why();
     lock_ = std::move(*lock);
     found.was = (*stored)->self;
+    return {};
+}
+
+template <files Files>
+error offline_salvage<Files>::take_log(const recovery::snapshot_listing& listing) {
+    tolerant_files<Files> tolerant(files_);
     result<wal_disk::wal_verdict> verdict =
-        wal_disk::wal_recovery<Files>(files_, asked_.directory, found.was, true).decide();
+        wal_disk::wal_recovery(tolerant, asked_.directory, found.was, true).decide();
     if (!verdict) return verdict.why();
-    if (verdict->found) return {errc::corrupt, 0, verdict->found->where, verdict->found->offset};
+    if (!verdict->found && tolerant.unreadable_sectors != 0) {
+        verdict->found = {damaged_part::log, {}, {}, 0, storage_errors.unreadable_sector,
+                          asked_.directory};
+    }
+    if (const error why = verdict->found ? keep_intact_prefix(*verdict, listing) : error{})
+        return why;
     log_.hard = verdict->log.hard();
     log_.fence = verdict->log.fence();
     log_.base = verdict->log.base();
@@ -230,12 +254,37 @@ error offline_salvage<Files>::take_log() {
     return {};
 }
 
+// Replaces the log in `verdict` by the intact entries that follow the newest usable snapshot.
 template <files Files>
-error offline_salvage<Files>::plan_recovery() {
-    const std::string store =
-        asked_.snapshots.empty() ? asked_.directory + "/snap" : asked_.snapshots;
-    const recovery::snapshot_listing listing = snapshots_.emplace(files_, store).read_all();
-    return make(log_, listing, asked_);
+error offline_salvage<Files>::keep_intact_prefix(wal_disk::wal_verdict& verdict,
+                                                 const recovery::snapshot_listing& listing) {
+    damage lost = *verdict.found;
+    const error refusal{errc::corrupt, 0, lost.where, lost.offset};
+    if (!asked_.discard_corrupt_tail) return refusal;
+    const auto snapshot = std::ranges::find_if(listing.intact, [&](const snapshot_manifest& each) {
+        return !chain_of(listing.intact, each.meta.id).empty();
+    });
+    // Returns the last index of the finished log, or 0 if the log is unusable.
+    const auto finish = [&](wal_disk::log_replay& log) {
+        const error why = snapshot == listing.intact.end()
+                              ? log.finish()
+                              : log.finish_after({snapshot->meta.id.at, snapshot->meta.members});
+        return why ? index_t{} : log.last().index;
+    };
+    // A corrupt segment header splits the log, and either part may continue the snapshot.
+    tolerant_files<Files> tolerant(files_);
+    wal_disk::wal_recovery older(tolerant, asked_.directory, found.was, true);
+    older.stop_at_corrupt_header();
+    result<wal_disk::wal_verdict> front = older.decide();
+    if (!front) return front.why();
+    const index_t front_last = finish(front->log), back_last = finish(verdict.log);
+    if (!front_last && !back_last) return refusal;
+    if (front_last > back_last) verdict.log = std::move(front->log);
+    lost.first = verdict.log.last().index.next();
+    if (verdict.last_word) lost.last = verdict.last_word->last.index;
+    if (lost.last < lost.first) lost.last = {};
+    found.discarded = std::move(lost);
+    return {};
 }
 
 template <files Files>
@@ -268,7 +317,7 @@ error offline_salvage<Files>::copy_log(const std::string& draft, GoesOn& goes_on
     result<recovered_log> opened = target.open(found.becomes);
     if (!opened) return opened.why();
     found.becomes = opened->self;
-    wal_disk::log_reader<Files> from(files_, asked_.directory);
+    wal_disk::log_reader from(tolerant_files<Files>(files_), asked_.directory);
     const auto load = [&](const load_request& request) {
         return from.load(places_, log_.base.at.index, request);
     };

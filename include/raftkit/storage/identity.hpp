@@ -111,6 +111,15 @@ public:
         return held;
     }
 
+    /// Like lock(), for a tool that only reads the directory. It also works on a read-only mount.
+    result<handle> lock_for_reading() noexcept {
+        result<handle> held = lock();
+        if constexpr (requires { files_.lock_read_only(directory_); }) {
+            if (held.why().os == EROFS) return files_.lock_read_only(directory_ + "/node.lock");
+        }
+        return held;
+    }
+
     // The directory's own name; before anything in it is promised to anybody.
     result<void> make_name_durable() noexcept {
         auto done = files_.sync_directory(parent_of(directory_));

@@ -63,6 +63,9 @@ public:
 
     // An error: the disk failed, or the log is somebody else's or a newer version's (row 0).
     result<wal_verdict> decide();
+    /// Makes decide() ignore the first segment with a corrupt header, and all later ones. The
+    /// verdict is then of use only for reading the entries before that segment.
+    void stop_at_corrupt_header() noexcept { stops_at_corrupt_header_ = true; }
 
 private:
     struct segment_seen {
@@ -96,6 +99,7 @@ private:
     const std::string* directory_;
     identity owner_;
     bool known_;
+    bool stops_at_corrupt_header_ = false;
     detail::lean_vector<segment_seen> seen_;  // by seq, rising
     std::size_t run_ = 0;                     // the lowest of the run
     error replayed_;                          // what replay found impossible first
@@ -142,6 +146,10 @@ result<void> wal_recovery<Files>::survey() {
     }
     detail::heap_sort(seen_.data(), seen_.size(),
                       [](const auto& a, const auto& b) { return a.seq < b.seq; });
+    for (std::size_t i = 0; stops_at_corrupt_header_ && i < seen_.size(); ++i) {
+        if (seen_[i].fits()) continue;
+        while (seen_.size() > i) seen_.pop_back();
+    }
     return {};
 }
 

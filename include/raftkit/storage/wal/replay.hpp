@@ -32,6 +32,9 @@ public:
     error apply(const frame_header& header, byte_span body, u64 segment, u64 offset);
     // Drops what the base covers. An error if entries base+1..last are not all there (row 5).
     error finish();
+    /// Like finish(), for a replay that corruption has cut short. The log then starts after
+    /// `snapshot`, and is empty unless the intact entries continue that snapshot.
+    error finish_after(const log_base& snapshot);
 
     // What is known of an entry's term so far; nothing for one that was not seen.
     std::optional<term_t> term_at(index_t index) const noexcept;
@@ -181,6 +184,21 @@ inline error log_replay::apply(const frame_header& header, byte_span body, u64 s
     if (header.last != last_) return gap(detail::storage_errors.frame_end_differs, header.number);
     if (frame_first_) places_.frame(frame_first_, frame_last_, segment, offset);
     return {};
+}
+
+inline error log_replay::finish_after(const log_base& snapshot) {
+    const log_id at = snapshot.at;
+    if (at.index < base_.at.index) return finish();
+    if (last_.index <= at.index || !present_ || present_ > at.index.next() ||
+        term_at(at.index).value_or(at.term) != at.term) {
+        truncate_to({});
+        last_ = at;
+        places_.reset(at.index);
+    }
+    base_ = snapshot;
+    base_seen_ = true;
+    hard_.term = std::max(hard_.term, last_.term);
+    return finish();
 }
 
 inline error log_replay::finish() {

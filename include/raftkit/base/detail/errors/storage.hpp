@@ -127,6 +127,7 @@ inline constexpr struct storage_error_group : error_group {
         "a frame in an older log segment is corrupt"};
     cause durable_frame_corrupt{"wal: a frame that was durable is damaged",
         "a log frame that was already durable is corrupt"};
+    cause unreadable_sector{"wal: a sector is unreadable", "a sector of the log is unreadable"};
     message unsynced_frame_lost{"wal: a frame was in memory alone, and is gone",
         "the last entries of the log never reached the disk", "Restart the node"};
     cause needs_identity{"wal: a new directory needs who.cluster, who.group and who.self",

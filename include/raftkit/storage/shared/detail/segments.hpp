@@ -3,72 +3,13 @@
 // synchronous with every runner, and salvage because it can continue after a corrupt frame.
 
 #include <raftkit/storage/shared/detail/record.hpp>
-#include <raftkit/storage/wal/scan.hpp>
+#include <raftkit/storage/wal/detail/tolerant_files.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail::shared_disk {
 
-// Files whose unreadable sectors read as zeros, so that they look like any other corruption.
-template <files Files>
-class tolerant_files : public Files {
-public:
-    explicit tolerant_files(const Files& files) : Files(files) {}
-
-    result<u64> read_at(typename Files::handle& file, u64 offset, mutable_byte_span into) noexcept {
-        result<u64> read = Files::read_at(file, offset, into);
-        if (read.why().os != EIO) return read;
-        for (u64 done = 0; done < into.size();) {
-            const u64 to_boundary =
-                wal_disk::sector_bytes - (offset + done) % wal_disk::sector_bytes;
-            const auto sector = into.subspan(done, std::min<u64>(to_boundary, into.size() - done));
-            read = read_with_retries(file, offset + done, sector);
-            if (read && *read < sector.size()) return done + *read;
-            if (!read && read.why().os != EIO) return read;
-            if (!read) {
-                std::fill(sector.begin(), sector.end(), std::byte{});
-                ++unreadable_sectors;
-            }
-            done += sector.size();
-        }
-        return u64{into.size()};
-    }
-
-    u64 unreadable_sectors = 0;
-
-private:
-    // EIO can be transient, and salvage discards what it skips.
-    result<u64> read_with_retries(typename Files::handle& file, u64 offset,
-                                  mutable_byte_span into) noexcept {
-        constexpr u32 attempts_max = 4;
-        for (u32 attempt = 1;; ++attempt) {
-            result<u64> read = Files::read_at(file, offset, into);
-            if (read.why().os != EIO || attempt == attempts_max) return read;
-        }
-    }
-};
-
-// Returns the valid headers of the segments in `directory`, in ascending order.
-template <files Files>
-result<std::vector<wal_disk::segment_header>> list_segments(Files& files,
-                                                            const std::string& directory) {
-    const auto names = files.list(directory);
-    if (!names) return names.why();
-    std::vector<wal_disk::segment_header> segments;
-    std::vector<std::byte> bytes(wal_disk::segment_header_bytes);
-    for (const std::string& name : *names) {
-        const wal_disk::file_name parsed = wal_disk::parse_file_name(name);
-        if (parsed.kind != wal_disk::file_kind::segment) continue;
-        auto file = files.open(wal_disk::path_of(directory, parsed), file_mode{});
-        if (file.why().code == errc::not_found) continue;  // A running wal has just retired it.
-        if (!file) return file.why();
-        const result<u64> read = files.read_at(*file, 0, bytes);
-        if (!read) return read.why();
-        const auto header = wal_disk::load_segment_header(byte_span(bytes).first(*read));
-        if (header && header->seq == parsed.number && !header->is_placeholder())
-            segments.push_back(*header);
-    }
-    return segments;
-}
+using detail::list_segments;
+using detail::tolerant_files;
 
 // Visits the contents of the frames that cover a range of sequence numbers.
 template <files Files>
