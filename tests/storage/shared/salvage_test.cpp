@@ -406,6 +406,20 @@ TEST_CASE_FIXTURE(two_groups, "repair() fences a group, and keeps what its snaps
     }
 }
 
+TEST_CASE_FIXTURE(two_groups,
+                  "open_after() needs a snapshot that covers the loss and has its term") {
+    restart_with_corrupt(103);
+    const auto open_after = [&](u64 index, u64 term) {
+        return *first->log.open_after(identity_of(1), {&first->box}, base_at(index, term));
+    };
+    CHECK(open_after(2, 1).found);
+    CHECK(open_after(4, 2).found);  // The log has entry 4 in term 1.
+    const recovered_log rest = open_after(4, 1);
+    CHECK(!rest.found);
+    CHECK(!rest.fence);
+    CHECK(rest.last == log_id{{5}, {1}});
+}
+
 TEST_CASE_FIXTURE(two_groups, "a running host moves its data out of a corrupt segment") {
     test_group third(*host, 3);
     REQUIRE(third.open());

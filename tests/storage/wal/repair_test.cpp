@@ -1,6 +1,8 @@
 // A damaged log whose term and vote are known comes back behind a fence (core/README.md, R1, R4);
 // one that lost them does not (R5). The rows are those of the recovery table.
 
+#include <raftkit/testing/sim/disk_actions.hpp>
+
 #include <doctest/doctest.h>
 
 #include <raftkit/testing/crash_points.hpp>
@@ -293,4 +295,47 @@ TEST_CASE("a crash at any call of a repair leaves the damage, or the fence") {
         CHECK(seen.why() == "");
         CHECK(seen.calls > 20);
     }
+}
+
+TEST_CASE("an unreadable 4 KiB sector is repaired as garbage is, unless it hides the vote") {
+    const log_base snapshot = snapshot_at(2, 1);
+    u64 repaired = 0;
+    for (u64 sector = 0; sector < 8; ++sector) {
+        CAPTURE(sector);
+        const testing::disk_place place{wal_path(1 + sector / 4), sector % 4 * 4096};
+        sim_disk disk(1), garbled(1);
+        for (sim_disk* each : {&disk, &garbled}) play(*each, two_segments, true);
+        REQUIRE(damage_4k_sector(disk, testing::disk_fault::broken_sector, place, place, 0));
+        REQUIRE(damage_4k_sector(garbled, testing::disk_fault::garbage, place, place, 0));
+        const reopened seen = reopen(disk);
+        CHECK_FALSE(seen.changed);
+        const result<recovered_log> expected = process(garbled).repair(&snapshot);
+        REQUIRE(expected);
+        if (!expected->fence) {  // The segment header, or the last frames and their mark.
+            CHECK(seen.found.why().os == EIO);
+            continue;
+        }
+        REQUIRE(seen.found);
+        CHECK(seen.found->found);
+        process node(disk);
+        const result<recovered_log> found = node.repair(&snapshot);
+        REQUIRE(found);
+        REQUIRE(found->fence);
+        CHECK(found->last == expected->last);
+        CHECK(found->hard.voted_for == node_id{9});
+        CHECK(node.read_back(*found));
+        disk.power_cut({0, 0});
+        check_last(disk, found->last.index.value);
+        ++repaired;
+    }
+    CHECK(repaired >= 6);
+}
+
+TEST_CASE("an unreadable last frame without a mark is reported, and not taken for a torn write") {
+    sim_disk disk(1);
+    play(disk, one_segment);
+    const u64 mark = frames_of(disk, 1).back().offset;
+    zero_sector(disk, wal_path(1), mark);
+    REQUIRE(disk.break_sector(wal_path(1), mark - 512));
+    CHECK(process(disk).repair(nullptr).why().os == EIO);
 }

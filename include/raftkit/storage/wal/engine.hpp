@@ -171,6 +171,7 @@ private:
     void queue_retired() noexcept;
     void retire_segments() noexcept;
     void check_background() noexcept;
+    result<wal_verdict> examine(const identity& owner, bool known);
     void sync_mark_while_blocked() noexcept;
     result<void> switch_to_prepared_segment() noexcept;
     bool check_io(const result<void>& done, bool spoilt) noexcept;

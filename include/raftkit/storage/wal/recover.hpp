@@ -35,7 +35,9 @@ struct wal_verdict {
     // Rows 3, 5 and 6, if entries alone are damaged: the newest header there is, with term, vote
     // and last entry of all that was durable.
     std::optional<frame_header> last_word;
-    bool fresh = false;  // row 1: a new log
+    std::optional<frame_header> end_mark;  // Rows 8 and 9: the mark that follows the last frame.
+    bool has_unreadable_sectors = false;   // They were read as zeros.
+    bool fresh = false;                    // row 1: a new log
     log_replay log;
     segment_header newest;
     chain_place end;  // where the next frame of the newest segment goes
@@ -378,6 +380,8 @@ result<void> wal_recovery<Files>::judge_tail(file_window<Files>& window, const s
         verdict_.last_word = tail->proof;
         return {};
     }
+    if (tail->here && tail->here->kind == frame_kind::mark && !tail->here->is_mark_copy())
+        verdict_.end_mark = tail->here;
     if (tail->confirms) verdict_.unproven = verdict_.end;
     verdict_.cut = tail->headers;
     if (tail->headers.empty()) {

@@ -33,16 +33,13 @@ result<recovered_log> wal_engine<Files, Clock>::open(const identity& who, comple
             return detail::about_numbered(mistake, options_->directory);
     }
     const identity owner = known ? (*stored)->self : who;
-    const auto decide = [&] {
-        return wal_disk::wal_recovery<Files>(files_, options_->directory, owner, known).decide();
-    };
-    auto verdict = decide();
+    auto verdict = examine(owner, known);
     if (!verdict) return verdict.why();
     if (verdict->found && mending.wanted && known) {
         const auto mended = wal_disk::wal_repair<Files>(files_, *options_, seed_)
                                 .mend(*verdict, **stored, mending, identities_);
         if (!mended) return mended.why();
-        if (*mended) verdict = decide();
+        if (*mended) verdict = examine(owner, known);
         if (!verdict) return verdict.why();
     }
     if (verdict->found) return damaged_log(owner, std::move(*verdict));
@@ -53,6 +50,28 @@ result<recovered_log> wal_engine<Files, Clock>::open(const identity& who, comple
     }
     if (auto done = drop_stale(*verdict); !done) return done.why();
     return open_new(who);
+}
+
+// Evaluates the recovery table. A sector that stays unreadable counts as corruption if the log
+// still shows its term, its vote and its end. Otherwise the result is the I/O error.
+template <files Files, class Clock>
+result<wal_disk::wal_verdict> wal_engine<Files, Clock>::examine(const identity& owner, bool known) {
+    const std::string& directory = options_->directory;
+    auto strict = wal_disk::wal_recovery(files_, directory, owner, known).decide();
+    if (strict.why().os != EIO) return strict;
+    detail::tolerant_files<Files> tolerant(files_);
+    auto seen = wal_disk::wal_recovery(tolerant, directory, owner, known).decide();
+    if (!seen || tolerant.unreadable_sectors == 0) return strict;
+    if (!seen->found && seen->end_mark && seen->placeholder == 0) {
+        // No entry is lost, but later reads would fail, so the log needs the repair of row 6.
+        seen->row = 6;
+        seen->last_word = seen->end_mark;
+        seen->found = {damaged_part::log, {}, {}, 0, detail::storage_errors.unreadable_sector,
+                       directory};
+    }
+    if (!seen->last_word) return strict;
+    seen->has_unreadable_sectors = true;
+    return seen;
 }
 
 // As far as the log can be read; its members tell whether somebody else may have the rest.

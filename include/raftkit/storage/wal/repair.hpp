@@ -12,6 +12,7 @@
 // is missing. Else the log begins anew at that snapshot, or at its very start.
 
 #include <raftkit/storage/identity.hpp>
+#include <raftkit/storage/wal/detail/tolerant_files.hpp>
 #include <raftkit/storage/wal/jobs.hpp>
 #include <raftkit/storage/wal/options.hpp>
 #include <raftkit/storage/wal/recover.hpp>
@@ -77,6 +78,10 @@ result<bool> wal_repair<Files>::mend(wal_verdict& seen, node_identity& owner,
     const log_id end = keeps ? seen.log.last() : anew->at;
     if (end.index < mending.reaches) return false;
 
+    if (seen.has_unreadable_sectors) {
+        if (auto done = detail::erase_unreadable_sectors(files_, options_->directory); !done)
+            return done.why();
+    }
     ++owner.self.incarnation;
     if (auto done = identities.write(owner); !done) return done.why();
 

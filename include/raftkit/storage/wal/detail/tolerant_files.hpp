@@ -1,5 +1,6 @@
 #pragma once
-// Reads the segments of a log that may have unreadable sectors or corrupt headers.
+// Reads the segments of a log that may have unreadable sectors or corrupt headers, and erases such
+// sectors for a repair.
 
 #include <raftkit/storage/wal/scan.hpp>
 
@@ -66,6 +67,31 @@ result<std::vector<wal_disk::segment_header>> list_segments(Files& files,
             segments.push_back(*header);
     }
     return segments;
+}
+
+// Overwrites the unreadable sectors in all segments with zeros, which makes a disk replace them.
+template <files Files>
+result<void> erase_unreadable_sectors(Files& files, const std::string& directory) {
+    const auto names = files.list(directory);
+    if (!names) return names.why();
+    tolerant_files<Files> tolerant(files);
+    std::vector<std::byte> page(wal_disk::page_bytes);
+    for (const std::string& name : *names) {
+        const wal_disk::file_name parsed = wal_disk::parse_file_name(name);
+        if (parsed.kind != wal_disk::file_kind::segment) continue;
+        auto file = files.open(wal_disk::path_of(directory, parsed), file_mode{true});
+        if (!file) return file.why();
+        for (u64 offset = 0;; offset += page.size()) {
+            const result<u64> read = tolerant.read_at(*file, offset, page);
+            if (!read) return read.why();
+            if (*read == 0) break;
+            if (std::exchange(tolerant.unreadable_sectors, 0) == 0) continue;
+            const byte_span piece = byte_span(page).first(*read);
+            if (auto done = files.write_at(*file, offset, std::span(&piece, 1)); !done) return done;
+            if (auto done = files.sync_data(*file); !done) return done;
+        }
+    }
+    return {};
 }
 
 }  // namespace detail
