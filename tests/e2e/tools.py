@@ -223,7 +223,7 @@ def test_inspect():
 
 
 def test_inspect_agrees_with_a_start():
-    """what inspect verify calls damaged no node starts with, and with all else one does"""
+    """a node starts unless inspect verify finds corruption, or if its snapshot covers that corruption"""
     options = ["--snapshot-entries", 0, "--trailing", 0, "--segment-bytes", 16384]
     with Cluster(1, options) as cluster:
         node = cluster.leader()
@@ -234,7 +234,8 @@ def test_inspect_agrees_with_a_start():
         whole, snap = node.data, os.path.join(node.data, "snap")
         segments = sorted(name for name in os.listdir(whole) if name.startswith("wal-"))
         assert len(segments) > 2 and len(os.listdir(snap)) > 1
-        for gone, status in (([], 0), (segments[-1:], 1), (segments[1:2], 1), (segments, 1), (["snap"], 1),
+        covered = segments[1:2]
+        for gone, status in (([], 0), (segments[-1:], 1), (covered, 1), (segments[-2:-1], 1), (segments, 1), (["snap"], 1),
                              (["node.identity"], 1), (segments + ["node.identity"], 1)):
             node.data = "%s-%d" % (whole, len(os.listdir(cluster.folder)))
             shutil.copytree(whole, node.data)
@@ -244,8 +245,10 @@ def test_inspect_agrees_with_a_start():
             done = subprocess.run([os.environ["KVD_INSPECT"], "verify", node.data], stdout=subprocess.PIPE, text=True,
                                   timeout=DEADLINE)
             assert done.returncode == status and ("DAMAGED" in done.stdout) == (status == 1), (gone, done)
-            if status == 0:
-                assert node.start().stop() == 0
+            if status == 0 or gone is covered:
+                node.start()
+                assert cluster.leader().ask("DBSIZE") == 800
+                assert node.stop() == 0
             else:
                 assert node.start(wait=False).process.wait(DEADLINE) == 3, (gone, node.log_text()[-600:])
 

@@ -153,8 +153,9 @@ TEST_CASE("one bad sector in any file of a node is refused by name or repaired, 
         }
     }
     using testing::stored_file;
-    CHECK(ends[stored_file::segment][0] > 50);
-    CHECK(ends[stored_file::segment][1] > 8);  // where nothing was written yet, or no more needed
+    CHECK(ends[stored_file::segment][0] > 30);
+    // The sector was unused, or a snapshot covers its entries.
+    CHECK(ends[stored_file::segment][1] > 50);
     CHECK(ends[stored_file::spare][0] <= ends[stored_file::spare][1] / 4);  // but a broken sector
     CHECK(ends[stored_file::spare][1] > 10);
     CHECK(ends[stored_file::identity][0] >= 4);

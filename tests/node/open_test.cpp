@@ -218,12 +218,28 @@ TEST_CASE("a damaged directory is named as that, whatever it was to begin with")
         if (!each.path().filename().string().starts_with("wal-")) continue;
         std::fstream(each.path(), std::ios::in | std::ios::out).seekp(4200).write("damaged", 7);
     }
+    REQUIRE(std::filesystem::remove_all(files.path + "/snap") > 0);  // It would cover the entry.
     damage found;
     open_options again = alone(files.path);
     again.begin_with = "/nowhere";
     again.found = &found;
     CHECK(open<words>(again).why().code == errc::corrupt);
     CHECK(found.file.find("wal-") != std::string::npos);
+}
+
+TEST_CASE("a sole voter starts with all its data if its snapshot covers a corrupt entry") {
+    directory files;
+    {
+        auto node = open<words>(alone(files.path));  // It saves a snapshot when it stops.
+        REQUIRE(node);
+        for (u32 k = 0; k < 3; ++k) REQUIRE(node->call("word", seconds(20)));
+    }
+    const std::string segment = files.path + "/wal-0000000000000001.log";
+    std::fstream(segment, std::ios::in | std::ios::out).seekp(4200).write("damaged", 7);
+    auto node = open<words>(alone(files.path));
+    REQUIRE(node);
+    CHECK(*node->call("last", seconds(20)) == "word word word last ");
+    CHECK(!std::filesystem::exists(segment));
 }
 
 TEST_CASE("two machines and a witness serve on when one of the machines is gone") {
@@ -412,6 +428,7 @@ TEST_CASE("what cannot be opened says why, and names the file that is damaged") 
         if (each.path().filename().string().starts_with("wal-")) segment = each.path();
     }
     std::fstream(segment, std::ios::in | std::ios::out).seekp(4200).write("damaged", 7);
+    REQUIRE(std::filesystem::remove_all(log + "/snap") > 0);  // It would cover the entry.
     damage found;
     open_options again = alone(log);
     again.found = &found;

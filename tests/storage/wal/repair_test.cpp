@@ -339,3 +339,140 @@ TEST_CASE("an unreadable last frame without a mark is reported, and not taken fo
     REQUIRE(disk.break_sector(wal_path(1), mark - 512));
     CHECK(process(disk).repair(nullptr).why().os == EIO);
 }
+
+namespace {
+
+// Twenty entries in three segments, one to a frame. Entry 12 is replaced once, and a vote follows.
+log_model play_long_log(sim_disk& disk) {
+    process node(disk);
+    REQUIRE(node.open());
+    REQUIRE_FALSE(node.run(reset(0, 0)).status);
+    for (u64 index = 1; index <= 20; ++index) {
+        if (index == 12) REQUIRE_FALSE(node.run(append(index, 1, 1, 1100)).status);
+        REQUIRE_FALSE(node.run(append(index, index < 12 ? 1 : 2, 1, 1100)).status);
+    }
+    REQUIRE_FALSE(node.run(vote(3, 9)).status);
+    return node.model;
+}
+
+result<recovered_log> open_after(process& node, const log_base& snapshot) {
+    (void)node.box.open();
+    return node.wal().open_after(who, {&node.box}, snapshot);
+}
+
+}  // namespace
+
+TEST_CASE("open_after() keeps every entry after a snapshot that covers the corruption") {
+    for (const auto spoil_sector : {&sim_disk::garble_sector, &sim_disk::break_sector}) {
+        for (u64 position = 0; position < 21; ++position) {
+            for (const u64 covered : {3U, 7U, 10U, 12U, 20U}) {
+                CAPTURE(position);
+                CAPTURE(covered);
+                sim_disk disk(1);
+                log_model expected = play_long_log(disk);
+                const u64 seq = 1 + position / 7;
+                const frame_place hit = frames_of(disk, seq)[position % 7 + (seq == 1 ? 1 : 0)];
+                REQUIRE((disk.*spoil_sector)(wal_path(seq), hit.offset + 600));
+                const log_base snapshot = snapshot_at(covered, covered < 12 ? 1 : 2);
+                process node(disk);
+                const result<recovered_log> found = open_after(node, snapshot);
+                REQUIRE(found);
+                // The first version of entry 12 is not needed, because a later frame replaces it.
+                const u64 lost = position == 11 ? 11 : hit.header.last.index.value;
+                REQUIRE(found->found.has_value() == (lost > covered));
+                if (found->found) continue;
+                expected.compact(snapshot);
+                CHECK(node.read_back(*found).value().same(expected));
+                CHECK((found->self.incarnation & wal_disk::fences_max) == 0);
+                node.close();
+                check_last(disk, 20);
+            }
+        }
+    }
+}
+
+TEST_CASE("open_after() handles a lost segment header or frame header that the snapshot covers") {
+    for (const u64 offset : {0U, 4096U}) {
+        sim_disk disk(1);
+        play_long_log(disk);
+        REQUIRE(disk.zero_sector(wal_path(2), offset));
+        process node(disk);
+        CHECK(open_after(node, snapshot_at(7, 1))->found);
+        CHECK_FALSE(open_after(node, snapshot_at(15, 2))->found);
+        node.close();
+        check_last(disk, 20);
+    }
+}
+
+TEST_CASE("open_after() changes nothing if the rest of the log is in doubt or does not fit") {
+    sim_disk disk(1);
+    play_long_log(disk);
+    log_base snapshot = snapshot_at(15, 2);
+    u64 segment = 1;
+    SUBCASE("the snapshot has another term") { snapshot = snapshot_at(15, 1); }
+    SUBCASE("the disk is full") { disk.set_capacity(disk.used_bytes() + 2048); }
+    SUBCASE("the last frame is lost") {
+        u64 seq = 1;
+        while (disk.exists(wal_path(seq + 1))) ++seq;
+        for (const frame_place& each : frames_of(disk, seq)) {
+            if (each.header.kind == wal_disk::frame_kind::data && each.header.term == term_t{3})
+                zero_sector(disk, wal_path(seq), each.offset);
+        }
+    }
+    SUBCASE("the log was fenced before") {
+        spoil(disk, 1, 1);
+        process node(disk);
+        REQUIRE(node.repair(&snapshot)->fence);
+        for (u64 index = 16; index <= 18; ++index) REQUIRE(!node.run(append(index, 3)).status);
+        node.close();
+        snapshot = snapshot_at(18, 3);
+        while (!disk.exists(wal_path(segment))) ++segment;
+    }
+    spoil(disk, segment, 1);
+    const std::vector<std::string> before = disk.paths();
+    process node(disk);
+    CHECK(open_after(node, snapshot)->found);
+    CHECK(disk.paths() == before);
+}
+
+TEST_CASE("open_after() does not take the copy of a mark for the end of the log") {
+    sim_disk disk(1);
+    process node(disk);
+    REQUIRE(node.open());
+    REQUIRE_FALSE(node.run(reset(0, 0)).status);
+    REQUIRE_FALSE(node.run(append(1, 1, 1, 4000)).status);  // This frame ends in the second page.
+    node.settle();
+    REQUIRE_FALSE(node.run(append(2, 1)).status);
+    disk.process_crash();
+    const testing::disk_place second{wal_path(1), 8192};
+    REQUIRE(damage_4k_sector(disk, testing::disk_fault::zeros, second, second, 0));
+    process again(disk);
+    CHECK(open_after(again, snapshot_at(1, 1))->found);
+}
+
+TEST_CASE("a crash at any call of open_after() loses no entry") {
+    struct nothing {};
+    const log_base snapshot = snapshot_at(10, 1);
+    log_model expected;
+    const testing::crash_report seen = testing::enumerate(
+        testing::crash_plan{.tears_max = 2},
+        [&](sim_disk& disk) {
+            expected = play_long_log(disk);
+            expected.compact(snapshot);
+            spoil(disk, 1, 2);
+        },
+        [&](sim_disk& disk) {
+            process node(disk);
+            (void)open_after(node, snapshot);
+            return nothing{};
+        },
+        [&](sim_disk& disk, nothing&) -> std::string {
+            process node(disk);
+            const result<recovered_log> found = open_after(node, snapshot);
+            if (!found || found->found) return "the log does not open";
+            const std::optional<log_model> read = node.read_back(*found);
+            return read && read->same(expected) ? "" : "the log differs";
+        });
+    CHECK(seen.why() == "");
+    CHECK(seen.calls > 20);
+}

@@ -36,8 +36,10 @@ result<recovered_log> wal_engine<Files, Clock>::open(const identity& who, comple
     auto verdict = examine(owner, known);
     if (!verdict) return verdict.why();
     if (verdict->found && mending.wanted && known) {
-        const auto mended = wal_disk::wal_repair<Files>(files_, *options_, seed_)
-                                .mend(*verdict, **stored, mending, identities_);
+        wal_disk::wal_repair<Files> repair(files_, *options_, seed_);
+        const auto mended = mending.may_truncate
+                                ? repair.mend(*verdict, **stored, mending, identities_)
+                                : repair.skip_covered(*verdict, owner, *mending.snapshot);
         if (!mended) return mended.why();
         if (*mended) verdict = examine(owner, known);
         if (!verdict) return verdict.why();

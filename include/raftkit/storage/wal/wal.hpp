@@ -46,6 +46,11 @@ public:
     // beyond repair, and nothing was changed.
     result<recovered_log> repair(const identity& who, completion_port port,
                                  const log_base* snapshot, index_t reaches) noexcept;
+    /// After open() has found corrupt entries, opens the log with `snapshot` as its base and
+    /// without a fence. Blocks while it copies the later entries. Sets `found` unless all of them
+    /// are intact.
+    result<recovered_log> open_after(const identity& who, completion_port port,
+                                     const log_base& snapshot) noexcept;
 
     static constexpr bool stores_incarnation = true;
     persisted persist(const persist_batch& batch) noexcept;

@@ -2,7 +2,7 @@
 // Repairs corruption that is found at startup, if the corruption policy allows it.
 //
 //   Corruption                                       Result
-//   Shared log entries that a snapshot covers        The log is compacted, with any policy.
+//   Log entries that a snapshot covers               The log is compacted, with any policy.
 //   Log entries, while term and vote are intact      The log is truncated and fenced.
 //   No snapshot connects to an intact log            The node waits for the leader's snapshot.
 //   Anything else, or no other voter has the data    The node fails, and needs a new directory.
@@ -25,7 +25,6 @@ error startup<Parts>::skip_covered_corruption([[maybe_unused]] disk_contents& fo
         // The log may conflict with a received snapshot that is still marked `installing`.
         if (found.listing.empty() || found.listing.front().meta.installing) return {};
         const snapshot_meta& newest = found.listing.front().meta;
-        if (newest.id.at.index < found.log.found->last) return {};
         const auto corrupt =
             corruption_in(parts_.snapshots, newest.id, parts_.options.snapshot_chunk_bytes);
         if (!corrupt || *corrupt) return corrupt.why();
@@ -34,6 +33,7 @@ error startup<Parts>::skip_covered_corruption([[maybe_unused]] disk_contents& fo
         if (!rest || rest->found) return rest.why();
         corruption_.report_repair(*found.log.found);
         found.log = std::move(*rest);
+        storage_adapter::limit_batches(parts_.storage, parts_.options.persist_batches_max);
     }
     return {};
 }

@@ -67,6 +67,13 @@ result<recovered_log> basic_wal<Files, Runner>::repair(const identity& who, comp
 }
 
 template <class Files, class Runner>
+result<recovered_log> basic_wal<Files, Runner>::open_after(const identity& who,
+                                                           completion_port port,
+                                                           const log_base& snapshot) noexcept {
+    return open(who, port, wal_mending{true, &snapshot, {}, false});
+}
+
+template <class Files, class Runner>
 result<recovered_log> basic_wal<Files, Runner>::open(const identity& who, completion_port port,
                                                      const wal_mending& mending) noexcept {
     RAFTKIT_ASSERT(!is_open());
