@@ -109,6 +109,20 @@ void keyspace::execute(raftkit::byte_span entry) {
     }
 }
 
+bool keyspace::frees_space(std::string_view entry) noexcept {
+    raftkit::byte_reader in(raftkit::as_bytes(entry));
+    in.take_bytes(4);
+    for (raftkit::u32 queued = in.take_u32(); queued > 0 && in.ok(); --queued) {
+        const command_row* row = find_command(static_cast<raftkit::u8>(in.take_u32()));
+        const std::string_view name = row != nullptr ? row->name : "";
+        if (name != "del" && name != "unlink" && name != "delifeq" && name != "flushall")
+            return false;
+        for (raftkit::u32 left = in.take_u32(); left > 0 && in.ok(); --left)
+            in.take_bytes(in.take_u32());
+    }
+    return in.ok();
+}
+
 void keyspace::apply(raftkit::command_range batch, raftkit::reply_sink& out) {
     prefetch(batch);
     for (const raftkit::command& each : batch) {

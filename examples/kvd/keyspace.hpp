@@ -46,6 +46,9 @@ public:
     // status().commands has reached that. Version 1 added expiry, compare-and-set and WATCH.
     static constexpr raftkit::u32 commands = 1;
 
+    /// Returns true for an entry that only deletes keys, which a full disk must still accept.
+    static bool frees_space(std::string_view entry) noexcept;
+
     // StateMachine
     void apply(raftkit::command_range batch, raftkit::reply_sink& out);
     raftkit::result<database_image> capture() const;

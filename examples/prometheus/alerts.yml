@@ -118,7 +118,7 @@ groups:
       - alert: RaftDiskNearlyFull
         expr: >
           raftkit_disk_free_bytes < ignoring (form)
-            2 * raftkit_snapshot_bytes{form="raw"} + ignoring (form) raftkit_wal_bytes + 1e9
+            2 * raftkit_snapshot_bytes{form="raw"} + ignoring (form) raftkit_wal_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -268,7 +268,7 @@ groups:
           summary: "Host {{ $labels.node }} has snapshot work that has been blocked for {{ $value | humanizeDuration }}. Its log output names the group"
 
       - alert: RaftDiskNearlyFull
-        expr: raftkit_disk_free_bytes < 2 * raftkit_host_snapshot_bytes + raftkit_wal_bytes + 1e9
+        expr: raftkit_disk_free_bytes < 2 * raftkit_host_snapshot_bytes + raftkit_wal_bytes
         for: 5m
         labels: {severity: warning, scope: host}
         annotations:

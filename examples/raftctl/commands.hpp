@@ -45,6 +45,7 @@ exit_status run_drain(const arguments& args);
 exit_status run_allow_deployment(const arguments& args);
 // snapshots.cpp
 exit_status run_snapshot(const arguments& args);
+exit_status run_admit(const arguments& args);
 exit_status run_backup(const arguments& args);
 
 }  // namespace raftctl

@@ -47,6 +47,8 @@ constexpr command_row commands[] = {
      "allow-deployment ID        let the endpoints accept replicas from another deployment"},
     {"snapshot", 0, 0, run_snapshot,
      "snapshot                   save a snapshot on each endpoint"},
+    {"admit", 1, 1, run_admit,
+     "admit BYTES                let a full cluster accept BYTES of commands, to delete data"},
     {"backup", 1, 1, run_backup,
      "backup DIR                 write all acknowledged data to the new directory DIR"},
     {"recover-group", 1, 1, run_recover_group,

@@ -104,6 +104,27 @@ error check_typed_command(byte_span bytes, u32 agreed_version) noexcept {
 }
 
 template <class Machine, class Command>
+concept may_free_space = requires(const Command& typed) {
+    { Machine::frees_space(typed) } noexcept -> std::same_as<bool>;
+};
+template <class Machine>
+bool frees_typed_space(byte_span bytes) noexcept {
+    bool frees = false;
+    const auto ask = [&]<class Command>([[maybe_unused]] const Command& typed, u32) {
+        if constexpr (may_free_space<Machine, Command>) frees = Machine::frees_space(typed);
+    };
+    (void)call_checked([&] { return decode_command<Machine>(bytes, ask).why(); });
+    return frees;
+}
+template <class Machine, class... Ids>
+constexpr space_hook typed_space_hook(const typed::commands<Ids...>*) noexcept {
+    constexpr bool used = (may_free_space<Machine, typename Ids::type> || ...);
+    warn_if<misdeclared::frees_space, Machine, (!used && requires { &Machine::frees_space; })>();
+    if constexpr (used) return &frees_typed_space<Machine>;
+    return nullptr;
+}
+
+template <class Machine, class Command>
 concept has_version_of = requires(const Command& typed) { Machine::version_of(typed); };
 template <class Machine, class... Ids>
 constexpr bool check_version_of(const typed::commands<Ids...>*) noexcept {
@@ -131,6 +152,8 @@ class typed_adapter : public typed_snapshots<Machine> {
 
 public:
     static constexpr command_check check_command = &check_typed_command<Machine>;
+    static constexpr space_hook adapted_space_hook =
+        detail::typed_space_hook<Machine>(static_cast<typename Machine::command_set*>(nullptr));
     static constexpr bool needs_time =
         timed_machine<Machine> || detail::any_applies_with_entry<Machine>(
                                       static_cast<typename Machine::command_set*>(nullptr));

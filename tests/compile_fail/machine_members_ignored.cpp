@@ -10,6 +10,7 @@
 // warning: raftkit: the node ignores `restores_in_place` unless
 // warning: raftkit: the node ignores `snapshot_schemas` unless
 // warning: raftkit: the node ignores `version_of` unless
+// warning: raftkit: the node ignores `frees_space` unless
 // warning: raftkit: the node ignores `digest` unless
 // warning: raftkit: the node ignores `write` and `read`
 // warning: raftkit: the node calls `on_membership` of a state machine with `snapshot` only if
@@ -34,10 +35,12 @@ struct simple {
     static constexpr bool receives_membership = true, restores_in_place = false;
     void on_due(const command&);
     int commands = 0;
+    static bool frees_space(std::string_view) noexcept;
 #else
     static constexpr bool restores_in_place = true, keeps_no_state = true;
     void on_due(instant);
     enum { commands = 1 };
+    bool frees_space(std::string_view) const;
     using snapshot_schemas = typed::schemas<>;
     static result<void> write(const std::string&, byte_sink&);
 #endif

@@ -65,6 +65,19 @@ TEST_CASE("what an entry may hold changes only with the number that members agre
           "29:ttl 30:pttl 31:expiretime 32:pexpiretime 33:type 34:unlink 35:watch 36:unwatch ");
 }
 
+TEST_CASE("only an entry that consists of deletes frees space") {
+    const auto frees = [](const std::vector<std::byte>& entry) {
+        return kvd::keyspace::frees_space(raftkit::as_text(entry));
+    };
+    CHECK(frees(entry_of({{"del", "a", "b"}})));
+    CHECK(frees(entry_of({{"unlink", "a"}, {"delifeq", "b", "v"}, {"flushall"}})));
+    CHECK_FALSE(frees(entry_of({{"set", "del", "del"}})));
+    CHECK_FALSE(frees(entry_of({{"del", "a"}, {"append", "b", "v"}})));
+    std::vector<std::byte> truncated = entry_of({{"del", "key"}});
+    truncated.pop_back();
+    CHECK_FALSE(frees(truncated));
+}
+
 TEST_CASE("COMMAND tells cluster clients which commands to send to all shards") {
     for (const kvd::command_row& row : kvd::command_table()) {
         const std::string name = row.name;

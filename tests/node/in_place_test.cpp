@@ -154,6 +154,15 @@ TEST_CASE("a machine that is restored in place is paused from the first chunk to
     CHECK(state.broken == 0);
 }
 
+TEST_CASE("a member that cannot restore a snapshot fetches it more and more seldom") {
+    trio c;
+    trio::simulated_node& one = c.at(c.far_behind());
+    one.state.fails = true;
+    c.run(seconds(60));
+    CHECK(one.state.restores >= 4);
+    CHECK(one.state.restores <= 9);
+}
+
 TEST_CASE("a restore in place that fails leaves the node failed until another install") {
     for (const bool at_once : {false, true}) {
         CAPTURE(at_once);

@@ -81,10 +81,12 @@ TEST_CASE("a leader that closes offers no snapshot to who comes now: the next le
         c.hub.cut({led}, {other}, true);  // it leads on: nobody hears that it hands over
         c.at(led).work.closed = true;     // what a transfer begins with waits here
         if (closes) c.at(led).up->close(c.now + seconds(10));
+        c.run(milliseconds(1));
+        const std::size_t before = c.at(led).work.waiting.size();  // Closing lists the store.
         c.start(away);
         c.run(milliseconds(10));
         REQUIRE(c.status(led).role == role_kind::leader);
-        CHECK(c.at(led).work.waiting.size() == (closes ? 0 : 1));
+        CHECK(c.at(led).work.waiting.size() - before == (closes ? 0 : 1));
         c.at(led).work.open();
     }
 }

@@ -213,6 +213,21 @@ TEST_CASE("a replica stops at a committed entry that it cannot decode") {
     CHECK(log.append(entry_kind::barrier, as_bytes("later format")).code == errc::incompatible);
 }
 
+namespace {
+struct shrinkable_leases : leases {
+    static bool frees_space(const lease_tests::revoke&) noexcept { return true; }
+};
+}  // namespace
+
+TEST_CASE("a typed state machine marks the commands that free space") {
+    const auto frees = detail::declared_capabilities<exactly_once<shrinkable_leases>>.frees_space;
+    REQUIRE((frees != nullptr));
+    CHECK(frees(as_bytes(typed::encode<leases>(lease_tests::revoke{"a"}))));
+    CHECK_FALSE(frees(as_bytes(typed::encode<leases>(grant{"a", {}}))));
+    CHECK_FALSE(frees(as_bytes("?")));
+    CHECK((detail::declared_capabilities<exactly_once<leases>>.frees_space == nullptr));
+}
+
 TEST_CASE("the leader requires the version of a command and of each field that is set") {
     constexpr detail::command_check check = exactly_once<leases>::check_command;
     const auto accepts = [](const auto& typed, u32 agreed) {

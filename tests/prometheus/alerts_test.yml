@@ -343,8 +343,8 @@ tests:
       - {series: 'raftkit_host_pending_voter_groups{group="0",node="2"}', values: '0x39 2'}
       - {series: 'raftkit_host_snapshot_bytes{group="0",node="1"}', values: '1000000000x40'}
       - {series: 'raftkit_host_snapshot_bytes{group="0",node="2"}', values: '1000000000x40'}
-      - {series: 'raftkit_wal_bytes{group="0",node="1"}', values: '1000000000x40'}
-      - {series: 'raftkit_wal_bytes{group="0",node="2"}', values: '1000000000x40'}
+      - {series: 'raftkit_wal_bytes{group="0",node="1"}', values: '2000000000x40'}
+      - {series: 'raftkit_wal_bytes{group="0",node="2"}', values: '2000000000x40'}
       - {series: 'raftkit_damage_found_total{group="0",node="1",part="log"}', values: '1x40'}
     alert_rule_test:
       - eval_time: 40m

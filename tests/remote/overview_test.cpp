@@ -93,6 +93,13 @@ TEST_CASE("the summary of a host names the limitations of any of its groups") {
     CHECK(has(overview_json(now), ". The SnapshotStore lacks quarantine()"));
 }
 
+TEST_CASE("a full node that still serves reads is a warning") {
+    overview now = healthy_overview();
+    now.status.health = raftkit::node_health::state::no_space;
+    CHECK(assess_health(now).severity == health::warning);
+    CHECK(has(assess_health(now).text, "lacks disk space"));
+}
+
 TEST_CASE("a follower reports no lag and links to the leader's page") {
     overview now = healthy_overview();
     now.status.self = {2};
@@ -114,6 +121,8 @@ TEST_CASE("the summary reports the most severe condition and its consequence") {
           "Node 3 is not responding. Check that it is running. If one more voter fails, writes "
           "will stop.");
     now.free_bytes = 300 << 20;
+    CHECK_FALSE(has(assess_health(now).text, "nearly full"));
+    now.status.snapshot_bytes = 150 << 20;
     CHECK(has(assess_health(now).text, "The disk is nearly full: 300.0 MiB free"));
     now.status.leader = {};
     now.status.role = raftkit::role_kind::candidate;

@@ -94,6 +94,9 @@ struct validating : plain {
     static constexpr auto check_command =
         +[](byte_span, u32) noexcept { return error{errc::busy}; };
 };
+struct shrinking : plain {
+    static bool frees_space(std::string_view command) noexcept { return command == "erase"; }
+};
 template <class Machine>
 struct with_timers : Machine {
     instant next_due() const { return never; }
@@ -104,7 +107,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     // This binding stops compiling when the struct gains a field that the test does not cover.
     const auto& [time, ids, clock, digest, no_state, in_place, is_durable, cuts_log, commands,
                  schema, reads_schema, check_snapshot, check_command, commits, typed_deltas,
-                 off_loop, deltas, command_bits, digest_kind, batches] = all;
+                 off_loop, deltas, command_bits, digest_kind, batches, frees_space] = all;
     snapshot_manifest older;
     older.schema = 4;
     older.sections.emplace_back();
@@ -130,6 +133,7 @@ names describe(const raftkit::detail::machine_capabilities& all) {
     if (!check_snapshot(older)) found.insert("accepts schema 4");
     if (check_command != nullptr && check_command({}, 0).code == errc::busy)
         found.insert("validates");
+    if (frees_space != nullptr && frees_space(as_bytes("erase"))) found.insert("frees space");
     return found;
 }
 
@@ -179,6 +183,7 @@ TEST_CASE("every capability of a state machine passes through every wrapper") {
     check_wrappers<with_typed_deltas>({"typed deltas"});
     check_wrappers<incremental>({"deltas"});
     check_wrappers<validating>({"validates"});
+    check_wrappers<shrinking>({"frees space"});
     CHECK(through_proxy<any_member::exactly_once<with_timers<plain>>>() ==
           names{"clock", "request ids"});
 }

@@ -41,26 +41,35 @@ TEST_CASE("a log leaves space for a snapshot that is larger than a segment") {
     }
 }
 
-TEST_CASE("a node whose disk cannot hold its snapshots is not ready until the disk is enlarged") {
-    network_cluster nodes(finite_disks(3 * state_bytes), 16U << 10);
+TEST_CASE("a node whose disk cannot hold its snapshots stays ready, and says that it is full") {
+    network_cluster nodes(finite_disks(2 * state_bytes), 16U << 10);
     for (int count = 0; count < 300; ++count) write_succeeds(nodes);
     CHECK_FALSE(write_succeeds(nodes));
     CHECK(nodes.requests().back().result.detail == u64(errc::no_space));
-    nodes.run(seconds(15));  // A load balancer sends no writes to a node that is not ready.
+    nodes.run(seconds(15));  // A load balancer sends no reads to a node that is not ready.
+    const index_t committed = nodes.status(nodes.leader()).commit;
     for (const node_id id : nodes.all) {
         CHECK(nodes.status(id).health == node_health::state::no_space);
-        CHECK_FALSE(nodes.status(id).ready());
+        const bool has_all_entries = nodes.status(id).last >= committed;
+        CHECK(nodes.status(id).ready() == has_all_entries);
         nodes.seat(id).disk().set_capacity(5 * state_bytes);
     }
     CHECK(nodes.run_until([&] { return write_succeeds(nodes); }));
     CHECK(nodes.run_until([&] { return nodes.status(nodes.leader()).ready(); }));
 }
 
+TEST_CASE("a disk for two snapshots suffices, because the older one is given up") {
+    network_cluster nodes(finite_disks(3 * state_bytes), 16U << 10);
+    for (int count = 0; count < 300; ++count)
+        REQUIRE(nodes.run_until([&] { return write_succeeds(nodes); }, seconds(2)));
+    for (const node_id id : nodes.all) CHECK(nodes.status(id).snapshots_saved > 10);
+}
+
 TEST_CASE("the membership can change although no disk can hold another snapshot") {
     struct : membership_change {
         std::optional<error> outcome;
     } removal;
-    network_cluster nodes(finite_disks(3 * state_bytes), 16U << 10);
+    network_cluster nodes(finite_disks(2 * state_bytes), 16U << 10);
     node_id large;
     SUBCASE("the leader rejects the writes") {
         for (int count = 0; count < 300; ++count) write_succeeds(nodes);

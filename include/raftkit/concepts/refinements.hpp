@@ -182,6 +182,23 @@ constexpr u32 digest_version_of() noexcept {
         return digest_version_of<wrapped_by<Machine>>();
     return 0;
 }
+// A function that returns whether an encoded command shrinks the state.
+using space_hook = bool (*)(byte_span command) noexcept;
+template <class Machine>
+concept marks_freeing_commands =
+    !requires { typename Machine::command_set; } && requires(std::string_view command) {
+        { Machine::frees_space(command) } noexcept -> std::same_as<bool>;
+    };
+template <class Machine>
+constexpr space_hook space_hook_of() noexcept {
+    if constexpr (requires { Machine::adapted_space_hook; })
+        return Machine::adapted_space_hook;
+    else if constexpr (marks_freeing_commands<Machine>)
+        return [](byte_span command) noexcept { return Machine::frees_space(as_text(command)); };
+    else if constexpr (wraps_machine<Machine>)
+        return space_hook_of<wrapped_by<Machine>>();
+    return nullptr;
+}
 template <class Machine>
 constexpr u64 command_bits_of() noexcept {
     if constexpr (requires { Machine::command_set::id_bits; })
@@ -212,8 +229,9 @@ struct machine_capabilities {
     bool applies_off_loop;        ///< The node turns on node_options::apply_off_loop.
     bool captures_deltas;         ///< The state machine has capture_delta().
     u64 command_bits;             ///< typed::commands::id_bits, or 0.
-    u64 digest_kind;       ///< The schema in the upper half, and `digest_version` in the lower.
-    bool applies_batches;  ///< apply() takes a command_range.
+    u64 digest_kind;         ///< The schema in the upper half, and `digest_version` in the lower.
+    bool applies_batches;    ///< apply() takes a command_range.
+    space_hook frees_space;  ///< Null if no command may use the space of the next snapshot.
 };
 template <class Machine>
 inline constexpr machine_capabilities declared_capabilities{
@@ -236,7 +254,8 @@ inline constexpr machine_capabilities declared_capabilities{
     .captures_deltas = incremental_machine<Machine>,
     .command_bits = command_bits_of<Machine>(),
     .digest_kind = u64{schema_written_by<Machine>} << 32 | digest_version_of<Machine>(),
-    .applies_batches = batch_machine<Machine>};
+    .applies_batches = batch_machine<Machine>,
+    .frees_space = space_hook_of<Machine>()};
 /// Returns the capabilities of `machine`, which never change. Thread-safe.
 template <class Machine>
 constexpr const machine_capabilities& capabilities_of(const Machine& machine) noexcept {

@@ -38,6 +38,7 @@ struct node_parts : detail::node_state {
         wants_typed_deltas = declared.captures_typed_deltas && saves_deltas();
         digest_kind = declared.digest_kind;
         check_command = declared.check_command;
+        frees_space = declared.frees_space;
         awaits_agreement = machine_has_timers || check_command != nullptr;
         reply_converter = detail::reply_codec_of(machine);
         queue_completion = [](node_state& state, operation& request, error status,

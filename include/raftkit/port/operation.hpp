@@ -31,8 +31,9 @@ struct operation {
         propose_keyed,
         replace_member,
         listen,
-        exclusive_job,   // A job that does not overlap with the state machine or a callback.
-        scrub_snapshots  // Starts a scrub of the stored snapshots, and does not wait for it.
+        exclusive_job,    // A job that does not overlap with the state machine or a callback.
+        scrub_snapshots,  // Starts a scrub of the stored snapshots, and does not wait for it.
+        grant_allowance   // The operation is a detail::reserve_grant.
     };
 
     finish_fn finish = nullptr;
@@ -83,6 +84,14 @@ struct snapshot_ticket : operation {
     snapshot_id id;            // result: the durable snapshot
     bool nothing_new = false;  // result: no entry was applied since that snapshot
 };
+
+namespace detail {
+/// Lets any commands use `bytes` of the space that a full node keeps for its next snapshot.
+struct reserve_grant : operation {
+    using operation::operation;
+    u64 bytes = 0;
+};
+}  // namespace detail
 
 namespace any_member {
 struct read : operation {  // for node::read_anywhere()

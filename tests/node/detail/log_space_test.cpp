@@ -77,6 +77,40 @@ TEST_CASE("every combination of shortages ends without a new entry, whatever hol
     }
 }
 
+TEST_CASE("a state that has outgrown its disk admits only commands with an allowance") {
+    constexpr u64 stored = 16U << 20, margin = stored / 16;
+    modelled_log log;
+    u64 free = stored + 2 * margin;
+    const auto fits = [&](u64 bytes) { return bytes <= free; };
+    const auto rejects_at = [&](u64 growth) {
+        log.space.compare_reserve({.stored = stored, .growth = growth, .may_shrink = true}, fits);
+        log.space.on_store_measured(free, fits);
+        return log.space.snapshot_needs_space();
+    };
+    CHECK_FALSE(rejects_at(margin));
+    CHECK(log.space.must_compact(log.extent(), fits));
+    CHECK(rejects_at(margin + 1));
+    CHECK(log.space.follower_may_use_margin(1000, fits));
+    CHECK_FALSE(log.space.follower_may_use_margin(margin / 2, fits));
+    free = stored;
+    CHECK(rejects_at(0));  // A save has not helped.
+
+    CHECK_FALSE(log.space.take_allowance(false, 1));
+    CHECK(log.space.take_allowance(true, margin));
+    CHECK_FALSE(log.space.take_allowance(true, 1));
+    log.space.renew_allowance();
+    CHECK(log.space.take_allowance(true, 1));
+
+    log.space.grant_allowance(100);
+    CHECK(log.space.take_allowance(false, 100));
+    CHECK_FALSE(log.space.take_allowance(false, 1));
+    log.space.grant_allowance(100);
+    log.now = log.now + minutes(60);
+    CHECK_FALSE(log.space.take_allowance(false, 1));
+    log.space.set_state_shortage({errc::no_space});
+    CHECK_FALSE(log.space.take_allowance(true, 1));
+}
+
 TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {
     modelled_log log;
     u64 free = 0;

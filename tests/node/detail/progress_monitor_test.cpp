@@ -111,6 +111,12 @@ struct watched_cluster : gated_cluster {
         CHECK(status(id).readiness == node_readiness::state::catching_up);
     }
 
+    // A full node that has every committed entry still serves reads.
+    void check_full(u64 id) {
+        CHECK(status(id).health == health::no_space);
+        CHECK(status(id).ready());
+    }
+
     u64 first = 0, second = 0, third = 0;
     term_t first_term;
 
@@ -404,14 +410,14 @@ TEST_CASE("the time for which all processes were paused does not count as a stal
     CHECK(c.elections() == 0);
 }
 
-TEST_CASE("a leader whose followers cannot store entries stays, and no node is ready") {
+TEST_CASE("a leader whose followers cannot store entries stays, and is not ready") {
     watched_cluster c;
     c.at(c.second).disk.late = c.at(c.third).disk.full = true;
     c.write_for(seconds(15));
     CHECK(c.elections() == 0);
     c.check_not_ready(c.first, health::no_quorum);
     c.check_not_ready(c.second, health::slow_log);
-    c.check_not_ready(c.third, health::no_space);
+    c.check_full(c.third);
     c.at(c.third).disk.full = false;
     CHECK(c.run_until([&] { return c.status(c.first).ready() && c.status(c.third).ready(); },
                       seconds(1)));
@@ -426,7 +432,7 @@ TEST_CASE("small entries that still fit do not make leadership circulate among f
     }
     CHECK(c.elections() <= 5);
     const u64 full = c.leader();
-    c.check_not_ready(full, health::no_space);
+    c.check_full(full);
     for (u64 id = 1; id <= 3; ++id) c.at(id).disk.room = id == full ? 1000 : ~u64{0};
     c.write_for(seconds(5), 2000);
     CHECK(c.set(3, 3, 2000).code == errc::ok);

@@ -30,6 +30,7 @@
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/jobs/store_queue.hpp>
 #include <raftkit/snapshot/scrubber.hpp>
+#include <raftkit/snapshot/store/frames.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -83,6 +84,7 @@ public:
     /// Stops sending snapshots to peers and verifying stored snapshots. A final snapshot may still
     /// be saved until `deadline`.
     void close(instant deadline) {
+        look_for_deleted_files();  // The final snapshot then replaces them.
         shared_.close_at = deadline;
         shared_.saves.close(deadline, shared_.actions);
         shipper.cancel_all();
@@ -114,7 +116,11 @@ public:
     // ---- Client requests ----
 
     void request_snapshot(snapshot_ticket& request) {
-        shared_.saves.request(request, parts_.now, shared_.actions);
+        // The newest snapshot may answer the request, but only if it still exists.
+        if (!may_lose_files() || shared_.saves.newest() < parts_.core->applied())
+            return shared_.saves.request(request, parts_.now, shared_.actions);
+        store_calls_.add({store_call::list, {}, {}, &request});
+        start_store_call();
     }
     void scrub_now() noexcept { scrubber_.restart(); }
     /// Completes the requests that their clients have cancelled.
@@ -191,9 +197,10 @@ public:
         installer.advance();
         corrupt_state_.advance();
         if (shared_.saves.kept().holds_some()) scheduler.remove_old_snapshots(true);
-        if (measures_disk() && parts_.now >= measure_at_) {
+        if (!shared_.closing() && parts_.now >= measure_at_) {
             measure_at_ = parts_.now + measure_interval;
-            call_store(store_call::measure);
+            if (measures_disk()) call_store(store_call::measure);
+            look_for_deleted_files();
         }
         if (std::exchange(shared_.needs_scrub, false) &&
             !detail::store_capabilities_of(parts_.snapshots).verifies_chunks)
@@ -212,7 +219,7 @@ public:
         instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
         next = std::min({next, saver_.deadline(), shipper.deadline(), installer.deadline()});
         if (stalls_at_ > parts_.now) next = earliest(next, stalls_at_);
-        if (measures_disk()) next = earliest(next, measure_at_);
+        if (measures_disk() || may_lose_files()) next = earliest(next, measure_at_);
         if (!scheduler.serving()) return next;
         return earliest(next, earliest(scrubber_.deadline(), scheduler.deadline()));
     }
@@ -294,7 +301,7 @@ private:
             [this](order::quarantine_snapshot& it) { quarantine_snapshot(it); },
             [this](order::forget_staged&) { call_store(store_call::forget); },
             [this](order::report_accept_failed& it) { report_failed_install(it); },
-            [this](order::report_ship_ended& it) { shipper.transfer_failed(it.to, it.id, it.why); },
+            [this](order::report_ship_ended& it) { report_failed_transfer(it); },
             [this](order::finish_ticket& it) { finish_request(*it.ticket, it.status); },
             [this](order::save_failed& it) { report_failed_save(it.why, it.cause); },
         });
@@ -326,13 +333,19 @@ private:
     // the log. In a host, the shared log decides which groups shrink.
     void report_failed_install(const order::report_accept_failed& failure) {
         installer.answer_offer(failure);
-        if (failure.why.code == errc::no_space) scheduler.install_lacks_space();
+        if (failure.why.code == errc::no_space) scheduler.snapshot_lacks_space();
         if (failure.why.code == errc::no_space && parts_.options.resources == nullptr)
             scheduler.log_over_budget();
     }
 
+    void report_failed_transfer(const order::report_ship_ended& ended) {
+        shipper.transfer_failed(ended.to, ended.id, ended.why);
+        if (ended.why == errc::not_found) look_for_deleted_files();
+    }
+
     void report_failed_save(error why, const char* cause) {
         if (why.code == errc::no_space) installer.disk_is_full();
+        if (why.code == errc::no_space) scheduler.snapshot_lacks_space();
         saver_.report_failure(why, cause);
         if (is_corrupt_state_file(why)) corrupt_state_.on_found(why);
     }
@@ -368,10 +381,38 @@ private:
             parts_.notify(snapshot_removed{outcome.asked.id, outcome.status});
             shared_.saves.removed(outcome.asked.id, outcome.status, shared_.actions);
         } else if (outcome.listing) {
-            shared_.saves.relisted(*outcome.listing, parts_.now, shared_.actions);
-            shared_.actions.next.trigger |= shared_.needs_repair_save;
+            adopt_listing(outcome);
         }
+        if (outcome.asked.what == store_call::list && outcome.asked.ticket != nullptr)
+            shared_.saves.request(*outcome.asked.ticket, parts_.now, shared_.actions);
         start_store_call();
+    }
+
+    // A store answers from its catalog, and notices a deleted directory only when it lists.
+    // A listing during a save or an install could show a snapshot that is not verified yet.
+    bool may_lose_files() const noexcept {
+        return detail::store_capabilities_of(parts_.snapshots).quarantines && scheduler.serving() &&
+               !shared_.saves.kept().empty() && !shared_.closing() && shared_.saves.quiet() &&
+               !installing();
+    }
+    void look_for_deleted_files() {
+        if (may_lose_files()) call_store(store_call::list);
+    }
+    // Replaces the newest snapshot if it has disappeared without being quarantined.
+    void adopt_listing(const store_outcome& outcome) {
+        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
+        const snapshot_id before = newest != nullptr ? newest->manifest.meta.id : snapshot_id{};
+        shared_.saves.relisted(*outcome.listing, parts_.now, shared_.actions);
+        const bool was_quarantined =
+            outcome.asked.what == store_call::quarantine && !outcome.status;
+        if (!was_quarantined && shared_.saves.newest() < before.at.index) {
+            const error why{errc::corrupt, 0, store_errors.snapshot_deleted};
+            parts_.notify(
+                damage_found{damage_in(before, why, "snap-" + snapshot_disk::name_of(before)),
+                             damage_verdict::repair});
+            shared_.needs_repair_save = true;
+        }
+        shared_.actions.next.trigger |= shared_.needs_repair_save;
     }
 
     // Reports a corrupt snapshot that has been quarantined. The state machine still holds the

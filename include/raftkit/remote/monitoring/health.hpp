@@ -59,10 +59,10 @@ inline std::string unresponsive_text(const std::vector<u64>& ids) {
 }
 
 // Uses the same threshold as the Prometheus alert in alerts.yml: the disk must have free space for
-// two snapshots and the log, plus 1 GB.
+// two snapshots and the log.
 inline bool disk_is_nearly_full(const overview& view) {
     return view.free_bytes != unmeasured &&
-           view.free_bytes < 2 * view.status.snapshot_bytes + view.status.log_bytes + 1'000'000'000;
+           view.free_bytes < 2 * view.status.snapshot_bytes + view.status.log_bytes;
 }
 
 inline std::string startup_text(const node_status& now) {
@@ -185,7 +185,12 @@ inline void add_host_warnings(const overview& view, health_report& report) {
     if (view.status.load.overloaded) report.add(health::warning, overload_text(view));
     if (view.members.empty() && view.status.ready())
         report.add(health::warning, "The event loop has not reported the members yet. ");
-    if (disk_is_nearly_full(view)) {
+    if (view.status.health == node_health::state::no_space && view.status.ready()) {
+        report.add(health::warning,
+                   "This node lacks disk space or file descriptors for writes, but still serves "
+                   "reads. Free some space. If the state has outgrown the disk, delete data as the "
+                   "runbook describes. ");
+    } else if (disk_is_nearly_full(view)) {
         report.add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
                                         " free, which may not be enough for the next snapshots. ");
     }

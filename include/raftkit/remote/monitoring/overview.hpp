@@ -171,7 +171,8 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     const u64 limitations = status.limitations.bits | now.limitations.bits;
     node_load::report load = status.load;
     node_load::accumulate(load, now.load);
-    if (groups.empty() || (status.ready() && !now.ready())) status = now;
+    const bool is_worse = !now.ready() || now.health == node_health::state::no_space;
+    if (groups.empty() || (status.ready() && is_worse)) status = now;
     status.snapshot_bytes = bytes;
     status.snapshots_kept = kept;
     status.limitations.bits = limitations;

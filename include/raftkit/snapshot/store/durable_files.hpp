@@ -10,6 +10,7 @@
 
 #include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/base/result.hpp>
+#include <raftkit/io/detail/file_status.hpp>
 #include <raftkit/io/files.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -66,9 +67,13 @@ result<void> move_directory(Files& files, const std::string& from, const std::st
 }
 
 // Frees a file's space in small steps before the caller removes it. Errors are ignored, because the
-// removal frees any space that remains.
+// removal frees any space that remains. A file with a second link is left alone, because it may be
+// an operator's copy.
 template <class Files>
 void shrink_file(Files& files, const std::string& path) noexcept {
+    if constexpr (detail::links_files<Files>) {
+        if (files.link_count(path).value_or(0U) != 1) return;
+    }
     auto file = files.open(path, {.write = true});
     if (!file) return;
     const result<u64> size = files.size(*file);

@@ -85,7 +85,9 @@ inline constexpr struct request_error_group : error_group {
         "the request was cancelled before it entered the log, and nothing was executed"};
     message no_space{"propose: no space for the log",
         "the node's disk has no space left for the log, and nothing was executed",
-        "Free some disk space, enough for the next snapshot too. No acknowledged write is lost"};
+        "Free some disk space, enough for the next snapshot too. If the state has outgrown the "
+        "disk, delete data, and run raftctl admit if deletes fail too. No acknowledged write is "
+        "lost"};
     message postponed{"propose: the state machine waits for space",
         "the command is in the log, but the state machine lacks the disk space or the file "
         "descriptors to store it", "Free some. The node then resumes, and applies the command"};

@@ -121,6 +121,8 @@ inline constexpr struct store_error_group : error_group {
     cause publish_before_end{"snapshot.publish: the end never came",
         "the snapshot was published before its last chunk was written"};
     cause section_truncated{"snapshot.read: a section is short", "a snapshot section is truncated"};
+    cause snapshot_deleted{"snapshot.list: a snapshot was deleted",
+        "the directory of the newest snapshot has been deleted"};
     cause read_out_of_range{"snapshot.read: outside of the snapshot",
         "the requested range is outside the snapshot"};
     cause not_written_yet{"snapshot.read_back: not written yet",

@@ -74,6 +74,9 @@ RAFTKIT_MISDECLARED(durable_index, "log_id durable_index() const noexcept");
 RAFTKIT_MISDECLARED(file_verifier,
                     "Verifier file_verifier() const` and the Verifier is callable "
                     "as `result<void>(const std::string&)");
+RAFTKIT_MISDECLARED(frees_space,
+                    "static bool frees_space(Command) noexcept` for a typed command or a "
+                    "`std::string_view");
 RAFTKIT_MISDECLARED(is_transaction_full, "bool is_transaction_full() const");
 RAFTKIT_MISDECLARED(needs_time, "static constexpr bool needs_time");
 RAFTKIT_MISDECLARED(on_membership, "void on_membership(log_id, const configuration&)");
@@ -135,6 +138,11 @@ constexpr void check_common_members() noexcept {
     warn_if<misdeclared::schema, M, (names_schema && !versioned_machine<M>)>();
     warn_if<misdeclared::commands, M, (RAFTKIT_NAMES_VERSION(M, commands) && !has_commands)>();
     warn_if<misdeclared::digest, M, (RAFTKIT_NAMES_FUNCTION(M, digest) && !digesting_machine<M>)>();
+    // typed_adapter checks the overloads of a typed state machine.
+    constexpr bool marks_commands =
+        marks_freeing_commands<M> || requires { typename M::command_set; };
+    warn_if<misdeclared::frees_space, M,
+            (RAFTKIT_NAMES_FUNCTION(M, frees_space) && !marks_commands)>();
     warn_if<misdeclared::durable_index, M, (names_durable_index<M> && !durable_machine<M>)>();
     warn_if<misdeclared::applies_off_loop, M, RAFTKIT_IS_BAD_FLAG(M, applies_off_loop)>();
     warn_if<misdeclared::needs_time, M, RAFTKIT_IS_BAD_FLAG(M, needs_time)>();

@@ -133,6 +133,7 @@ struct node_state {
     bool wants_typed_deltas = false;  // The state machine captures them, and the store chains them.
     u64 digest_kind = 0;
     command_check check_command = nullptr;  // Null unless the state machine is typed.
+    space_hook frees_space = nullptr;       // Null unless the state machine marks such commands.
     // Converts replies to and from the encoding in which they are sent to other nodes. Null if
     // replies need no conversion.
     const reply_codec* reply_converter = nullptr;

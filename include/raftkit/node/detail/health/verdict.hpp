@@ -157,7 +157,7 @@ private:
 struct replica_troubles {
     /// The log or the state machine has stood still for a timeout, or the log drops entries.
     node_health::obstacle stall = node_health::obstacle::none;
-    bool stays_unhealthy = false;  ///< A problem in node_status::health has lasted ten seconds.
+    bool stays_unhealthy = false;  ///< A problem other than a full disk has lasted ten seconds.
     bool blocks_on_disk = false;   ///< Slow writes keep blocking the event loop.
     bool awaits_space = false;     ///< log_space::may_lead() is false.
     bool recently_failed = false;  ///< leader_health has moved leadership away from the replica.

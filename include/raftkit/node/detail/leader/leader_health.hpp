@@ -34,7 +34,9 @@ public:
             stalled_until_ = state_.now + state_.options.election_timeout_min * 2;
         }
         if (monitor_.has_backlog()) extend_backlog();
-        unhealthy_since_ = health() == problem::ok ? never : earliest(unhealthy_since_, state_.now);
+        // A full disk does not prevent reads. A member that lacks committed entries is lagging.
+        const bool serves = !state_.troubles.is_corrupt() && monitor_.health() == problem::ok;
+        unhealthy_since_ = serves ? never : earliest(unhealthy_since_, state_.now);
         // A closing leader is watched too, because a stuck apply or disk also holds up its close.
         if (state_.leads()) watch_leader();
     }

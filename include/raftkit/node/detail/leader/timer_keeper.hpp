@@ -24,7 +24,9 @@ public:
             warn_at_ = state_.now + minutes(1);
             return;
         }
-        const bool fits = admission_.has_space_for(clock_entry::bytes);
+        // Timers usually expire data, which a full disk must not prevent.
+        const bool fits = admission_.has_space_for(clock_entry::bytes) ||
+                          admission_.takes_allowance(true, clock_entry::bytes);
         // If the log stays full, leader_health transfers leadership, as it does for commands.
         if (!fits) state_.space.on_proposal_rejected(clock_entry::bytes);
         if (!fits || append_clock_entry(state_, admission_, {}))

@@ -27,6 +27,7 @@ public:
     static constexpr bool applies_off_loop = declared_capabilities<Inner>.applies_off_loop;
     static constexpr u32 commands = declared_capabilities<Inner>.commands;
     static constexpr command_check check_command = declared_capabilities<Inner>.check_command;
+    static constexpr space_hook adapted_space_hook = declared_capabilities<Inner>.frees_space;
 
     machine_wrapper() = default;
     explicit machine_wrapper(movable_form<Machine>&& wrapped) : inner_(std::move(wrapped)) {}

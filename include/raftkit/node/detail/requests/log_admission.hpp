@@ -34,6 +34,18 @@ public:
     bool admits(entry_class kind, u64 bytes) const noexcept {
         return has_space_for(bytes) || fits_in_reserve(kind, bytes);
     }
+    /// Returns true if the `bytes` of `command` fit into the ordinary space or an allowance.
+    /// An empty `command` stands for any command, and is not charged.
+    bool admits_command(byte_span command, u64 bytes) const noexcept {
+        if (has_space_for(bytes)) return true;
+        if (command.empty()) return false;
+        return takes_allowance(state_.frees_space != nullptr && state_.frees_space(command), bytes);
+    }
+    /// Returns true if an entry that has_space_for() has rejected may use an allowance.
+    bool takes_allowance(bool frees_space, u64 bytes) const noexcept {
+        return fits_in_reserve(entry_class::membership, bytes) &&
+               state_.space.take_allowance(frees_space, record_bytes(static_cast<u32>(bytes)));
+    }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
     bool storage_can_hold(u64 bytes) const noexcept {
         return !state_.space.snapshot_needs_space() && storage_is_ready_for(bytes);
@@ -124,11 +136,13 @@ private:
 
     // A follower stores a membership change even if the next snapshot needs the space. The change
     // may also wait behind rejected entries, where the follower cannot see it. If the leader has
-    // committed nothing for an election timeout, and the reserve has proved too small for a
-    // snapshot anyway, the follower therefore accepts all entries that the leader has at that time.
+    // committed nothing for an election timeout, and another save would not fit or would free
+    // nothing, the follower therefore accepts all entries that the leader has at that time.
     [[gnu::cold]] bool may_use_snapshot_reserve(const append_request& request) noexcept {
         const run_view& all = request.entries;
         if (!fits_in_reserve(entry_class::membership, all.bytes)) return false;
+        const auto fits = [this](u64 bytes) { return storage_is_ready_for(bytes); };
+        if (state_.space.follower_may_use_margin(batch_bytes_ + all.bytes, fits)) return true;
         if (request.commit != stalled_commit_ || request.commit >= request.last) {
             stalled_commit_ = request.commit;
             stalled_since_ = state_.now;
@@ -136,10 +150,13 @@ private:
         // The leader may need a commit before it can save a snapshot for a node without state.
         const bool awaits_offer =
             state_.phase == node_phase::needs_install && !snapshots_->installing();
-        if (!snapshots_->saves().lacks_space() && !awaits_offer) {
+        const auto& saves = snapshots_->saves();
+        const bool has_saved_all =
+            state_.phase == node_phase::serving && saves.newest() >= state_.core->status().commit;
+        if (!saves.lacks_space() && !has_saved_all && !awaits_offer) {
             needed_upto_ = {};
         } else if (state_.now >= stalled_since_ + state_.options.election_timeout_min &&
-                   snapshots_->saves().phase() == save_phase::idle) {
+                   saves.phase() == save_phase::idle) {
             needed_upto_ = request.last;
         }
         if (all.first <= needed_upto_) return true;

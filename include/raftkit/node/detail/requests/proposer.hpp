@@ -30,8 +30,10 @@ public:
     pending& in_flight() noexcept { return in_flight_; }
     instant deadline() const noexcept { return earliest(in_flight_.deadline(), holds_until_); }
 
-    /// Returns why `request`, which would append `bytes`, cannot begin, or no error.
-    error validate(const operation& request, u64 bytes, bool over_limit_allowed = false) noexcept {
+    /// Returns why `request`, which would append `bytes`, cannot begin, or no error. A `command`
+    /// that is given may use an allowance on a full disk.
+    error validate(const operation& request, u64 bytes, bool over_limit_allowed = false,
+                   byte_span command = {}) noexcept {
         using enum operation::kind;
         RAFTKIT_ASSERT(state_.operations > 0);
         const operation::kind kind = request.what;
@@ -61,8 +63,9 @@ public:
             return {appends ? errc::busy : errc::timed_out, 0, node_errors.timed_out,
                     u64(errc::timed_out)};
         }
-        const entry_class space = kind == propose ? entry_class::ordinary : entry_class::membership;
-        if (appends && !idempotent && state_.leads() && !admission_.admits(space, bytes))
+        if (appends && !idempotent && state_.leads() &&
+            !(kind == propose ? admission_.admits_command(command, bytes)
+                              : admission_.admits(entry_class::membership, bytes)))
             return {errc::busy, 0, admission_.shortage_cause(bytes, request_errors.no_space),
                     u64(errc::no_space)};
         if (reads && state_.phase != node_phase::serving)
@@ -105,7 +108,7 @@ public:
         const bool must_wait =
             waits_for_replay() || (state_.leads() && awaits_prediction(request, command.size()));
         if (must_wait && hold_copy(command, request)) return;
-        if (!admit(request, command.size()) || !prepare(request, command)) return;
+        if (!admit(request, command) || !prepare(request, command)) return;
         admission_.add_to_batch(record_bytes(static_cast<u32>(command.size())));
         track(request, append_command(command));
     }
@@ -121,7 +124,7 @@ public:
         const byte_span command = request.large.valid() ? request.large.bytes() : request.command;
         const u64 bytes = command.size();
         if (state_.leads() && hold_for_prediction(request, bytes)) return;
-        if (!admit(request, bytes) || !prepare(request, command)) return;
+        if (!admit(request, command) || !prepare(request, command)) return;
         if (bytes != 0) admission_.add_to_batch(record_bytes(static_cast<u32>(bytes)));
         if (!request.large.valid()) return track(request, append_command(request.command));
         buffer large = std::move(request.large);
@@ -197,7 +200,7 @@ public:
     index_t propose_attempt(byte_span frame, byte_span command, operation& attempt,
                             bool local) noexcept {
         const u64 bytes = frame.size() + command.size();
-        if (!has_resources(attempt, bytes, local)) return {};
+        if (!has_resources(attempt, command, bytes, local)) return {};
         // The node to which the request was submitted has admitted it.
         if (state_.leads() && !overload_.admits_again(bytes, attempt.deadline)) {
             state_.reject(attempt, overload_.reject(bytes));
@@ -307,21 +310,24 @@ private:
                !request.cancel_asked.load(std::memory_order_relaxed);
     }
     // Returns true if `request` may be appended. Otherwise rejects it and returns false.
-    bool admit(operation& request, u64 bytes) noexcept {
-        if (!has_resources(request, bytes, false)) return false;
+    bool admit(operation& request, byte_span command) noexcept {
+        const u64 bytes = command.size();
+        if (!has_resources(request, command, bytes, false)) return false;
         if (!state_.leads()) return true;  // The core rejects the command with `not_leader`.
         // A command that could not be held must not overtake the held ones.
         if (!holds_for_prediction() && overload_.admits(bytes, request.deadline)) return true;
         state_.reject(request, overload_.reject(bytes));
         return false;
     }
-    bool has_resources(operation& request, u64 bytes, bool over_limit_allowed) noexcept {
+    bool has_resources(operation& request, byte_span command, u64 bytes,
+                       bool over_limit_allowed) noexcept {
         const bool fast = is_covered(request, bytes) && !state_.closing && !state_.failure &&
                           state_.operations <= state_.options.operations_max;
-        return fast || admit_slowly(request, bytes, over_limit_allowed);
+        return fast || admit_slowly(request, command, bytes, over_limit_allowed);
     }
-    [[gnu::noinline]] bool admit_slowly(operation& request, u64 bytes, bool over_limit) noexcept {
-        const error why = validate(request, bytes, over_limit);
+    [[gnu::noinline]] bool admit_slowly(operation& request, byte_span command, u64 bytes,
+                                        bool over_limit) noexcept {
+        const error why = validate(request, bytes, over_limit, command);
         why ? reject(request, why, bytes) : admission_.reserve_ahead(bytes);
         return !why;
     }

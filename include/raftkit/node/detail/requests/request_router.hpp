@@ -256,6 +256,9 @@ private:
                 snapshots_->request_snapshot(static_cast<snapshot_ticket&>(request));
                 return fail_if_removed();
             case scrub_snapshots: snapshots_->scrub_now(); return state_.complete(request, {});
+            case grant_allowance:
+                state_.space.grant_allowance(static_cast<reserve_grant&>(request).bytes);
+                return state_.complete(request, {});
             case wait_applied: {
                 auto& wait = static_cast<applied_wait&>(request);
                 const bool reached = state_.core && wait.at <= state_.core->status().applied;

@@ -158,7 +158,7 @@ public:
                                              .bytes = meta.bytes,
                                              .took = took,
                                              .bytes_stored = shared_.stored_bytes(*stored)});
-            full_disk_pause_ = {};
+            if (!has_failed_restore_) offer_pause_ = {};
             shared_.saves.install_stored(*stored, parts_.now, shared_.actions);
         }
         if (!receiver_.core_decided(parts_.core->snapshot_received(meta), shared_.actions)) return;
@@ -236,7 +236,8 @@ public:
         shared_.progress.end(bulk_use::receive);
         // An install that has superseded this one keeps the quota slot.
         if (!shared_.install.runs()) quota_slot_.give();
-        if (installed) shared_.needs_repair_save = false;
+        if (installed) shared_.needs_repair_save = has_failed_restore_ = false;
+        if (installed) offer_pause_ = {};
         shared_.saves.install_ended(installed, parts_.now, shared_.actions);
         // If the log has overtaken the snapshot, no further write may follow to settle it.
         if (!installed) receiver_.log_reached(parts_.core->status().stable, shared_.actions);
@@ -263,11 +264,12 @@ public:
             }
             parts_.notify(failure);
         }
-        if (is_shortage(cause)) {
+        // A snapshot that this node cannot use is retried once without a pause.
+        if (is_shortage(cause) || (unreadable && std::exchange(has_failed_restore_, true))) {
             const duration shortest = parts_.options.snapshot_backoff_min;
             const duration longest = std::min(parts_.options.snapshot_backoff_max, seconds(30));
-            full_disk_pause_ = std::max(shortest, std::min(full_disk_pause_ * 2, longest));
-            accept_offers_at_ = parts_.now + full_disk_pause_;
+            offer_pause_ = std::max(shortest, std::min(offer_pause_ * 2, longest));
+            accept_offers_at_ = parts_.now + offer_pause_;
         }
         parts_.core->accept_failed(id, status);
     }
@@ -514,7 +516,8 @@ private:
     // After an install has failed because the disk was full, snapshot offers are rejected until
     // this time. Otherwise the node would fetch the snapshot again and again.
     instant accept_offers_at_{};
-    duration full_disk_pause_{};
+    duration offer_pause_{};
+    bool has_failed_restore_ = false;
 
     // The current or most recent restore.
     restore_phase phase_ = restore_phase::none;

@@ -2,11 +2,13 @@
 // Estimates the size of the next snapshot, and times the measurements of the free space. log_space
 // uses both to keep the log out of the space that this snapshot needs.
 //
-// Invariant: no further entry is needed to end the rejections, because a follower counts only
-// committed entries and a snapshot can cover those. Event loop only.
+// Invariant: unless the state has outgrown the disk, no further entry is needed to end the
+// rejections, because a follower counts only committed entries and a snapshot can cover those.
+// Event loop only.
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
@@ -35,11 +37,11 @@ public:
         if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
         parts_.space.compare_reserve(has_state ? forecast_save() : forecast_install(written),
                                      shared_.fits());
-        if (parts_.space.is_low() && measurement_ == measurement::none)
+        if (parts_.space.is_short() && measurement_ == measurement::none)
             measurement_ = measurement::wanted;
-        newest_ = newest;
+        if (std::exchange(newest_, newest) != newest) parts_.space.renew_allowance();
         check_at_ = parts_.now + parts_.options.heartbeat_interval;
-        check_at_bytes_ = written + std::max<u64>(parts_.space.wanted_bytes() / 16, 16U << 10);
+        check_at_bytes_ = written + std::max<u64>(parts_.space.wanted_bytes() / 128, 16U << 10);
         return has_state && parts_.space.reserve_needs_save();
     }
     /// Returns true, once, if the caller must pass the store's free space to measured().

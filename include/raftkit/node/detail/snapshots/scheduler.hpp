@@ -75,8 +75,8 @@ public:
         const bool is_repeated = parts_.space.is_shrinking(extent());
         if (parts_.space.request_shrink(extent(), shared_.fits())) request_urgent_save(is_repeated);
     }
-    /// Removes the older snapshots that may keep the leader's snapshot from fitting.
-    void install_lacks_space() { release_state_files(); }
+    /// Removes the older snapshots, because a save or an install has not fitted beside them.
+    void snapshot_lacks_space() { remove_older_snapshots(parts_.core->applied()); }
     /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
     /// entry, after saving a snapshot if none covers it.
     void log_corrupt_upto(index_t last) noexcept {
@@ -92,8 +92,10 @@ public:
         if (serving_) wake_policies();
         if (reserve_.update(save_can_shrink_log()))
             request_urgent_save(parts_.space.is_save_urgent());
+        const bool is_short = parts_.space.must_free_reserve();
+        if (std::exchange(was_short_, is_short) != is_short && is_short) reconsider_log();
         if (parts_.space.take_new_rejection()) reconsider_log();
-        if (parts_.space.take_snapshot_removal()) release_state_files();
+        if (parts_.space.take_snapshot_removal()) snapshot_lacks_space();
         pending_.begin_round();
         make_pending_decisions();
     }
@@ -203,12 +205,16 @@ private:
             if (now.first > corrupt_upto_) corrupt_upto_ = {};
         }
         index_t keep = clamp_keep_from(wanted, bounds);
-        if (must_free_space()) keep = parts_.space.first_to_keep(bounds, shared_.fits());
+        const bool frees_space = must_free_space();
+        if (frees_space) keep = parts_.space.first_to_keep(bounds, shared_.fits());
         if (parts_.archived && !corrupt_upto_)
             keep = keep_for_archive(keep, *parts_.archived, bounds);
         RAFTKIT_ASSERT(keep <= std::max(bounds.first, bounds.newest.next()));
         if (keep > now.first) parts_.core->compact_to(keep);
         if (uses_marks()) compact_to_durable_index(wanted, bounds);
+        if (frees_space) remove_older_snapshots(keep.previous());
+        // The next step is taken only if this one has not freed enough.
+        if (frees_space && bounds.fallback) was_short_ = false;
     }
 
     void wake_policies() {
@@ -335,28 +341,23 @@ private:
             parts_.phase == node_phase::restoring || parts_.phase == node_phase::replaying;
         return loads && !parts_.core->status().fenced;
     }
-    // Older snapshots hold links to files that the state machine has deleted. No new snapshot will
-    // displace them while commands are rejected, so those that would expire later are removed now.
-    [[gnu::cold]] void release_state_files() {
-        const kept_snapshots& kept = shared_.saves.kept();
-        const kept_snapshots::entry* current = kept.reached(parts_.core->applied());
+    // Removes the snapshots below `index` that the policy would let expire after further saves,
+    // which may never happen while space is short. The newest applied snapshot stays.
+    [[gnu::cold]] void remove_older_snapshots(index_t index) {
+        const kept_snapshots::entry* current = shared_.saves.kept().reached(parts_.core->applied());
         if (!serving_ || current == nullptr) return;
-        const auto is_needed = [&](snapshot_id id) {
-            return !older(id, current->manifest.meta.id) || shared_.pins.pinned(id) ||
-                   !some_of(kept.find(id)->manifest.sections,
-                            [](const section_meta& each) { return is_shared_file(each); });
-        };
-        shared_.saves.retain(retention_at_last_rank{parts_}, parts_.now, is_needed,
-                             shared_.actions);
-    }
-    // Keeps only the snapshots that the policy would keep after any number of further saves.
-    struct retention_at_last_rank {
-        bool keeps(kept_snapshot asked, instant now) const noexcept {
-            asked.rank = 1U << 30;
-            return parts.policies.retention.keeps(asked, now);
+        for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
+            const snapshot_meta& meta = each.manifest.meta;
+            const kept_snapshot oldest{meta.id, meta.bytes, 1U << 30, each.published_at,
+                                       meta.origin};
+            if (each.leaving || meta.id.at.index >= index ||
+                !older(meta.id, current->manifest.meta.id) || shared_.pins.pinned(meta.id) ||
+                parts_.policies.retention.keeps(oldest, parts_.now))
+                continue;
+            shared_.saves.leaves(meta.id);
+            shared_.actions.add(order::remove_snapshot{meta.id});
         }
-        const Parts& parts;
-    };
+    }
     bool must_free_space() noexcept {
         return !compaction::keeps_for_ever(parts_.policies.compaction) &&
                parts_.space.must_compact(extent(), shared_.fits());
@@ -418,7 +419,7 @@ private:
     const snapshot_shipper<Parts>& shipper_;
     snapshot_reserve<Parts> reserve_;
     deferred_decisions pending_;
-    bool serving_ = false;
+    bool serving_ = false, was_short_ = false;
     instant serving_since_{};
     index_t replaced_at_;   // The entry that completed the last state replacement, or 0.
     index_t corrupt_upto_;  // The last corrupt log entry, or 0.

@@ -6,10 +6,19 @@
 //   Shortage                              Way out
 //   The storage has rejected an append.   Save, and compact beyond the policy's wishes.
 //   The next snapshot needs the space.    Save early, and reject commands until the log shrinks.
+//   The state has outgrown the disk.      Admit only the commands that free space.
 //   The state machine lacks space.        Reject commands, save, and compact as for a full log.
 //   It still does after five seconds.     Remove the older snapshots that link its files.
 //   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
 //   A leader's shortage lasts a second.   Give up leadership until the rejected command would fit.
+//
+// A node that is short of space gives up these things, in this order:
+//
+//   1. older snapshots that the log no longer reaches
+//   2. the entries that lagging followers need
+//   3. the fallback snapshot, together with its entries
+//   4. the entries that a snapshot transfer holds
+//   5. ordinary commands
 //
 // Invariant: the way out never waits for an entry that the shortage rejects. The entries that a
 // snapshot, a new leader or a replacement disk depends on may use a reserve.
@@ -115,19 +124,29 @@ public:
 
     /// Compares the free space with the reserve, which is 9/8 of the newest snapshot plus the
     /// entries after it. A save is due once those entries would not fit again beside the reserve.
-    /// The next snapshot may be much smaller, so the log may always grow by an eighth of the last.
+    /// The log may grow by an eighth of the snapshot first, so that saves are not too frequent. It
+    /// never grows into the last sixteenth, which remains for the commands that free space.
     void compare_reserve(const snapshot_forecast& next, auto fits) noexcept {
+        const auto unwritten = [&](u64 bytes) { return bytes - std::min(bytes, next.written); };
         const u64 reserve = next.stored + next.stored / 8 + next.growth;
+        const u64 grown = next.growth + next.padding;
         wanted_bytes_ = reserve + next.growth;
-        is_low_ =
-            next.may_shrink && next.growth + next.padding > next.stored / 8 && !fits(wanted_bytes_);
-        is_reached_ = is_low_ && !fits(reserve - std::min(reserve, next.written));
+        margin_bytes_ = next.stored / 16;
+        next_snapshot_bytes_ = unwritten(next.stored + next.stored / 128 + next.growth);
+        is_short_ = !fits(wanted_bytes_);
+        // Just after a save, the previous snapshot still takes space that is about to be freed.
+        is_at_margin_ = is_short_ && next.stored != 0 &&
+                        (is_at_margin_ || grown > next.stored / 64) &&
+                        !fits(unwritten(next.stored + margin_bytes_ + next.growth));
+        const bool has_grown = is_short_ && next.may_shrink && grown > next.stored / 8;
+        is_low_ = has_grown || is_at_margin_;
+        is_reached_ = has_grown && !fits(unwritten(reserve));
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
         is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
-        if (!is_low_) shares_disk_.reset();
+        if (!is_short_) shares_disk_.reset();
     }
     /// Gives up the reserve, because no snapshot can shrink the log now.
-    void release_reserve() noexcept { is_low_ = is_reached_ = false; }
+    void release_reserve() noexcept { is_short_ = is_low_ = is_reached_ = is_at_margin_ = false; }
     /// Records the store's free space, if it is known. Returns true if that changes the decisions.
     bool on_store_measured(std::optional<u64> free, auto fits) noexcept {
         const bool shares = free && *free / 2 < wanted_bytes_ && may_share_disk(*free, fits);
@@ -141,9 +160,39 @@ public:
         return !fits(free + tolerance) && (free <= tolerance || fits(free - tolerance));
     }
     void set_saving(bool is_saving) noexcept { is_saving_ = is_saving; }
-    /// Returns the free space below which is_low() is true.
+    /// Returns the free space below which is_short() is true.
     u64 wanted_bytes() const noexcept { return wanted_bytes_; }
-    bool is_low() const noexcept { return is_low_; }
+    bool is_short() const noexcept { return is_short_; }
+    /// Returns true if the node must free space, although it may still accept commands.
+    bool must_free_reserve() const noexcept { return is_short_ && shares_disk_.value_or(false); }
+
+    // ---- Commands that may use the reserve ----
+
+    /// Returns true if a follower may store `bytes` of entries in the margin. The leader has
+    /// admitted them, perhaps because they free space, and the next snapshot still fits.
+    bool follower_may_use_margin(u64 bytes, auto fits) const noexcept {
+        return is_at_margin_ && !is_reached_ && !has_state_shortage_ &&
+               fits(next_snapshot_bytes_ + 2 * bytes);
+    }
+    /// Charges a command of `bytes` to an allowance, and returns false if none applies to it. The
+    /// last command may exceed the allowance.
+    bool take_allowance(bool frees_space, u64 bytes) noexcept {
+        if (has_state_shortage_) return false;
+        if (frees_space && freeing_bytes_ < std::max(margin_bytes_, allowance_min)) {
+            freeing_bytes_ += bytes;
+            return true;
+        }
+        if (granted_bytes_ == 0 || now_ >= granted_until_) return false;
+        granted_bytes_ -= std::min(granted_bytes_, bytes);
+        return true;
+    }
+    /// Renews the allowance for the commands that free space, after a new snapshot.
+    void renew_allowance() noexcept { freeing_bytes_ = 0; }
+    /// Lets any commands use `bytes` of the reserve during the next hour, as an operator has asked.
+    void grant_allowance(u64 bytes) noexcept {
+        granted_bytes_ = bytes;
+        granted_until_ = now_ + minutes(60);
+    }
 
     // ---- A host's budget ----
 
@@ -172,7 +221,8 @@ public:
     /// Returns true if ordinary entries must be rejected even though the storage has space. A
     /// running save may delay the measurement of the store, so that save is protected meanwhile.
     bool snapshot_needs_space() const noexcept {
-        return has_state_shortage_ || (is_reached_ && shares_disk_.value_or(is_saving_));
+        return has_state_shortage_ ||
+               ((is_reached_ || is_at_margin_) && shares_disk_.value_or(is_saving_));
     }
     /// Returns the reserve that an entry may use if the ordinary space is exhausted.
     static constexpr log_reserve reserve_for(entry_class kind) noexcept {
@@ -221,7 +271,7 @@ public:
 
     /// Returns true if compaction must go beyond the policy's wishes.
     bool must_compact(const log_extent& log, auto fits) noexcept {
-        return is_shrinking(log) || is_full(fits);
+        return is_shrinking(log) || must_free_reserve() || is_full(fits);
     }
     /// Returns the first index to keep if must_compact(), and relaxes `bounds` accordingly. The
     /// entries for lagging peers are discarded first, and then those that an older snapshot needs.
@@ -281,6 +331,7 @@ public:
 
 private:
     static constexpr duration removal_delay = seconds(5);
+    static constexpr u64 allowance_min = 64U << 10;
 
     bool shrinking_needs_save(const log_extent& log) const noexcept {
         return is_shrinking(log) && log.snapshot < shrink_upto_;
@@ -298,8 +349,12 @@ private:
     instant rejected_at_ = core::long_ago, drops_until_, remove_at_ = never;
     bool has_new_rejection_ = false, has_state_shortage_ = false;
 
-    u64 wanted_bytes_ = 0;
-    bool is_low_ = false, is_reached_ = false, is_disk_small_ = false;
+    u64 wanted_bytes_ = 0, margin_bytes_ = 0, next_snapshot_bytes_ = 0;
+    // With less and less space, the node frees what it can, saves, and rejects commands.
+    bool is_short_ = false, is_low_ = false, is_reached_ = false;
+    bool is_at_margin_ = false, is_disk_small_ = false;
+    u64 freeing_bytes_ = 0, granted_bytes_ = 0;
+    instant granted_until_;
     bool is_saving_ = false, is_urgent_ = false;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> shares_disk_;

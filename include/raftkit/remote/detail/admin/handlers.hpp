@@ -164,6 +164,14 @@ inline void save_snapshot(node_ref& node, const admin_request& request) {
     run_with_callback<snapshot_call>(node, request.timeout, done);
 }
 
+inline void admit_from_reserve(node_ref& node, const admin_request& request) {
+    auto& grant = one_shot<reserve_grant>(
+        monotonic_now() + request.timeout,
+        [request](operation&, error why) { why ? request.fail(why) : request.succeed(""); });
+    grant.bytes = request.fields.number("bytes");
+    node.submit(grant, operation::kind::grant_allowance);
+}
+
 // A host handles this request itself.
 inline void reject_allowance(node_ref& /*node*/, const admin_request& request) {
     request.fail(errc::invalid_option, "this is a single node, and only hosts have deployments");
@@ -173,13 +181,14 @@ using admin_handler = void (*)(node_ref&, const admin_request&);
 
 // Returns the handler of a request, or null if the request is unknown or has an invalid field.
 inline admin_handler find_admin_handler(const admin_record& fields) {
-    for (const char* key : {"group", "timeout", "id", "old", "level", "stale"}) {
+    for (const char* key : {"group", "timeout", "id", "old", "level", "stale", "bytes"}) {
         if (!admin_record::to_number(fields.text(key, "0"))) return nullptr;
     }
     if (fields.name == "status") return &report_status;
     if (fields.name == "transfer") return &transfer_to_member;
     if (fields.name == "raise") return &raise_feature_level;
     if (fields.name == "save") return &save_snapshot;
+    if (fields.name == "admit") return &admit_from_reserve;
     if (fields.name == "open") return &open_for_backup;
     if (fields.name == "snapshot") return &open_for_export;
     if (fields.number("id") == 0) return nullptr;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/detail/store/catalog.hpp>
@@ -91,6 +92,29 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
     }
     std::string path(std::string_view prefix, snapshot_id id) const {
         return root + "/" + std::string(prefix) + name_of(id);
+    }
+
+    // Takes the snapshots whose directories have been deleted off the list.
+    void forget_deleted() noexcept {
+        if (published().empty()) return;
+        const result<std::vector<std::string>> names = files.list(root);
+        if (!names && names.why().code != errc::not_found) return;
+        root_is_durable &= bool(names);
+        for (const snapshot_manifest& each : manifests()) {
+            const std::string name = std::string(published_prefix) + name_of(each.meta.id);
+            if (!names || !detail::is_among(name, *names)) erase(find(each.meta.id));
+        }
+    }
+    // Deletes the quarantined snapshots whose installs never finished. Each is a copy of a leader's
+    // snapshot, and a member that cannot use that snapshot would otherwise fill its disk with them.
+    [[gnu::cold]] void drop_rejected_transfers() noexcept {
+        const result<std::vector<std::string>> names = files.list(root);
+        if (!names) return;
+        for (const std::string& name : *names) {
+            const std::string directory = root + "/" + name;
+            if (quarantined_id(name) && files.open(directory + "/" + installing_name, {}))
+                (void)remove_tree(files, directory);
+        }
     }
 
     // Deletes the data of the unfinished install in `suspended`, if there is one. The caller must

@@ -107,6 +107,7 @@ template <class Files>
 result<std::vector<snapshot_manifest>> basic_file_snapshots<Files>::list() noexcept {
     if (!catalog().ready()) return detail::store_not_recovered();
     catalog().sweep();
+    catalog().forget_deleted();
     return catalog().manifests();
 }
 
@@ -166,7 +167,9 @@ detail::lean_vector<snapshot_id> basic_file_snapshots<Files>::corrupt_together_w
 template <class Files>
 result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     if (!catalog().ready()) return detail::store_not_recovered();
+    catalog().forget_deleted();
     if (catalog().find(id) == nullptr) return snapshot_disk::not_found_after_sync(catalog(), id);
+    if (catalog().find(id)->manifest.meta.installing) catalog().drop_rejected_transfers();
     for (const snapshot_id each : corrupt_together_with(id)) {
         auto* const found = catalog().find(each);
         snapshot_disk::stored_place& place = *found->place;

@@ -1,0 +1,178 @@
+"""States that outgrow their disks, and snapshot directories that an operator deletes or links."""
+
+import contextlib
+import glob
+import os
+import random
+import shutil
+import subprocess
+
+import transient
+from mounts import enter_mount_namespace
+from raftctl import attempt, raftctl
+from support import SHORT, Cluster, Error, NotRun, case_seed, is_accepted, retry, run, tests_of, wait_until
+
+DISK_BYTES, VALUE_BYTES = 24 << 20, 40_000
+SMALL_SEGMENTS = ["--segment-bytes", 262144]
+WHILE_FULL = transient.IDEMPOTENT + transient.NO_SPACE
+
+
+class SmallDisks(Cluster):
+    """A cluster whose members have equal, small file systems."""
+
+    def __init__(self):
+        if not MAY_MOUNT:
+            raise NotRun("this host allows no mounts")
+        super().__init__(3, SMALL_SEGMENTS, SHORT, start=False)
+        self.random, self.next_key = random.Random(case_seed()), 0
+        for node in self.nodes:
+            os.mkdir(node.data)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%d" % DISK_BYTES, "kvd", node.data], check=True)
+        self.start()
+
+    def __exit__(self, *error):
+        super().__exit__(*error)
+        for node in self.nodes:
+            subprocess.run(["umount", node.data], check=True)
+
+    def is_saturated(self):
+        """Returns whether every member is full although its snapshot covers all of its log."""
+        for node in self.alive():
+            now = node.raft()
+            status = attempt([node], "status")[1]["nodes"][0]["groups"][0]
+            if now["snapshot_index"] < now["commit_index"] or status["health"] != "no_space":
+                return False
+        return True
+
+    def fill(self):
+        """Adds keys until no save can make space for another one, and returns the state's share of the disk."""
+        def adds_nothing():
+            while True:
+                key, value = "k%d" % self.next_key, self.random.randbytes(VALUE_BYTES)
+                if not is_accepted(self.ask_leader("SET", key, value), WHILE_FULL):
+                    return self.is_saturated()
+                self.written[key] = value
+                self.next_key += 1
+        wait_until(adds_nothing, "full disks")
+        return len(self.written) * VALUE_BYTES / DISK_BYTES
+
+    def shrink(self, *command):
+        """Applies a command to half of the keys, and waits until an ordinary write succeeds."""
+        for key in list(self.written)[::2]:
+            retry(WHILE_FULL, self.ask_leader, command[0], key, *command[1:])
+            del self.written[key]
+        retry(WHILE_FULL, self.ask_leader, "SET", "after", "shrinking")
+
+    def check_data(self):
+        for key, value in self.written.items():
+            assert self.read(key) == value, key
+
+
+def test_fill_and_shrink():
+    """full disks keep serving reads, restart, and accept deletes, after which writes resume"""
+    with SmallDisks() as cluster:
+        for restarts in False, True:
+            assert cluster.fill() >= 0.42
+            if restarts:
+                for node in cluster.nodes:
+                    node.kill()
+                cluster.start()
+            cluster.check_data()
+            wait_until(lambda: attempt(cluster.nodes, "status")[0] == 0, "ready members")
+            cluster.shrink("DEL")
+        cluster.check_data()
+
+
+def test_member_was_down():
+    """a member that was down while the others were shrunk catches up on its full disk"""
+    with SmallDisks() as cluster:
+        cluster.fill()
+        absent = cluster.followers()[0]
+        absent.kill()
+        cluster.shrink("DEL")
+        cluster.fill()
+        cluster.shrink("DEL")
+        absent.start()
+        cluster.caught_up(absent)
+        retry(transient.TRANSFER, cluster.make_leader, absent)
+        cluster.check_data()
+
+
+def test_admit():
+    """raftctl admit lets commands that are not marked as deletes shrink a full cluster"""
+    with SmallDisks() as cluster:
+        cluster.fill()
+        reply = retry(transient.ELECTION, cluster.ask_leader, "SET", "k0", "", final=transient.NO_SPACE)
+        assert isinstance(reply, Error), reply
+        raftctl(cluster.nodes, "admit", 100_000)
+        cluster.shrink("SET", "")
+        raftctl(cluster.nodes, "admit", 0)
+        assert 0.42 <= cluster.fill() < 0.5
+        cluster.check_data()
+
+
+def snapshots(node):
+    return glob.glob(os.path.join(node.data, "snap", "snap-*"))
+
+
+def save_and_compact(cluster, node):
+    for prefix in "abc":
+        cluster.write(100, prefix, 1000)
+        raftctl([node], "snapshot")
+    wait_until(lambda: node.raft()["first_log_index"] > 100, "a compacted log")
+
+
+def delete_snapshots(node):
+    for path in snapshots(node):
+        with contextlib.suppress(FileNotFoundError):  # The node may be removing an older one.
+            shutil.rmtree(path)
+
+
+def test_deleted_snapshot_is_needed():
+    """a leader replaces its deleted snapshots when a member needs one"""
+    with Cluster(3, SMALL_SEGMENTS + ["--trailing", 0]) as cluster:
+        leader, (behind, _) = cluster.leader(), cluster.followers()
+        behind.kill()
+        save_and_compact(cluster, leader)
+        delete_snapshots(leader)
+        behind.start()
+        leader.wait_for_log("has been deleted")
+        behind.wait_for_log("installed")
+        cluster.caught_up(behind)
+
+
+def test_deleted_snapshot_of_single_node():
+    """a single node replaces its deleted snapshots on request and when it stops"""
+    with Cluster(1, SMALL_SEGMENTS + ["--trailing", 0]) as cluster:
+        node = cluster.nodes[0]
+        save_and_compact(cluster, node)
+        delete_snapshots(node)
+        raftctl([node], "snapshot")
+        assert snapshots(node)
+        delete_snapshots(node)
+        node.stop()
+        node.start()
+        assert all(cluster.read(key) == value for key, value in cluster.written.items())
+
+
+def test_linked_copy():
+    """a copy that consists of hard links outlives the node's own snapshot"""
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        cluster.write(30, size=100_000)
+        raftctl([node], "snapshot")
+        original, = snapshots(node)
+        copy = os.path.join(cluster.folder, os.path.basename(original))
+        shutil.copytree(original, copy, copy_function=os.link)
+
+        def is_removed():
+            cluster.write(30, size=100_000)
+            raftctl([node], "snapshot")
+            return not glob.glob(os.path.join(node.data, "snap", "*" + os.path.basename(original)[5:] + "*"))
+        wait_until(is_removed, "the removal of the original")
+        subprocess.run([os.environ["KVD_INSPECT"], "verify", copy], check=True, stdout=subprocess.DEVNULL)
+
+
+if __name__ == "__main__":
+    MAY_MOUNT = enter_mount_namespace()
+    run(tests_of(globals()), together=3)
