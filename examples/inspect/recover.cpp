@@ -66,7 +66,9 @@ void advise_discarding(offline_recovery order) {
     const result<offline_findings> seen = recover_offline(posix_files{}, order);
     if (!seen) return;
     std::printf(
-        "the log is corrupt. Prefer an intact member or a backup. Otherwise add "
+        "the log is corrupt. First try to start the node, with free space on its disk: it loses "
+        "nothing\n  if its snapshot covers the corruption.\n"
+        "Prefer an intact member or a backup next. Otherwise add "
         "--discard-corrupt-tail,\n  which keeps the data up to index %llu and loses all later "
         "entries\n",
         n(seen->last.index.value));

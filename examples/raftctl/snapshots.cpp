@@ -204,9 +204,10 @@ exit_status run_admit(const arguments& args) {
             admitting.push_back(json().set("id", node.id));
         }
     }
-    report(args,
-           "during the next hour, a full leader among the endpoints accepts " + size_text(*bytes) +
-               " of any commands. Send only commands that delete data\n",
+    const std::string granted = "during the next hour, a full leader among the endpoints accepts " +
+                                size_text(*bytes) +
+                                " of any commands. Send only commands that delete data\n";
+    report(args, *bytes != 0 ? granted : "the allowance has ended\n",
            json().set("bytes", *bytes).set("nodes", admitting));
     return exit_status::done;
 }

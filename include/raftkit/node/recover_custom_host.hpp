@@ -12,6 +12,7 @@
 #include <raftkit/node/detail/recovery/write_steps.hpp>
 #include <raftkit/node/hosting/components.hpp>
 #include <raftkit/node/hosting/rules.hpp>
+#include <raftkit/storage/shared/detail/wal_directory.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

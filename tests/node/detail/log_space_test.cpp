@@ -92,23 +92,35 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     CHECK(rejects_at(margin + 1));
     CHECK(log.space.follower_may_use_margin(1000, fits));
     CHECK_FALSE(log.space.follower_may_use_margin(margin / 2, fits));
+    const auto admits = [&](bool frees_space, u64 bytes, bool no_save_helps = true) {
+        return log.space.take_allowance(frees_space, bytes, no_save_helps, fits);
+    };
+    CHECK(admits(true, 1000, false));
+    CHECK_FALSE(admits(true, margin / 2, false));  // The next snapshot would no longer fit.
     free = stored;
     CHECK(rejects_at(0));  // A save has not helped.
 
-    CHECK_FALSE(log.space.take_allowance(false, 1));
-    CHECK(log.space.take_allowance(true, margin));
-    CHECK_FALSE(log.space.take_allowance(true, 1));
+    CHECK_FALSE(log.space.must_save(log.extent(), 100, seconds(1), fits));
+    CHECK(log.space.must_save(log.extent(), 100, minutes(1), fits));
+    log.space.on_proposal_rejected(1);
+    CHECK(log.space.must_save(log.extent(), 100, seconds(1), fits));
+
+    CHECK_FALSE(admits(false, 1));
+    u64 small_deletes = 0;
+    while (admits(true, 1)) ++small_deletes;
+    CHECK(small_deletes == margin / 513 + 1);  // Each one may take a sector of the log.
     log.space.renew_allowance();
-    CHECK(log.space.take_allowance(true, 1));
+    CHECK(admits(true, 1));
 
     log.space.grant_allowance(100);
-    CHECK(log.space.take_allowance(false, 100));
-    CHECK_FALSE(log.space.take_allowance(false, 1));
+    CHECK_FALSE(admits(false, 100, false));
+    CHECK(admits(false, 100));
+    CHECK_FALSE(admits(false, 1));
     log.space.grant_allowance(100);
     log.now = log.now + minutes(60);
-    CHECK_FALSE(log.space.take_allowance(false, 1));
+    CHECK_FALSE(admits(false, 1));
     log.space.set_state_shortage({errc::no_space});
-    CHECK_FALSE(log.space.take_allowance(true, 1));
+    CHECK_FALSE(admits(true, 1));
 }
 
 TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {

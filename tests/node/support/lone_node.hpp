@@ -96,6 +96,7 @@ struct fake_snapshots {
     bool replacing() const noexcept { return false; }
     save_phase phase() const noexcept { return saving; }
     static bool lacks_space() noexcept { return false; }
+    static bool has_nothing_new() noexcept { return false; }
     static index_t newest() noexcept { return {}; }
     const fake_snapshots& saves() const noexcept { return *this; }
     bool idle() const noexcept { return !busy; }

@@ -22,6 +22,7 @@
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/errors/checkpoint.hpp>
+#include <raftkit/base/detail/errors/store.hpp>
 #include <raftkit/node/detail/snapshots/corrupt_state.hpp>
 #include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/none.hpp>

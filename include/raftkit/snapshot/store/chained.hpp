@@ -24,6 +24,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/base/detail/few.hpp>
 #include <raftkit/snapshot/chain.hpp>
 #include <raftkit/snapshot/detail/chain_image.hpp>
 #include <raftkit/snapshot/detail/store/inner_recovery.hpp>

@@ -43,8 +43,10 @@ public:
     }
     /// Returns true if an entry that has_space_for() has rejected may use an allowance.
     bool takes_allowance(bool frees_space, u64 bytes) const noexcept {
+        const auto fits = [this](u64 more) { return storage_is_ready_for(batch_bytes_ + more); };
         return fits_in_reserve(entry_class::membership, bytes) &&
-               state_.space.take_allowance(frees_space, record_bytes(static_cast<u32>(bytes)));
+               state_.space.take_allowance(frees_space, record_bytes(static_cast<u32>(bytes)),
+                                           no_save_helps(), fits);
     }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
     bool storage_can_hold(u64 bytes) const noexcept {
@@ -134,6 +136,14 @@ private:
         return false;
     }
 
+    // Returns true if the last save did not fit, or if there is nothing new to save.
+    bool no_save_helps() const noexcept {
+        const auto& saves = snapshots_->saves();
+        if (saves.lacks_space()) return true;
+        return state_.phase == node_phase::serving &&
+               (saves.newest() >= state_.core->status().commit || saves.has_nothing_new());
+    }
+
     // A follower stores a membership change even if the next snapshot needs the space. The change
     // may also wait behind rejected entries, where the follower cannot see it. If the leader has
     // committed nothing for an election timeout, and another save would not fit or would free
@@ -150,13 +160,10 @@ private:
         // The leader may need a commit before it can save a snapshot for a node without state.
         const bool awaits_offer =
             state_.phase == node_phase::needs_install && !snapshots_->installing();
-        const auto& saves = snapshots_->saves();
-        const bool has_saved_all =
-            state_.phase == node_phase::serving && saves.newest() >= state_.core->status().commit;
-        if (!saves.lacks_space() && !has_saved_all && !awaits_offer) {
+        if (!no_save_helps() && !awaits_offer) {
             needed_upto_ = {};
         } else if (state_.now >= stalled_since_ + state_.options.election_timeout_min &&
-                   saves.phase() == save_phase::idle) {
+                   snapshots_->saves().phase() == save_phase::idle) {
             needed_upto_ = request.last;
         }
         if (all.first <= needed_upto_) return true;

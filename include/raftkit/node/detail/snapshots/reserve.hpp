@@ -25,7 +25,7 @@ public:
     /// Compares the free space with the reserve, if either may have changed. `applies` is false if
     /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
     bool update(bool applies) noexcept {
-        const u64 written = parts_.appended_bytes + parts_.appended_entries * padding_bytes_max;
+        const u64 written = parts_.appended_bytes + parts_.appended_entries * commit_padding_max;
         const bool has_state = parts_.phase != node_phase::needs_install;
         if (has_state) written_with_state_ = written;
         if (!is_supported || (has_state && !applies) ||
@@ -66,7 +66,6 @@ private:
     static constexpr bool is_supported =
         need::storage_ready_for<typename Parts::storage_type> &&
         !need::storage_ready_despite_budget<typename Parts::storage_type>;
-    static constexpr u64 padding_bytes_max = 512;  // A commit is padded to a whole sector.
 
     // A node without state cannot compact its log, and does not know the size of the snapshot that
     // it will receive. Its new entries may therefore take only a ninth of the free space.
@@ -77,7 +76,7 @@ private:
         const core::status& log = parts_.core->status();
         const index_t covered = std::min(shared_.saves.newest(), log.commit);
         const u64 growth = shared_.cost.replay_bytes(covered) + unapplied_bytes(log);
-        const u64 padding = (log.commit.value - covered.value) * padding_bytes_max;
+        const u64 padding = (log.commit.value - covered.value) * commit_padding_max;
         u64 stored = 0, saved = 0;
         if (const snapshot_move* save = shared_.progress.find(bulk_use::save)) saved = save->bytes;
         if (const kept_snapshots::entry* newest = shared_.saves.kept().newest()) {

@@ -53,6 +53,8 @@ enum class log_reserve : u8 {
     votes           ///< Also the space that the log keeps for terms and votes.
 };
 
+inline constexpr u64 commit_padding_max = 512;  // A commit is padded to a whole sector.
+
 /// The first index of the log, the applied index and the index of the newest snapshot.
 struct log_extent {
     index_t first, applied, snapshot;
@@ -174,12 +176,15 @@ public:
         return is_at_margin_ && !is_reached_ && !has_state_shortage_ &&
                fits(next_snapshot_bytes_ + 2 * bytes);
     }
-    /// Charges a command of `bytes` to an allowance, and returns false if none applies to it. The
-    /// last command may exceed the allowance.
-    bool take_allowance(bool frees_space, u64 bytes) noexcept {
-        if (has_state_shortage_) return false;
+    /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
+    /// reserve. It must leave space for the next snapshot, unless `no_save_helps`. The grant or an
+    /// allowance is then its only limit, which the last command may exceed.
+    bool take_allowance(bool frees_space, u64 bytes, bool no_save_helps, auto fits) noexcept {
+        const bool spares_snapshot = fits(next_snapshot_bytes_ + 2 * bytes);
+        if (has_state_shortage_ || (!spares_snapshot && !no_save_helps)) return false;
+        if (frees_space && spares_snapshot) return true;
         if (frees_space && freeing_bytes_ < std::max(margin_bytes_, allowance_min)) {
-            freeing_bytes_ += bytes;
+            freeing_bytes_ += bytes + commit_padding_max;
             return true;
         }
         if (granted_bytes_ == 0 || now_ >= granted_until_) return false;
@@ -247,6 +252,11 @@ public:
     /// not cause one snapshot each. The snapshot need not cover as much as a large rejected append,
     /// because compaction also releases older entries that share a segment with the covered ones.
     bool must_save(const log_extent& log, u64 growth, duration age, auto fits) noexcept {
+        // A trickle of timers must not cause one save each, while no command waits for space.
+        const bool can_wait = is_at_margin_ && !is_reached_ && age < minutes(1) &&
+                              growth < std::min(margin_bytes_ / 4, allowance_min) &&
+                              now_ >= rejected_at_ + seconds(1);
+        if (can_wait) return shrinking_needs_save(log);
         if (is_full(fits) &&
             (growth >= std::min<u64>(largest_rejected_, 64U << 10) || age >= minutes(1)))
             return true;

@@ -7,6 +7,7 @@
 #include <raftkit/io/address.hpp>
 #include <raftkit/node/hosting/fixed_options.hpp>
 #include <raftkit/node/hosting/rules.hpp>
+#include <raftkit/storage/identity.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 

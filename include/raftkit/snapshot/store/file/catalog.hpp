@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/snapshot/detail/store/catalog.hpp>
@@ -88,21 +87,22 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         return made;
     }
     result<u64> free_bytes() noexcept {
+        if (!is_hosted()) (void)create_root();
         return files.free_bytes(is_hosted() ? shared_parent : root);
     }
     std::string path(std::string_view prefix, snapshot_id id) const {
         return root + "/" + std::string(prefix) + name_of(id);
     }
 
-    // Takes the snapshots whose directories have been deleted off the list.
+    // Takes the snapshots whose directories have been deleted or emptied off the list.
     void forget_deleted() noexcept {
-        if (published().empty()) return;
-        const result<std::vector<std::string>> names = files.list(root);
-        if (!names && names.why().code != errc::not_found) return;
-        root_is_durable &= bool(names);
         for (const snapshot_manifest& each : manifests()) {
-            const std::string name = std::string(published_prefix) + name_of(each.meta.id);
-            if (!names || !detail::is_among(name, *names)) erase(find(each.meta.id));
+            const std::string directory = path(published_prefix, each.meta.id);
+            const result<std::vector<std::string>> names = files.list(directory);
+            if (names ? !names->empty() : names.why().code != errc::not_found) continue;
+            if (names) (void)files.remove(directory);
+            erase(find(each.meta.id));
+            root_is_durable = false;  // The root may have been deleted too.
         }
     }
     // Deletes the quarantined snapshots whose installs never finished. Each is a copy of a leader's
