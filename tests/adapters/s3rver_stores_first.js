@@ -11,3 +11,14 @@ Store.prototype.putObject = async function (object) {
   while ((await size()) !== stored.size) await new Promise(wake => setTimeout(wake, 1));
   return stored;
 };
+
+// S3 answers any range of an empty object with 416. s3rver announces one byte, and never sends it.
+const get = Store.prototype.getObject;
+Store.prototype.getObject = async function (...request) {
+  const object = await get.apply(this, request);
+  if (object && object.range && object.content && object.size === 0) {
+    object.content.destroy();
+    object.content = null;
+  }
+  return object;
+};

@@ -36,11 +36,12 @@ class SmallDisks(Cluster):
             subprocess.run(["umount", node.data], check=True)
 
     def is_saturated(self):
-        """Returns whether the leader is full although its snapshot covers all of its log."""
+        """Returns whether the leader is full although it has saved all of its log, or has tried to."""
         leader = self.leader()
         now = leader.raft()
         status = attempt([leader], "status")[1]["nodes"][0]["groups"][0]
-        return now["snapshot_index"] == now["commit_index"] and status["health"] == "no_space"
+        has_failed = "snapshot failed index=%d why=no_space" % now["commit_index"] in leader.log_text()
+        return (has_failed or now["snapshot_index"] == now["commit_index"]) and status["health"] == "no_space"
 
     def fill(self):
         """Adds keys until no save can make space for another one, and returns the state's share of the disk."""
@@ -133,7 +134,7 @@ def test_deleted_snapshot_is_needed():
         delete_snapshots(leader)
         behind.start()
         leader.wait_for_log("has been deleted")
-        behind.wait_for_log("installed")
+        behind.wait_for_log("snapshot restored")
         cluster.caught_up(behind)
 
 
@@ -176,4 +177,4 @@ def test_linked_copy():
 
 if __name__ == "__main__":
     MAY_MOUNT = enter_mount_namespace()
-    run(tests_of(globals()), together=3)
+    run(tests_of(globals()), together=2)

@@ -401,6 +401,10 @@ private:
     }
     // Replaces the newest snapshot if it has disappeared without being quarantined.
     void adopt_listing(const store_outcome& outcome) {
+        // A routine look that finds nothing missing must not cause a compaction.
+        if (outcome.asked.what == store_call::list &&
+            outcome.listing->size() >= shared_.saves.kept().size())
+            return;
         const kept_snapshots::entry* newest = shared_.saves.kept().newest();
         const snapshot_id before = newest != nullptr ? newest->manifest.meta.id : snapshot_id{};
         shared_.saves.relisted(*outcome.listing, parts_.now, shared_.actions);
