@@ -198,9 +198,12 @@ public:
         installer.advance();
         corrupt_state_.advance();
         if (shared_.saves.kept().holds_some()) scheduler.remove_old_snapshots(true);
-        if (!shared_.closing() && parts_.now >= measure_at_) {
+        if (measures_disk() && parts_.now >= measure_at_) {
             measure_at_ = parts_.now + measure_interval;
-            if (measures_disk()) call_store(store_call::measure);
+            call_store(store_call::measure);
+        }
+        if (parts_.now >= look_at_) {
+            look_at_ = parts_.now + measure_interval;
             look_for_deleted_files();
         }
         if (std::exchange(shared_.needs_scrub, false) &&
@@ -220,7 +223,8 @@ public:
         instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
         next = std::min({next, saver_.deadline(), shipper.deadline(), installer.deadline()});
         if (stalls_at_ > parts_.now) next = earliest(next, stalls_at_);
-        if (measures_disk() || may_lose_files()) next = earliest(next, measure_at_);
+        if (measures_disk()) next = earliest(next, measure_at_);
+        if (may_lose_files()) next = earliest(next, look_at_);
         if (!scheduler.serving()) return next;
         return earliest(next, earliest(scrubber_.deadline(), scheduler.deadline()));
     }
@@ -462,7 +466,7 @@ public:
 private:
     store_queue<store> store_calls_;
     scrubber<store> scrubber_;
-    instant measure_at_{};
+    instant measure_at_{}, look_at_{};
 };
 
 /// The snapshot manager for a node with these components.
