@@ -224,11 +224,12 @@ def test_inspect():
 
 def test_inspect_agrees_with_a_start():
     """a node starts unless inspect verify finds corruption, or if its snapshot covers that corruption"""
-    options = ["--snapshot-entries", 0, "--trailing", 0, "--segment-bytes", 16384]
+    options = ["--snapshot-entries", 0, "--trailing", 600, "--segment-bytes", 16384]
     with Cluster(1, options) as cluster:
         node = cluster.leader()
-        cluster.write(400)
-        assert node.ask("SNAPSHOT") >= 400
+        cluster.write(800)  # A segment holds at most 200 of these entries, so the trailing ones fill at least three.
+        assert node.ask("SNAPSHOT") >= 800
+        wait_until(lambda: node.raft()["first_log_index"] > 1, "the compaction")
         cluster.write(400, prefix="more")
         assert node.stop() == 0
         whole, snap = node.data, os.path.join(node.data, "snap")
@@ -247,7 +248,7 @@ def test_inspect_agrees_with_a_start():
             assert done.returncode == status and ("DAMAGED" in done.stdout) == (status == 1), (gone, done)
             if status == 0 or gone is covered:
                 node.start()
-                assert cluster.leader().ask("DBSIZE") == 800
+                assert cluster.leader().ask("DBSIZE") == 1200
                 assert node.stop() == 0
             else:
                 assert node.start(wait=False).process.wait(DEADLINE) == 3, (gone, node.log_text()[-600:])
