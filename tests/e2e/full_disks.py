@@ -10,7 +10,8 @@ import subprocess
 import transient
 from mounts import enter_mount_namespace
 from raftctl import attempt, raftctl
-from support import SHORT, Cluster, NotRun, case_seed, is_accepted, retry, run, tests_of, wait_until
+from support import (SHORT, Cluster, NotRun, case_seed, is_accepted, retry, retry_until_rejected, run, tests_of,
+                     wait_until)
 
 DISK_BYTES, VALUE_BYTES = 24 << 20, 40_000
 SMALL_SEGMENTS = ["--segment-bytes", 262144]
@@ -53,6 +54,7 @@ class SmallDisks(Cluster):
                 self.written[key] = value
                 self.next_key += 1
         wait_until(adds_nothing, "full disks")
+        assert len(self.written) * VALUE_BYTES < 0.5 * DISK_BYTES  # No larger state can be saved beside its predecessor.
 
     def shrink(self, *command):
         """Applies a command to half of the keys, and waits until an ordinary write succeeds."""
@@ -100,6 +102,7 @@ def test_admit():
     """raftctl admit lets commands that are not marked as deletes shrink a full cluster"""
     with SmallDisks() as cluster:
         cluster.fill()
+        retry_until_rejected(transient.NO_SPACE[0], transient.ELECTION, cluster.ask_leader, "SET", "k0", "")
         raftctl(cluster.nodes, "admit", 100_000)
         cluster.shrink("SET", "")
         raftctl(cluster.nodes, "admit", 0)

@@ -37,7 +37,7 @@ public:
         names_are_listed_in_order();
     }
 
-    /// Uses four copies of the client at once, each with an object of its own.
+    /// Uses four copies of the client at once, each with a separate object.
     void check_concurrent_copies() {
         const auto use = [this](Client copy, u64 size) {
             const std::string name = prefix_ + "concurrent" + std::to_string(size);

@@ -94,7 +94,7 @@ struct file_catalog : detail::snapshot_catalog<stored_place> {
         return root + "/" + std::string(prefix) + name_of(id);
     }
 
-    // Takes the snapshots whose directories have been deleted or emptied off the list.
+    // Removes a snapshot from the catalog if its directory is missing or contains no files.
     void forget_deleted() noexcept {
         for (const snapshot_manifest& each : manifests()) {
             const std::string directory = path(published_prefix, each.meta.id);
