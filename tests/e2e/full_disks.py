@@ -54,7 +54,8 @@ class SmallDisks(Cluster):
                 self.written[key] = value
                 self.next_key += 1
         wait_until(adds_nothing, "full disks")
-        assert len(self.written) * VALUE_BYTES < 0.5 * DISK_BYTES  # No larger state can be saved beside its predecessor.
+        # No larger state can be saved beside its predecessor.
+        assert len(self.written) * VALUE_BYTES < 0.5 * DISK_BYTES
 
     def shrink(self, *command):
         """Applies a command to half of the keys, and waits until an ordinary write succeeds."""
