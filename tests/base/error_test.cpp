@@ -1,3 +1,4 @@
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/error.hpp>
 
 #include <set>
@@ -44,4 +45,26 @@ TEST_CASE("only a code other than ok makes an error") {
     CHECK_FALSE(error{});
     CHECK_FALSE(error{errc::ok, 5, "somewhere", 7});
     CHECK(error{errc::io});
+}
+
+TEST_CASE("an error about stored data has one class") {
+    using raftkit::errc;
+    using raftkit::detail::fault_of;
+    using enum raftkit::detail::fault_class;
+    CHECK(fault_of({}) == other);
+    CHECK(fault_of({errc::ok, EIO}) == other);
+    CHECK(fault_of({errc::io, EACCES}) == other);
+    CHECK(fault_of({errc::foreign}) == other);
+    CHECK(fault_of({errc::unauthentic}) == other);  // A missing key leaves the bytes intact.
+    CHECK(fault_of({errc::corrupt}) == corrupt);
+    CHECK(fault_of({errc::corrupt, EIO}) == corrupt);
+    CHECK(fault_of({errc::corrupt, ENOENT}) == corrupt);
+    CHECK(fault_of({errc::io, EIO}) == unreadable);
+    CHECK(fault_of({errc::not_found, ENOENT}) == missing);
+    CHECK(fault_of({errc::incompatible}) == newer_format);
+    CHECK(fault_of({errc::no_space}) == shortage);
+    for (const int number : {ENOSPC, EDQUOT, EMFILE, ENFILE}) {
+        for (const errc code : {errc::io, errc::not_found, errc::incompatible})
+            CHECK(fault_of({code, number}) == shortage);
+    }
 }

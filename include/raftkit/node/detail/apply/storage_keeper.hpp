@@ -7,18 +7,13 @@
 //
 // Invariant: while a commit is postponed, the state machine receives no call but retry_commit().
 
-#include <cerrno>
 #include <utility>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/node/detail/machines/storage_hooks.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
-
-/// Returns whether `why` reports a lack of disk space or of file descriptors.
-inline bool is_shortage(const error& why) noexcept {
-    return why && (why.code == errc::no_space || why.os == EMFILE || why.os == ENFILE);
-}
 
 class storage_keeper {
 public:

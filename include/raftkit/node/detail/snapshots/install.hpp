@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
 #include <raftkit/snapshot/jobs/restore_job.hpp>
