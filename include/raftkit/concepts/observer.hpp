@@ -239,6 +239,15 @@ struct commands_failed {
 };
 }  // namespace node_load
 
+namespace node_space {
+/// node_status::disk_is_low has changed. On a host, one of the groups reports that for all.
+struct disk_forecast {
+    bool is_low = false;   ///< The next snapshot will not fit once the state has grown by a third.
+    u64 free_bytes = 0;    ///< The free space on the disk of the snapshot store.
+    u64 needed_bytes = 0;  ///< The free space that the next snapshot needs now.
+};
+}  // namespace node_space
+
 struct stopped {  // the last event
     error why{};  // ok: it was asked to
 };
@@ -257,7 +266,8 @@ concept later_event =
     std::same_as<Event, core::level_changed> || std::same_as<Event, core::member_cared> ||
     std::same_as<Event, core::transfer_begun> || std::same_as<Event, node_load::overload_changed> ||
     std::same_as<Event, node_load::commands_failed> ||
-    std::same_as<Event, node_components::limitation_found> || std::same_as<Event, future_event>;
+    std::same_as<Event, node_components::limitation_found> ||
+    std::same_as<Event, node_space::disk_forecast> || std::same_as<Event, future_event>;
 // An observer that forwards every event must use this constraint, or it misses the later events.
 template <class Event>
 concept known_event = !std::same_as<Event, future_event>;
@@ -288,7 +298,7 @@ using observed_events =
                phase_changed, recovery_progress, disk_measured, log_archived, damage_found,
                divergence_found, stopped, core::level_changed, core::member_cared,
                core::transfer_begun, node_load::overload_changed, node_load::commands_failed,
-               node_components::limitation_found>;
+               node_components::limitation_found, node_space::disk_forecast>;
 
 // A hook with a misspelt name or a wrong parameter is silence: hence an observer must hear
 // something.

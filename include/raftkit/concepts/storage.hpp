@@ -103,6 +103,10 @@ concept storage_ready_despite_budget = requires(const S& s, u64 bytes) {
     { s.ready_despite_budget(bytes) } -> gives_truth;
 };
 template <class S>
+concept storage_snapshot_space = requires(S& s, u64 wanted) {
+    { s.snapshot_space(wanted) } -> std::same_as<u64>;
+};
+template <class S>
 concept storage_exceeds_capacity = requires(const S& s, u64 bytes) {
     { s.exceeds_capacity(bytes) } -> gives_truth;
 };

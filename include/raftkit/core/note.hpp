@@ -60,6 +60,8 @@ struct about {
     /// The node announces priority 0 because it has recently given up leadership, and has no
     /// problem now, except perhaps a backlog.
     bool on_probation = false;
+    /// The node's disk has space only for commands that free space.
+    bool is_full = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -158,7 +160,7 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.command_bits, as_record{14}}, encoded{m.digest_at, as_record{15}},
              encoded{m.digest, as_record{16}}, encoded{m.digest_kind, as_record{17}},
              encoded{m.accepts_request_ranges, as_record{18}},
-             encoded{m.on_probation, as_record{19}});
+             encoded{m.on_probation, as_record{19}}, encoded{m.is_full, as_record{20}});
     }
 };
 

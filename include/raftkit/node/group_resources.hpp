@@ -5,6 +5,7 @@
 #include <raftkit/core/shared_blocks.hpp>
 #include <raftkit/io/detail/apply_steps.hpp>
 #include <raftkit/node/detail/health/capture_pauses.hpp>
+#include <raftkit/node/detail/space/snapshot_ledger.hpp>
 #include <raftkit/policy/thread_executor.hpp>
 #include <raftkit/snapshot/send_quota.hpp>
 
@@ -27,6 +28,7 @@ struct group_resources {
     raftkit::detail::apply_steps steps;
     raftkit::detail::capture_pauses pauses;
     raftkit::detail::deployment deployment;
+    raftkit::detail::snapshot_ledger snapshots;
 };
 
 }  // namespace hosting

@@ -115,6 +115,11 @@ struct node_status : core::status {
     node_load::report load;
     /// The features that the node lacks because of its components.
     node_components::limitation_set limitations;
+    /// The free disk space that the next snapshot is forecast to need, or 0 if that is unknown.
+    /// On a host, this is the forecast for the largest group.
+    u64 snapshot_needs_bytes = 0;
+    /// True if the next snapshot will not fit on the disk once the state has grown by a third.
+    bool disk_is_low = false;
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.

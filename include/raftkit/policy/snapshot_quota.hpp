@@ -11,6 +11,8 @@
 // is refused as `busy` and keeps its place for as long as its leader goes on offering: an old one
 // is let in before a new one, whoever asks first when a slot is free.
 //
+// Saves that would not fit on their disk together run one at a time.
+//
 // Nobody passes the line. A save on closing waits like any other and is given up at its deadline:
 // the log has what it would have held. Neither does a log that is full: groups of one disk are out
 // of room together, and each save that ends gives some to all. Who has a slot needs nothing of who
@@ -82,6 +84,11 @@ public:
     // True: it is ours, maybe since before. False: our place in line is kept until then; who has
     // `never` is told, the others are woken and ask again.
     bool take(instant now, instant until = never) noexcept;
+    /// While `alone`, take() also waits until no other group holds a slot of this kind.
+    void set_alone(bool alone) noexcept {
+        const std::lock_guard hold(common_->lock);
+        is_alone_ = alone;
+    }
     // Once, when it is ours after take() said no.
     bool came() noexcept {
         const bool ours = waits_ && held_.load(std::memory_order_acquire);
@@ -109,7 +116,7 @@ private:
     std::atomic<bool> held_{false};
     // Under the lock.
     slot* next_ = nullptr;
-    bool in_line_ = false;
+    bool in_line_ = false, is_alone_ = false;
     instant until_{};
 };
 
@@ -121,6 +128,7 @@ inline void snapshot_quota::slot::serve(line& waiting, u32 most, instant now,
     for (slot** at = &waiting.first; *at != nullptr && free > 0;) {
         slot& one = **at;
         const bool late = one.until_ < now;
+        if (one.is_alone_ && waiting.taken != 0) return;
         if (!late) --free;
         if (!late && one.until_ != never && &one != asking) {
             one.owner_.wake();  // Its owner claims the free slot by calling take() again.

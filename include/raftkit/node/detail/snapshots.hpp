@@ -108,8 +108,9 @@ public:
                scrubber_.idle() && shared_.idle();
     }
     /// Releases this node's share of the process-wide quota of concurrent snapshot work, for which
-    /// other Raft groups may be waiting.
+    /// other Raft groups may be waiting, and its share of their disk. The node has stopped.
     void release_quota() noexcept {
+        scheduler.reserve().withdraw();
         saver_.release_quota();
         installer.release_quota();
     }
@@ -327,6 +328,8 @@ private:
 
     void finish_request(snapshot_ticket& request, error status) {
         const bool opens = request.what == operation::kind::open_snapshot && request.id.at.index;
+        if (!status && request.what != operation::kind::open_snapshot)
+            scheduler.on_requested_save();
         if (status || !opens) return parts_.complete(request, status);
         // Store calls run in order, so the requested snapshot is opened before the retention policy
         // can remove it.

@@ -75,6 +75,9 @@ public:
     /// Returns false only if the disk lacks space. A node calls it for the entries without
     /// which its group could never compact its log.
     bool ready_despite_budget(u64 bytes) const noexcept;
+    /// Returns how many bytes of the disk the shared log leaves to snapshots. If that is less than
+    /// `wanted`, the log frees its spare files and dead records.
+    u64 snapshot_space(u64 wanted) noexcept;
     /// Returns true if the disk is too small for a batch of `bytes`, even if every group compacts
     /// its log.
     bool exceeds_capacity(u64 bytes) const noexcept;

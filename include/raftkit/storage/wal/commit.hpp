@@ -95,6 +95,22 @@ bool wal_engine<Files, Clock>::ready_for(u64 bytes) const noexcept {
     return !free || *free >= wanted + kept + options_->segment_bytes;
 }
 
+// Two segments belong to the log: the spare for votes, and the segment that holds the oldest entry,
+// whose start may be dead. The log never takes the last segment's worth of free space.
+template <files Files, class Clock>
+u64 wal_engine<Files, Clock>::snapshot_space(u64 wanted) noexcept {
+    Files files = files_;
+    const auto measured = files.free_bytes(options_->directory);
+    constexpr u64 unlimited = u64{1} << 60;
+    const u64 free = measured ? std::min(*measured, unlimited) : unlimited;
+    const u64 segment = options_->segment_bytes;
+    const u64 total = free + prepared_bytes() + spares_.filling_bytes();
+    const u64 kept = (copies_on_write_ ? 1 : 2) * segment + queue_.unwritten_bytes();
+    const u64 space = total - std::min(total, kept);
+    spares_.keep_only_reserve(space < wanted + (options_->spare_segments - 1) * segment);
+    return std::max(space, std::min(free, segment));
+}
+
 template <files Files, class Clock>
 bool wal_engine<Files, Clock>::run(const job& asked) noexcept {
     switch (asked.kind) {

@@ -90,6 +90,7 @@ public:
                spares_held() * options_->segment_bytes;
     }
     void release_spares(u32 kept) noexcept { spares_.release_spares(kept); }
+    u64 snapshot_space(u64 wanted) noexcept;
     /// Counts the failed attempts to prepare a segment or to write a job that were retried.
     u64 prepare_failures() const noexcept {
         return spares_.failed_attempts() + repeated_.load(std::memory_order_relaxed);

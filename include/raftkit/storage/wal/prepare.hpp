@@ -74,6 +74,14 @@ public:
         resting_ = false;
         released_ = true;
     }
+    // While `on`, keeps only the one spare that stores votes, because snapshots need the space.
+    void keep_only_reserve(bool on) noexcept {
+        const std::lock_guard hold(guard_);
+        if (std::exchange(only_reserve_, on) == on) return;
+        if (on) discard_spares_above(1);
+        if (on && !ready_.empty()) note_refusal(false);  // No further attempt would clear it.
+        resting_ = false;
+    }
     // Reports that the log is busy. A busy log needs only two spares to be filled. A streaming log
     // allocates its segments itself, and needs only the reserve.
     void keep_recycling(bool streaming = false) noexcept {
@@ -90,6 +98,11 @@ public:
     }
 
     u32 ready() const noexcept { return ready_count_.load(std::memory_order_relaxed); }
+    // Returns the space that the spare takes which is being filled.
+    u64 filling_bytes() const noexcept {
+        const std::lock_guard hold(guard_);
+        return filling_number_ != 0 ? filled_.load() : 0;
+    }
     // The disk had no block for the last attempt, whatever it says of its free space: a quota, say.
     bool was_refused() const noexcept { return refused_.load(std::memory_order_relaxed); }
     // Attempts that failed, ever.
@@ -114,6 +127,7 @@ private:
     };
 
     bool lacks_spare() const noexcept {
+        if (only_reserve_) return filling_number_ != 0 || ready_.empty();
         if (recycling_) return ready_.size() < filled_min_;  // a file that was begun waits
         return filling_number_ != 0 || ready_.size() < options_->spare_segments;
     }
@@ -127,7 +141,7 @@ private:
     void set_ready(u64 number) noexcept {
         ready_.push_back(number);
         // No attempt would ever end the shortage, because there are enough.
-        if (ready_.size() >= options_->spare_segments) note_refusal(false);
+        if (only_reserve_ || ready_.size() >= options_->spare_segments) note_refusal(false);
         ready_count_.store(static_cast<u32>(ready_.size()), std::memory_order_relaxed);
     }
     void discard_spares_above(u64 kept) noexcept {
@@ -148,14 +162,15 @@ private:
     detail::lean_vector<doomed> surplus_;
     u64 next_ = 1;
     u32 filled_min_ = 2;  // While recycling, no spare is filled if this many are ready.
-    bool recycling_ = false, renewed_ = false, released_ = false;
+    bool recycling_ = false, renewed_ = false, released_ = false, only_reserve_ = false;
     bool resting_ = false;  // a fill has failed, and nothing has changed since
     std::atomic<u32> ready_count_{0};
     std::atomic<u64> failed_attempts_{0};
     std::atomic<bool> refused_{false};
 
     // Only step() touches these, but for the number, under the lock.
-    u64 filling_number_ = 0, filled_ = 0, shrinking_ = 0;
+    u64 filling_number_ = 0, shrinking_ = 0;
+    std::atomic<u64> filled_{0};
     handle filling_file_, shrinking_file_;
     std::string path_, other_path_;
     instant fill_due_, shrink_due_, recycling_until_;
@@ -203,7 +218,7 @@ void segment_preparer<Files>::retire(u64 number, file_kind kind) noexcept {
     const std::lock_guard hold(guard_);
     resting_ = false;
     const u32 kept_max = options_->spare_segments + (recycling_ ? recycled_extra_max : 0);
-    if (kind == file_kind::spare && ready_.size() < kept_max) {
+    if (kind == file_kind::spare && ready_.size() < (only_reserve_ ? 1 : kept_max)) {
         set_ready(number);
     } else {
         surplus_.push_back({number, kind});
@@ -287,9 +302,9 @@ result<void> segment_preparer<Files>::begin_fill() noexcept {
     {
         const std::lock_guard hold(guard_);
         filling_number_ = number;
+        filled_ = 0;
     }
     filling_file_ = std::move(*opened);
-    filled_ = 0;
     return files_.truncate(filling_file_, options_->segment_bytes);
 }
 
@@ -318,6 +333,7 @@ result<void> segment_preparer<Files>::finish_fill() noexcept {
     filling_file_ = handle{};
     const std::lock_guard hold(guard_);
     set_ready(filling_number_);
+    if (only_reserve_) discard_spares_above(1);
     note_refusal(false);
     filling_number_ = 0;
     failures_ = 0;
@@ -331,7 +347,7 @@ bool segment_preparer<Files>::give_up_fill(const error& why) noexcept {
     filling_file_ = handle{};
     const std::lock_guard hold(guard_);
     if (why.code == errc::no_space)  // without a number of the system it was our own decision
-        note_refusal(why.os != 0 && ready_.size() < options_->spare_segments);
+        note_refusal(why.os != 0 && ready_.size() < (only_reserve_ ? 1 : options_->spare_segments));
     if (filling_number_ == 0) return false;
     surplus_.push_back({filling_number_, file_kind::unfinished});
     filling_number_ = 0;

@@ -111,7 +111,7 @@ void segment_successor<Files>::write_placeholder() noexcept {
     const auto put = [&](u64 at) { return files_.write_at(*file, at, std::span(&piece, 1)); };
     if (file && put(0) && put(placeholder_.bytes - page_bytes) && files_.sync_data(*file))
         return stage_.store(stage::placeholder_written);
-    if (file) {
+    if (file || file.why().os == ENOENT) {
         spares_->discard(spare_);
     } else {
         spares_->retire(spare_, file_kind::spare);

@@ -77,6 +77,10 @@ public:
     /// Deletes all but `kept` spares in the background. The log replaces them once the disk has
     /// enough free space. Call it on the thread that calls persist().
     void release_spares(u32 kept) noexcept;
+    /// Returns how many bytes of the disk the log leaves to snapshots. The result falls evenly as
+    /// the log grows. The log keeps only one spare while the others would leave less than `wanted`.
+    /// Call it on the thread that calls persist().
+    u64 snapshot_space(u64 wanted) noexcept;
     // What was superseded so far is to leave the files: the next compaction begins a segment, and
     // it is held until compactions have passed the ones before that.
     void shed_superseded() noexcept;

@@ -257,7 +257,8 @@ result<void> segment_writer<Files>::name_next(u64 number, bool taken,
     next_file_.name = {kind, number};
     if (auto done = write_next(taken); !done) {
         next_file_ = {};
-        if (!spoilt_) spares_->retire(number, kind);
+        // An operator may have deleted a spare to make space.
+        if (!spoilt_ && done.why().os != ENOENT) spares_->retire(number, kind);
         return done;
     }
     name_file(path_, options_->directory, {kind, number});
@@ -370,8 +371,10 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
         if (!made) return made.why();
         number = *made;
     }
-    if (auto done = name_next(number, taken, next); !done) return done;
-    return enter_next();
+    const result<void> done = name_next(number, taken, next);
+    if (!done && taken && !spoilt_ && done.why().os == ENOENT)
+        return rotate(checkpoint, frame_bytes);
+    return done ? enter_next() : done;
 }
 
 // Before `bytes` are written. The copy goes with the first write after the header is durable: from

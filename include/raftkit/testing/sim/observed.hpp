@@ -128,6 +128,7 @@ public:
     bool flush_waits() const noexcept { return log_.flush_waits(); }
     instant tick(instant now) noexcept { return log_.tick(now); }
     bool ready_for(u64 bytes) const noexcept { return log_.ready_for(bytes); }
+    u64 snapshot_space(u64 wanted) noexcept { return log_.snapshot_space(wanted); }
     void shed_superseded() noexcept {
         RAFTKIT_MARK(sim_raise_overwritten);
         log_.shed_superseded();

@@ -245,6 +245,9 @@ inline constexpr struct node_error_group : error_group {
     message state_no_space{"node: no space for the state machine",
         "the state machine lacks disk space or file descriptors, so the node accepts no commands",
         "Free some, and the node resumes by itself. No acknowledged write is lost"};
+    message quorum_no_space{"node: no space on a quorum",
+        "too many followers have full disks, so the leader accepts only commands that free space",
+        "Delete data from the state, or enlarge the disks of the members that report no_space"};
     message too_many_operations{"node: operations_max",
         "too many requests are pending on this node (operations_max), and nothing was executed",
         "Try again in a moment"};

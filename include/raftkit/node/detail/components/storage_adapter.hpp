@@ -15,6 +15,20 @@ void limit_batches([[maybe_unused]] Storage& storage, [[maybe_unused]] u32 count
     if constexpr (need::storage_batches_max<Storage>) storage.batches_max(count);
 }
 
+/// Returns a function that tells whether the log leaves a number of bytes of its disk to snapshots.
+/// The log should try to leave `wanted` bytes. Without snapshot_space(), the space for snapshots is
+/// taken to be the space for entries.
+template <class Storage>
+auto snapshot_fits([[maybe_unused]] Storage& storage, [[maybe_unused]] u64 wanted) noexcept {
+    if constexpr (need::storage_snapshot_space<Storage>) {
+        return [space = storage.snapshot_space(wanted)](u64 bytes) { return bytes <= space; };
+    } else if constexpr (need::storage_ready_for<Storage>) {
+        return [&storage](u64 bytes) { return bool(storage.ready_for(bytes)); };
+    } else {
+        return [](u64 /*bytes*/) { return true; };
+    }
+}
+
 /// Reads the node identity that is stored in the data directory. Fails with `not_found` if none is
 /// stored, or if the storage lacks stored_identity().
 template <class Storage>

@@ -139,6 +139,7 @@ public:
             into.saving = saves.phase() != save_phase::idle;
             into.installing = snapshots->installing();
             into.snapshot_work = snapshots->activity();
+            snapshots->scheduler.describe(into);
         }
         if (into.snapshot <= into.applied) return;
         into.snapshot = into.newest_snapshot.at.index;

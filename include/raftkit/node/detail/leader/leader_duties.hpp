@@ -11,6 +11,7 @@
 #include <raftkit/node/detail/leader/member_replacement.hpp>
 #include <raftkit/node/detail/leader/overwritten_level.hpp>
 #include <raftkit/node/detail/leader/priority_transfer.hpp>
+#include <raftkit/node/detail/leader/quorum_space.hpp>
 #include <raftkit/node/detail/leader/replace_state_watchdog.hpp>
 #include <raftkit/node/detail/leader/timer_keeper.hpp>
 #include <raftkit/node/detail/leader/witness_transfer.hpp>
@@ -69,7 +70,7 @@ using leader_duties =
               overwritten_level<typename Types::storage, typename Types::store>, priority_transfer,
               duty_if<clocked_machine<Machine>,
                       timer_keeper<typename Types::admission, typename Types::notify>>,
-              leadership_notifier>;
+              quorum_space, leadership_notifier>;
 
 }  // namespace detail
 RAFTKIT_NAMESPACE_END

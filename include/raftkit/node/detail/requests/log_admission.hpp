@@ -9,6 +9,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/core/run.hpp>
+#include <raftkit/node/detail/components/storage_adapter.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
 #include <raftkit/snapshot/coordinator.hpp>
 #include <raftkit/snapshot/replacement.hpp>
@@ -43,20 +44,22 @@ public:
     }
     /// Returns true if an entry that has_space_for() has rejected may use an allowance.
     bool takes_allowance(bool frees_space, u64 bytes) const noexcept {
-        const auto fits = [this](u64 more) { return storage_is_ready_for(batch_bytes_ + more); };
+        const auto fits = [this](u64 more) { return snapshot_fits(batch_bytes_ + more); };
         return fits_in_reserve(entry_class::membership, bytes) &&
                state_.space.take_allowance(frees_space, record_bytes(static_cast<u32>(bytes)),
                                            no_save_helps(), fits);
     }
     /// Returns true if the storage has space for `bytes`, without requesting a snapshot.
     bool storage_can_hold(u64 bytes) const noexcept {
-        return !state_.space.snapshot_needs_space() && storage_is_ready_for(bytes);
+        return !state_.space.rejects_commands() && storage_is_ready_for(bytes);
     }
     /// Returns the `where` of the error for `bytes` that has_space_for() has rejected. That is
     /// `disk_full`, unless the state machine or a host's budget or capacity rejects the bytes.
     const char* shortage_cause(u64 bytes, const char* disk_full) const noexcept {
         if (state_.space.has_state_shortage()) return node_errors.state_no_space;
         if (exceeds_capacity(bytes)) return host_errors.exceeds_capacity;
+        if (state_.space.snapshot_needs_space()) return disk_full;
+        if (state_.space.is_quorum_full()) return node_errors.quorum_no_space;
         const u64 total = batch_bytes_ + bytes;
         if (fits_on_disk(bytes) && !storage_can_hold(total)) return host_errors.over_budget;
         return disk_full;
@@ -124,11 +127,14 @@ private:
         if constexpr (need::storage_ready_for<Storage>) return bool(storage_.ready_for(bytes));
         return true;
     }
+    bool snapshot_fits(u64 bytes) const noexcept {
+        return storage_adapter::snapshot_fits(storage_, state_.space.wanted_bytes())(bytes);
+    }
     bool fits_in_reserve(entry_class kind, u64 bytes) const noexcept {
         switch (log_space::reserve_for(kind)) {
             case log_reserve::none: return false;
             case log_reserve::next_snapshot:
-                return state_.space.snapshot_needs_space() &&
+                return state_.space.rejects_commands() &&
                        storage_is_ready_for(batch_bytes_ + bytes);
             case log_reserve::beyond_budget: return fits_on_disk(bytes);
             case log_reserve::votes: return true;
@@ -151,7 +157,7 @@ private:
     [[gnu::cold]] bool may_use_snapshot_reserve(const append_request& request) noexcept {
         const run_view& all = request.entries;
         if (!fits_in_reserve(entry_class::membership, all.bytes)) return false;
-        const auto fits = [this](u64 bytes) { return storage_is_ready_for(bytes); };
+        const auto fits = [this](u64 bytes) { return snapshot_fits(bytes); };
         if (state_.space.follower_may_use_margin(batch_bytes_ + all.bytes, fits)) return true;
         if (request.commit != stalled_commit_ || request.commit >= request.last) {
             stalled_commit_ = request.commit;

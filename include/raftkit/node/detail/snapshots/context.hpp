@@ -10,6 +10,9 @@
 
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/detail/owned.hpp>
+#include <raftkit/node/detail/components/storage_adapter.hpp>
+#include <raftkit/node/detail/space/snapshot_ledger.hpp>
+#include <raftkit/node/group_resources.hpp>
 #include <raftkit/node/parts.hpp>
 #include <raftkit/node/restart_cost.hpp>
 #include <raftkit/node/snapshots/progress.hpp>
@@ -101,6 +104,15 @@ public:
             return true;
         };
     }
+    /// Returns a function that checks whether the log leaves a number of bytes to snapshots.
+    auto snapshot_fits() const noexcept {
+        return storage_adapter::snapshot_fits(parts_.storage, parts_.space.wanted_bytes());
+    }
+    /// Returns the ledger of the host, or else this node's own.
+    snapshot_ledger& ledger() noexcept {
+        hosting::group_resources* const host = parts_.options.resources;
+        return host != nullptr ? host->snapshots : own_ledger_;
+    }
 
     snapshot_actions actions;
     detail::install install;
@@ -136,6 +148,7 @@ private:
 
     Parts& parts_;
     lean_vector<owned<destroy_job>> destroy_jobs_;
+    snapshot_ledger own_ledger_;
 };
 
 }  // namespace detail

@@ -32,6 +32,7 @@ struct null_snapshot_handler {
     void set_initial_applied(index_t) noexcept {}
     void log_corrupt_upto(index_t) noexcept {}
     void log_over_budget() noexcept {}
+    void describe(node_status&) const noexcept {}
 };
 
 template <class Parts>

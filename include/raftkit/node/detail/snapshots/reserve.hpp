@@ -1,6 +1,7 @@
 #pragma once
 // Estimates the size of the next snapshot, and times the measurements of the free space. log_space
-// uses both to keep the log out of the space that this snapshot needs.
+// uses both to keep the log out of the space that this snapshot needs, and snapshot_ledger to warn
+// before that space runs out.
 //
 // Invariant: unless the state has outgrown the disk, no further entry is needed to end the
 // rejections, because a follower counts only committed entries and a snapshot can cover those.
@@ -12,6 +13,7 @@
 
 #include <raftkit/concepts/storage.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
+#include <raftkit/node/status.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -19,8 +21,10 @@ namespace detail {
 template <class Parts>
 class snapshot_reserve {
 public:
-    snapshot_reserve(Parts& parts, const snapshot_context<Parts>& shared) noexcept
+    snapshot_reserve(Parts& parts, snapshot_context<Parts>& shared) noexcept
         : parts_(parts), shared_(shared) {}
+    snapshot_reserve(snapshot_reserve&&) = delete;
+    ~snapshot_reserve() { withdraw(); }
 
     /// Compares the free space with the reserve, if either may have changed. `applies` is false if
     /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
@@ -28,18 +32,21 @@ public:
         const u64 written = parts_.appended_bytes + parts_.appended_entries * commit_padding_max;
         const bool has_state = parts_.phase != node_phase::needs_install;
         if (has_state) written_with_state_ = written;
-        if (!is_supported || (has_state && !applies) ||
+        // A host's budget limits the log of a group that has no state.
+        if (!is_supported || is_withdrawn_ || !(has_state ? applies : !is_hosted) ||
             !store_capabilities_of(parts_.snapshots).measures_space) {
+            hold({});
             parts_.space.release_reserve();
             return false;
         }
         const index_t newest = shared_.saves.newest();
         if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
         parts_.space.compare_reserve(has_state ? forecast_save() : forecast_install(written),
-                                     shared_.fits());
-        if (parts_.space.is_short() && measurement_ == measurement::none)
+                                     shared_.snapshot_fits());
+        const bool has_new_snapshot = std::exchange(newest_, newest) != newest;
+        if (has_new_snapshot) parts_.space.renew_allowance();
+        if (measurement_ == measurement::none && needs_measurement(has_new_snapshot))
             measurement_ = measurement::wanted;
-        if (std::exchange(newest_, newest) != newest) parts_.space.renew_allowance();
         check_at_ = parts_.now + parts_.options.heartbeat_interval;
         check_at_bytes_ = written + std::max<u64>(parts_.space.wanted_bytes() / 128, 16U << 10);
         return has_state && parts_.space.reserve_needs_save();
@@ -55,24 +62,65 @@ public:
     bool measured(std::optional<u64> free) noexcept {
         if (measurement_ != measurement::running) return false;
         measurement_ = measurement::none;
-        if (parts_.space.on_store_measured(free, shared_.fits())) check_at_ = {};
+        measured_at_ = parts_.now;
+        if (is_withdrawn_) return true;
+        if (parts_.space.is_short() &&
+            parts_.space.on_store_measured(free, shared_.snapshot_fits()))
+            check_at_ = {};
+        if (!free || held_.stored == 0 || parts_.phase != node_phase::serving) return true;
+        (void)forecast_save();  // An older snapshot may have been removed since the last one.
+        snapshot_ledger& disk = shared_.ledger();
+        if (disk.on_measured(*free))
+            parts_.notify(node_space::disk_forecast{disk.is_low(), *free, disk.needed_bytes()});
         return true;
+    }
+    /// Leaves the ledger for good. A host's resources may be gone once the group has closed.
+    void withdraw() noexcept {
+        hold({});
+        is_withdrawn_ = true;
+    }
+    void describe(node_status& into) const noexcept {
+        if (held_.stored == 0) return;
+        into.snapshot_needs_bytes = shared_.ledger().needed_bytes();
+        into.disk_is_low = shared_.ledger().is_low();
     }
 
 private:
     enum class measurement : u8 { none, wanted, running };
+    using storage = typename Parts::storage_type;
 
-    // The shared log of a host has a budget instead.
+    static constexpr bool is_hosted = need::storage_ready_despite_budget<storage>;
     static constexpr bool is_supported =
-        need::storage_ready_for<typename Parts::storage_type> &&
-        !need::storage_ready_despite_budget<typename Parts::storage_type>;
+        need::storage_snapshot_space<storage> || (need::storage_ready_for<storage> && !is_hosted);
+
+    // The early warning needs a measurement after each snapshot, and once a minute for each disk.
+    bool needs_measurement(bool has_new_snapshot) noexcept {
+        const log_space& space = parts_.space;
+        if (space.is_short() &&
+            (!space.must_free_reserve() || parts_.now >= measured_at_ + seconds(1)))
+            return true;
+        instant& due = shared_.ledger().measure_at;
+        if (held_.stored == 0 || (!has_new_snapshot && parts_.now < due)) return false;
+        due = parts_.now + minutes(1);
+        return true;
+    }
+    void hold(const disk_share& next) {
+        if (next != held_) shared_.ledger().replace(held_, next);
+    }
 
     // A node without state cannot compact its log, and does not know the size of the snapshot that
-    // it will receive. Its new entries may therefore take only a ninth of the free space.
-    snapshot_forecast forecast_install(u64 written) const noexcept {
-        return {.growth = 8 * (written - written_with_state_), .may_shrink = true};
+    // it will receive. Its new entries may therefore take only a ninth of the free space. They
+    // count as at least one flow-control window if the log already has entries, because otherwise
+    // each start would accept another window.
+    snapshot_forecast forecast_install(u64 written) noexcept {
+        hold({});
+        const core::status& log = parts_.core->status();
+        const bool had_entries = log.last.next().value - log.first.value > parts_.appended_entries;
+        const u64 window = had_entries ? parts_.options.inflight_bytes_max : 0;
+        const u64 bytes = std::max(8 * (written - written_with_state_), window);
+        return {.own = {.growth = bytes}, .may_shrink = true};
     }
-    snapshot_forecast forecast_save() const noexcept {
+    snapshot_forecast forecast_save() noexcept {
         const core::status& log = parts_.core->status();
         const index_t covered = std::min(shared_.saves.newest(), log.commit);
         const u64 growth = shared_.cost.replay_bytes(covered) + unapplied_bytes(log);
@@ -90,7 +138,19 @@ private:
             saved -= std::min(saved, shared_.shared_bytes);
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
-        return {stored, growth, padding, saved, may_shrink};
+        hold({stored, growth, saved, releasable_bytes(covered, growth)});
+        const snapshot_ledger& disk = shared_.ledger();
+        return {held_, disk.total(), disk.largest(), padding, may_shrink};
+    }
+    u64 releasable_bytes(index_t covered, u64 growth) const noexcept {
+        u64 bytes = parts_.log_bytes - std::min(parts_.log_bytes, growth);
+        for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
+            if (each.manifest.meta.id.at.index >= covered) continue;
+            const u64 stored = shared_.stored_bytes(each.manifest);
+            const u64 whole = stored != 0 ? stored : each.manifest.meta.bytes;
+            bytes += whole - std::min(whole, shared_.shared_bytes);
+        }
+        return bytes;
     }
 
     // A leader's uncommitted entries count twice. If a later leader overwrites them, the log needs
@@ -103,10 +163,12 @@ private:
     }
 
     Parts& parts_;
-    const snapshot_context<Parts>& shared_;
+    snapshot_context<Parts>& shared_;
+    disk_share held_;  // This group's share in the ledger.
+    bool is_withdrawn_ = false;
     measurement measurement_ = measurement::none;
     // The next comparison is due at this time, at this log position, or after another snapshot.
-    instant check_at_{};
+    instant check_at_{}, measured_at_{};
     u64 check_at_bytes_ = 0;
     index_t newest_;
     u64 written_with_state_ = 0;  // The log position at which the node last had a state.

@@ -41,6 +41,11 @@ public:
     /// Asks the applier to capture an image of the state machine. If the quota of concurrent
     /// snapshot work is exhausted, advance() asks later.
     void capture() {
+        if constexpr (requires { quota_slot_.set_alone(true); }) {
+            const snapshot_ledger& disk = shared_.ledger();
+            const bool two_fit = shared_.snapshot_fits()(disk.needed_bytes() + disk.largest());
+            quota_slot_.set_alone(!two_fit || shared_.saves.lacks_space());
+        }
         if (quota_slot_.take(parts_.now)) prepare_capture();
     }
     void advance() {

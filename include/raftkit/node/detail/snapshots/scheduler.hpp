@@ -53,6 +53,7 @@ public:
     void on_close() noexcept { pending_.defer(decision::trigger); }
     bool serving() const noexcept { return serving_; }
     snapshot_reserve<Parts>& reserve() noexcept { return reserve_; }
+    void describe(node_status& into) const noexcept { reserve_.describe(into); }
 
     /// Records the result of a step of the applier.
     void applied(const typename snapshot_context<Parts>::apply_progress& step_result) {
@@ -77,6 +78,15 @@ public:
     }
     /// Removes the older snapshots, because a save or an install has not fitted beside them.
     void snapshot_lacks_space() { remove_older_snapshots(parts_.core->applied()); }
+    /// Gives up the fallback snapshot and its log if a client has requested a snapshot, and the
+    /// state has shrunk to less than half since. Another save might not replace them for long.
+    void on_requested_save() {
+        const kept_snapshots& kept = shared_.saves.kept();
+        drops_fallback_ =
+            kept.previous() != nullptr && kept.previous()->manifest.meta.bytes / 2 >
+                                              kept.newest()->manifest.meta.bytes + (1U << 20);
+        if (drops_fallback_) pending_.defer(decision::compaction);
+    }
     /// Records that the log entry at index `last` is corrupt. The log is then compacted past that
     /// entry, after saving a snapshot if none covers it.
     void log_corrupt_upto(index_t last) noexcept {
@@ -204,6 +214,8 @@ private:
             bounds.fallback &= bounds.oldest_kept >= corrupt_upto_;
             if (now.first > corrupt_upto_) corrupt_upto_ = {};
         }
+        const bool drops_fallback = std::exchange(drops_fallback_, false);
+        bounds.fallback &= !drops_fallback;
         index_t keep = clamp_keep_from(wanted, bounds);
         const bool frees_space = must_free_space();
         if (frees_space) keep = parts_.space.first_to_keep(bounds, shared_.fits());
@@ -212,7 +224,8 @@ private:
         RAFTKIT_ASSERT(keep <= std::max(bounds.first, bounds.newest.next()));
         if (keep > now.first) parts_.core->compact_to(keep);
         if (uses_marks()) compact_to_durable_index(wanted, bounds);
-        if (frees_space) remove_older_snapshots(keep.previous());
+        if (frees_space || drops_fallback)
+            remove_older_snapshots(drops_fallback ? bounds.newest : keep.previous());
         // The next step is taken only if this one has not freed enough.
         if (frees_space && bounds.fallback) was_short_ = false;
     }
@@ -419,7 +432,7 @@ private:
     const snapshot_shipper<Parts>& shipper_;
     snapshot_reserve<Parts> reserve_;
     deferred_decisions pending_;
-    bool serving_ = false, was_short_ = false;
+    bool serving_ = false, was_short_ = false, drops_fallback_ = false;
     instant serving_since_{};
     index_t replaced_at_;   // The entry that completed the last state replacement, or 0.
     index_t corrupt_upto_;  // The last corrupt log entry, or 0.

@@ -31,6 +31,7 @@
 #include <utility>
 
 #include <raftkit/core/progress.hpp>
+#include <raftkit/node/detail/space/snapshot_ledger.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/readiness.hpp>
 #include <raftkit/snapshot/bounds.hpp>
@@ -59,13 +60,13 @@ inline constexpr u64 commit_padding_max = 512;  // A commit is padded to a whole
 struct log_extent {
     index_t first, applied, snapshot;
 };
-/// The sizes from which the size of the next snapshot is estimated.
+/// The sizes from which the space for the next snapshot is estimated.
 struct snapshot_forecast {
-    u64 stored = 0;           ///< The newest snapshot, without the files that a save would link.
-    u64 growth = 0;           ///< The entries after it. A follower counts only committed ones.
-    u64 padding = 0;          ///< The most that the log may have added to those entries.
-    u64 written = 0;          ///< The part of the next snapshot that a running save has written.
-    bool may_shrink = false;  ///< A new snapshot would cover more of the log.
+    disk_share own;            ///< The share of this group.
+    disk_share all = own;      ///< The shares of all groups on the disk, including this one.
+    u64 largest = own.stored;  ///< The largest snapshot of any of those groups.
+    u64 padding = 0;           ///< The most that the log may have added to this group's `growth`.
+    bool may_shrink = false;   ///< A new snapshot would cover more of the log.
 };
 
 class log_space {
@@ -127,20 +128,23 @@ public:
     /// Compares the free space with the reserve, which is 9/8 of the newest snapshot plus the
     /// entries after it. A save is due once those entries would not fit again beside the reserve.
     /// The log may grow by an eighth of the snapshot first, so that saves are not too frequent. It
-    /// never grows into the last sixteenth, which remains for the commands that free space.
+    /// never grows into the last sixteenth, which remains for the commands that free space. On a
+    /// host, the largest snapshot and the entries of all groups count.
     void compare_reserve(const snapshot_forecast& next, auto fits) noexcept {
-        const auto unwritten = [&](u64 bytes) { return bytes - std::min(bytes, next.written); };
-        const u64 reserve = next.stored + next.stored / 8 + next.growth;
-        const u64 grown = next.growth + next.padding;
-        wanted_bytes_ = reserve + next.growth;
-        margin_bytes_ = next.stored / 16;
-        next_snapshot_bytes_ = unwritten(next.stored + next.stored / 128 + next.growth);
+        const auto unwritten = [&](u64 bytes) { return bytes - std::min(bytes, next.all.written); };
+        const u64 needed = next.largest + next.all.growth;
+        const u64 reserve = needed + next.largest / 8;
+        const u64 grown = next.own.growth + next.padding;
+        wanted_bytes_ = reserve + next.all.growth;
+        margin_bytes_ = next.own.stored / 16;
+        next_snapshot_bytes_ = unwritten(needed + next.largest / 128);
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
-        is_at_margin_ = is_short_ && next.stored != 0 &&
-                        (is_at_margin_ || grown > next.stored / 64) &&
-                        !fits(unwritten(next.stored + margin_bytes_ + next.growth));
-        const bool has_grown = is_short_ && next.may_shrink && grown > next.stored / 8;
+        is_at_margin_ = is_short_ && next.largest != 0 &&
+                        (is_at_margin_ || grown > next.own.stored / 64) &&
+                        !fits(unwritten(needed + next.largest / 16));
+        const bool has_grown = is_short_ && next.may_shrink && grown > next.own.stored / 8 &&
+                               next.all.growth + next.padding > next.largest / 8;
         is_low_ = has_grown || is_at_margin_;
         is_reached_ = has_grown && !fits(unwritten(reserve));
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
@@ -167,6 +171,14 @@ public:
     bool is_short() const noexcept { return is_short_; }
     /// Returns true if the node must free space, although it may still accept commands.
     bool must_free_reserve() const noexcept { return is_short_ && shares_disk_.value_or(false); }
+
+    /// Returns true if only the margin is left, so that the leader must hold back its commands.
+    bool is_outgrown() const noexcept { return is_at_margin_ && snapshot_needs_space(); }
+    /// Records whether this leader lacks a quorum of voters that are not outgrown.
+    void set_quorum_full(bool is_full) noexcept { is_quorum_full_ = is_full; }
+    bool is_quorum_full() const noexcept { return is_quorum_full_; }
+    /// Returns true if only the entries that may use the reserve are admitted.
+    bool rejects_commands() const noexcept { return is_quorum_full_ || snapshot_needs_space(); }
 
     // ---- Commands that may use the reserve ----
 
@@ -365,7 +377,7 @@ private:
     bool is_at_margin_ = false, is_disk_small_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
-    bool is_saving_ = false, is_urgent_ = false;
+    bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> shares_disk_;
 

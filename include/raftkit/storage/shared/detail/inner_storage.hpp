@@ -67,6 +67,8 @@ public:
     bool ready_for(u64 bytes) const noexcept { return table_->ready_for(backend_, bytes); }
     // Returns the space for further records, or nothing if it is unknown.
     std::optional<disk_space> space() noexcept { return table_->space(backend_); }
+    // Returns the bytes that the storage leaves to snapshots, and asks it to leave `wanted`.
+    u64 snapshot_space(u64 wanted) noexcept { return table_->snapshot_space(backend_, wanted); }
     // Turns all but `kept` of the prepared files into free space, in the background.
     void release_spares(u32 kept) noexcept { table_->release_spares(backend_, kept); }
     result<log_scrubbed> scrub_step() noexcept { return table_->scrub_step(backend_); }
@@ -88,6 +90,7 @@ private:
         persisted (*flush)(void*, instant, instant&);
         bool (*ready_for)(void*, u64);
         std::optional<disk_space> (*space)(void*);
+        u64 (*snapshot_space)(void*, u64);
         void (*release_spares)(void*, u32);
         result<log_scrubbed> (*scrub_step)(void*);
         error (*rescue)(void*, u64, u64, record_sink);
@@ -104,6 +107,20 @@ private:
             if (due <= now) done = log.flush();  // Only flush() reports a failure of tick().
         }
         return done;
+    }
+
+    // Without snapshot_space(), finds the largest size that ready_for() accepts, to within 4 KiB.
+    template <class Storage>
+    static u64 space_in([[maybe_unused]] Storage& log, [[maybe_unused]] u64 wanted) noexcept {
+        u64 space = u64{1} << 60;
+        if constexpr (need::storage_snapshot_space<Storage>) {
+            space = log.snapshot_space(wanted);
+        } else if constexpr (need::storage_ready_for<Storage>) {
+            space = 0;
+            for (u64 step = u64{1} << 47; step >= 4096; step /= 2)
+                space += log.ready_for(space + step) ? step : 0;
+        }
+        return space;
     }
 
     template <class Backend>
@@ -136,6 +153,7 @@ private:
             return true;
         },
         [](void* self) { return static_cast<Backend*>(self)->space(); },
+        [](void* self, u64 wanted) { return space_in(static_cast<Backend*>(self)->log, wanted); },
         [](void* self, u32 kept) { static_cast<Backend*>(self)->release_spares(kept); },
         [](void* self) { return static_cast<Backend*>(self)->scrub_step(); },
         [](void* self, u64 first, u64 last, record_sink sink) {

@@ -32,6 +32,10 @@ public:
         if (rejected_bytes_ == 0 && !inner_->ready_for(half_segment()))
             on_disk_full(half_segment());
     }
+    // Notes that snapshots are short of space. That starts a pass if most of the log is dead.
+    void on_snapshot_shortage() noexcept {
+        if (extents().bytes() > 2 * extents().live_bytes()) full_through_ = log_->last();
+    }
     // Makes reclaim continue until the record `sequence` has left the log.
     void on_corruption(u64 sequence) noexcept {
         if (sequence > extents().base()) extents().containing(sequence).full = true;

@@ -31,6 +31,7 @@ public:
     }
     // Repeats the measurement if it is old, or if the log has gained or lost a file.
     void update(instant now) noexcept {
+        if (!is_ample_ || now >= measure_at_) snapshot_space_.reset();
         if (now < measure_at_ && file_bytes_ == log_->counters.file_bytes) return;
         file_bytes_ = log_->counters.file_bytes;
         measure_at_ = now + milliseconds(100);
@@ -40,6 +41,13 @@ public:
     // Makes the next update() repeat the measurement.
     void invalidate() noexcept { measure_at_ = {}; }
 
+    // Returns the bytes that the log leaves to snapshots. All groups share one measurement per
+    // event-loop iteration, or per period of update() while the disk has ample space.
+    u64 snapshot_space(u64 wanted) noexcept {
+        if (!snapshot_space_) snapshot_space_ = inner_->snapshot_space(wanted);
+        is_ample_ = *snapshot_space_ / 2 > wanted + (u64{1} << 29);
+        return *snapshot_space_ - std::min(*snapshot_space_, log_->writer.queued_bytes());
+    }
     u64 segment_bytes() const noexcept { return segment_bytes_; }
     u64 capacity() const noexcept { return capacity_; }
     // Returns the capacity that remains for records, dead or live, if reclaim must still be able to
@@ -93,6 +101,8 @@ private:
     u64 copy_reserve_ = 0;
     u64 file_bytes_ = 0;  // The size of the files at the last measurement.
     instant measure_at_;
+    std::optional<u64> snapshot_space_;
+    bool is_ample_ = false;
 };
 
 }  // namespace detail::shared_disk

@@ -106,6 +106,15 @@ RAFTKIT_INLINE bool group_log::ready_despite_budget(u64 bytes) const noexcept {
     return false;
 }
 
+RAFTKIT_INLINE u64 group_log::snapshot_space(u64 wanted) noexcept {
+    const std::lock_guard hold(log_->mutex);
+    if (open_ == nullptr || open_->held || !log_->is_open)
+        return detail::shared_disk::unlimited_bytes;
+    const u64 space = log_->space.snapshot_space(wanted);
+    if (space < wanted) log_->reclaim.on_snapshot_shortage();
+    return space;
+}
+
 RAFTKIT_INLINE bool group_log::exceeds_capacity(u64 bytes) const noexcept {
     return open_ != nullptr && !open_->held && bytes > log_->space.batch_bytes_max(0);
 }

@@ -204,6 +204,11 @@ void basic_wal<Files, Runner>::release_spares(u32 kept) noexcept {
 }
 
 template <class Files, class Runner>
+u64 basic_wal<Files, Runner>::snapshot_space(u64 wanted) noexcept {
+    return is_open() ? parts_->engine->snapshot_space(wanted) : 0;
+}
+
+template <class Files, class Runner>
 void basic_wal<Files, Runner>::shed_superseded() noexcept {
     if (is_open()) parts_->engine->shed_superseded();
 }

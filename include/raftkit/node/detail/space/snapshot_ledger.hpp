@@ -1,0 +1,76 @@
+#pragma once
+// Adds up the snapshot sizes of the Raft groups that share a disk, and forecasts whether their next
+// snapshots will fit. A host has one ledger for all of its groups, and a single node has its own.
+//
+// Groups that are short of space save one at a time, so the disk needs space for a second copy of
+// the largest snapshot only, and for the entries that all groups have applied since their last one.
+//
+// Invariant: the totals are the sums of the shares that the groups hold. Event loop only.
+
+#include <algorithm>
+
+#include <raftkit/base/assert.hpp>
+#include <raftkit/base/detail/lean_vector.hpp>
+#include <raftkit/base/instant.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// The use that one group, or all groups together, make of a disk.
+struct disk_share {
+    u64 stored = 0;      ///< The newest snapshot, without the files that a save would link.
+    u64 growth = 0;      ///< The entries after it. A follower counts only committed ones.
+    u64 written = 0;     ///< The part of the next snapshot that a running save has written.
+    u64 releasable = 0;  ///< The older snapshots, and the entries that the newest one covers.
+    friend bool operator==(const disk_share&, const disk_share&) = default;
+};
+
+class snapshot_ledger {
+public:
+    /// Replaces the share that a group holds. A group that closes passes an empty share.
+    void replace(disk_share& held, const disk_share& next) {
+        if (held.stored != next.stored) {
+            if (held.stored != 0)
+                sizes_.erase(std::find(sizes_.begin(), sizes_.end(), held.stored));
+            if (next.stored != 0) sizes_.push_back(next.stored);
+            largest_ = sizes_.empty() ? 0 : *std::max_element(sizes_.begin(), sizes_.end());
+        }
+        RAFTKIT_ASSERT(total_.stored >= held.stored && total_.growth >= held.growth);
+        total_.stored += next.stored - held.stored;
+        total_.growth += next.growth - held.growth;
+        total_.written += next.written - held.written;
+        total_.releasable += next.releasable - held.releasable;
+        held = next;
+    }
+    const disk_share& total() const noexcept { return total_; }
+    /// Returns the largest `stored` of any group.
+    u64 largest() const noexcept { return largest_; }
+    /// Returns the free space that the next snapshot needs.
+    u64 needed_bytes() const noexcept { return largest_ + total_.growth; }
+
+    /// Records the free space of the store. Returns true if is_low() has changed. The verdict
+    /// counts the space that the groups could release, so it does not vary between two saves.
+    bool on_measured(u64 free_bytes) noexcept {
+        const u64 available =
+            std::min(free_bytes, u64{1} << 60) + total_.growth + total_.written + total_.releasable;
+        const u64 headroom = (total_.stored + largest_) / (is_low_ ? 2 : 3);
+        const bool was_low = is_low_;
+        is_low_ = available < largest_ + headroom;
+        return is_low_ != was_low;
+    }
+    /// Returns true if the next snapshot will not fit once the states have grown by a third. That
+    /// lasts until they could grow by half.
+    bool is_low() const noexcept { return is_low_; }
+
+    /// When the next periodic measurement is due. The first group that notices it measures.
+    instant measure_at{};
+
+private:
+    disk_share total_;
+    lean_vector<u64> sizes_;  // The `stored` of each group that has a snapshot.
+    u64 largest_ = 0;
+    bool is_low_ = false;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
