@@ -34,7 +34,7 @@ raftkit_adapter_tests(OPENSSL_FOUND OpenSSL::SSL libssl-dev tls_context tls_sess
     combinations)
 raftkit_adapter_tests(RAFTKIT_ZSTD "${RAFTKIT_ZSTD}" libzstd-dev zstd_codec)
 raftkit_adapter_tests(RAFTKIT_SODIUM "${RAFTKIT_SODIUM}" libsodium-dev sodium_cipher)
-raftkit_adapter_tests(SQLite3_FOUND SQLite::SQLite3 libsqlite3-dev sqlite_components)
+raftkit_adapter_tests(SQLite3_FOUND SQLite::SQLite3 libsqlite3-dev sqlite_components sqlite_full_disk)
 raftkit_test_program(adapters "adapters;extended" ${adapter_files})
 target_link_libraries(raftkit_adapters_tests PRIVATE ${adapter_libraries})
 

@@ -405,7 +405,7 @@ TEST_CASE("a follower whose transport reports no peer_state shows other follower
     CHECK(report.severity == health::ok);
     CHECK(has(report.text, "Only the leader knows which members are responding"));
     CHECK(has(report.text, "The Transport reports no peer_state"));
-    CHECK(has(report.text, "The Storage lacks ready_for(), so a full disk stops the node"));
+    CHECK(has(report.text, "lacks free_bytes(), so a full disk stops the node"));
     CHECK(has(overview_page(now, "n"), "<td>unknown</td>"));
     CHECK(has(overview_json(now), "\"silent\":null"));
 }

@@ -165,4 +165,18 @@ TEST_CASE_FIXTURE(filled_table, "byte_log forwards the optional members of its s
     CHECK_FALSE(user.of().ready_for(5000));
 }
 
+struct measuring_store {
+    static result<std::string> get(u64) { return error{errc::not_found}; }
+    static result<void> commit(const byte_log::transaction&) { return {}; }
+    result<u64> free_bytes() const { return free; }
+
+    result<u64> free;
+};
+
+TEST_CASE("a byte log admits what fits into its store's free space, or everything after an error") {
+    byte_log::adapter measured(measuring_store{u64{1000}});
+    CHECK((measured.ready_for(1000) && !measured.ready_for(1001)));
+    CHECK(byte_log::adapter(measuring_store{error{errc::io}}).ready_for(u64{1} << 40));
+}
+
 }  // namespace byte_log_test

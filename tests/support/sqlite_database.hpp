@@ -4,13 +4,20 @@
 // The database uses a rollback journal. SQLite's WAL mode would treat a corrupt frame as the end of
 // its log, and silently drop the committed transactions after it. The exclusive lock keeps the
 // journal open, so no transaction after the first one needs a new descriptor.
+//
+// A SQLite file reuses its free pages, but the other database on the disk cannot. free_bytes()
+// therefore returns them to the file system once they are a notable part of the free space.
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
+#include <utility>
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/base/result.hpp>
@@ -20,17 +27,29 @@ namespace testing_support {
 /// One thread may use a connection at a time.
 class sqlite_database {
 public:
+    using u64 = raftkit::u64;
+    static constexpr u64 page_bytes = 4096;
+
+    /// Returns the free space of a directory's disk. A test may replace it to simulate a small one.
+    static inline u64 (*measure_disk)(const std::string&) = [](const std::string& directory) {
+        std::error_code failed;
+        const std::filesystem::space_info disk = std::filesystem::space(directory, failed);
+        return failed ? u64{0} : u64{disk.available};
+    };
+
     /// Opens or creates the file `name` in an existing directory, and runs `schema`. Errors refer
     /// to `name`, which must be a string literal.
     static raftkit::result<sqlite_database> open(const std::string& directory, const char* name,
                                                  const char* schema) {
         sqlite3* handle = nullptr;
         const int code = sqlite3_open((directory + '/' + name).c_str(), &handle);
-        sqlite_database db(handle, name);
+        sqlite_database db(handle, directory, name);
         if (code != SQLITE_OK) return db.failure(code);
         // Debian enables secure_delete, which copies every deleted page to the journal. The cache
         // is small, so that reads meet the faults of the disk.
         const char* const settings =
+            "pragma page_size = 4096; pragma auto_vacuum = incremental;"
+            "pragma journal_size_limit = 1048576;"
             "pragma locking_mode = exclusive; pragma journal_mode = persist;"
             "pragma synchronous = full; pragma secure_delete = off; pragma temp_store = memory;"
             "pragma cache_size = 0; pragma cache_spill = off; pragma cell_size_check = on";
@@ -74,9 +93,31 @@ public:
         return found;
     }
 
+    /// Updates the results of used_bytes() and reusable_bytes().
+    raftkit::error count_pages() {
+        const auto all = value("pragma page_count"), free = value("pragma freelist_count");
+        if (!all || !free) return all ? free.why() : all.why();
+        pages_ = std::stoull(*all);
+        free_pages_ = std::stoull(*free);
+        return {};
+    }
+    u64 used_bytes() const { return (pages_ - free_pages_) * page_bytes; }
+    u64 reusable_bytes() const { return free_pages_ * page_bytes; }
+    u64 free_on_disk() const { return measure_disk(directory_); }
+    /// Returns the space into which the database can grow. It may shrink the file first, but keeps
+    /// free pages of `kept_bytes`. Each step is small, because it needs space in the journal.
+    u64 free_bytes(u64 kept_bytes) {
+        while (!count_pages() && reusable_bytes() > kept_bytes + free_on_disk() / 64) {
+            const u64 surplus = (reusable_bytes() - kept_bytes + page_bytes - 1) / page_bytes;
+            const std::string step = std::to_string(std::min<u64>(surplus, 64));
+            if (run(("pragma incremental_vacuum(" + step + ")").c_str())) break;
+        }
+        return free_on_disk() + reusable_bytes();
+    }
+
 private:
-    sqlite_database(sqlite3* handle, const char* name)
-        : handle_(handle, sqlite3_close), name_(name) {}
+    sqlite_database(sqlite3* handle, std::string directory, const char* name)
+        : handle_(handle, sqlite3_close), directory_(std::move(directory)), name_(name) {}
 
     // Keys and offsets above 2^63 become negative. Log indexes never get that far.
     static int bind(sqlite3_stmt* statement, int position, raftkit::u64 number) {
@@ -119,7 +160,9 @@ private:
     }
 
     std::unique_ptr<sqlite3, int (*)(sqlite3*)> handle_;
+    std::string directory_;
     const char* name_;
+    u64 pages_ = 0, free_pages_ = 0;
 };
 
 }  // namespace testing_support

@@ -50,6 +50,10 @@ public:
         const std::lock_guard hold(shared_->guard);
         return shared_->db.execute("delete from objects where name = ?", name);
     }
+    raftkit::result<u64> free_bytes() {
+        const std::lock_guard hold(shared_->guard);
+        return shared_->db.free_bytes(0);
+    }
 
 private:
     struct connection {

@@ -16,6 +16,7 @@
 //   lag behind put() and erase() for a while.
 // - A failed read, a partial response or a proxy's response is `io`. It is never `not_found`, a
 //   short object or an empty listing, because the store would then delete data that it needs.
+// - The optional free_bytes() returns the space that put() can still use.
 //
 // Names consist of letters, digits and `-_./`, and have at most object_name_bytes_max bytes.
 

@@ -39,16 +39,16 @@ constexpr const char* describe(limitation what) noexcept {
             return "The Transport lacks begin_again(), so a wiped member cannot ask to be "
                    "readmitted, and must be removed and added again";
         case limitation::no_log_space_check:
-            return "The Storage lacks ready_for(), so a full disk stops the node instead of "
-                   "rejecting commands";
+            return "The Storage lacks ready_for(), or its store of bytes lacks free_bytes(), so a "
+                   "full disk stops the node instead of rejecting commands";
         case limitation::no_log_scrubbing:
             return "The Storage lacks scrub(), so corrupt entries are found only when they are "
                    "needed";
         case limitation::no_log_repair:
             return "The Storage lacks repair(), so a corrupt log prevents a restart";
         case limitation::no_snapshot_space_check:
-            return "The SnapshotStore lacks free_bytes(), so no space is reserved for the next "
-                   "snapshot";
+            return "The SnapshotStore or its object client lacks free_bytes(), so no space is "
+                   "reserved for the next snapshot";
         case limitation::no_quarantine:
             return "The SnapshotStore lacks quarantine(), so a corrupt snapshot is deleted instead "
                    "of kept";

@@ -3,6 +3,7 @@
 // transactions. Key 0 holds the header, and every other key holds the entry with that index. See
 // docs/guides/custom-components.md.
 
+#include <algorithm>
 #include <memory>
 
 #include <raftkit/concepts/storage.hpp>
@@ -22,8 +23,8 @@ template <class Store>
 concept store = detail::has_get<Store> && detail::has_commit<Store>;
 
 /// A Storage that keeps its data in a `Store`. It calls the store on the node's event loop, and
-/// commits once for each batch or compaction. It forwards the store's optional members
-/// `u64 bytes()` and `bool ready_for(u64 bytes)`.
+/// commits once for each batch or compaction. It uses the store's optional members `u64 bytes()`,
+/// and either `result<u64> free_bytes()` or `bool ready_for(u64 bytes)`.
 template <class Store>
 class adapter {
     static_assert(detail::diagnose_store<Store>::checked);
@@ -67,9 +68,13 @@ public:
     }
     void close() noexcept {}
     bool ready_for(u64 bytes) noexcept
-        requires need::storage_ready_for<Store>
+        requires detail::checks_space<Store>
     {
-        return bool(store_.ready_for(bytes));
+        if constexpr (need::storage_ready_for<Store>) {
+            return bool(store_.ready_for(bytes));
+        } else {
+            return bytes <= free_bytes();
+        }
     }
 
 private:
@@ -78,6 +83,20 @@ private:
     template <class>
     friend class threaded;
 
+    static constexpr bool searches_free_bytes = need::storage_ready_for<Store>;
+
+    // Returns the largest size that fits. If the store cannot measure it, the next commit decides.
+    u64 free_bytes() {
+        constexpr u64 unlimited = u64{1} << 48;
+        u64 free = 0;
+        if constexpr (need::storage_ready_for<Store>) {
+            for (u64 step = unlimited / 2; step != 0; step /= 2)
+                free += store_.ready_for(free + step) ? step : 0;
+        } else if constexpr (measured_store<Store>) {
+            free = std::min(store_.free_bytes().value_or(unlimited), unlimited);
+        }
+        return free;
+    }
     result<header> read_header() {
         const result<std::string> bytes = store_.get(0);
         return bytes ? decode_header(*bytes) : bytes.why();
@@ -140,7 +159,7 @@ public:
     }
     /// Answers from the thread's latest measurement of the store's free space.
     bool ready_for(u64 bytes) const noexcept
-        requires need::storage_ready_for<Store>
+        requires detail::checks_space<Store>
     {
         return worker_->has_space_for(bytes);
     }

@@ -65,6 +65,15 @@ public:
     result<void> quarantine(snapshot_id id);
     /// Discards the data of an unfinished install that was kept for resumption, if there is any.
     result<void> forget_staged();
+    /// Erases some obsolete objects, and returns the free space that the client then reports.
+    result<u64> free_bytes()
+        requires measured_store<Client>
+    {
+        catalog_->sweep(erased_per_call);
+        const result<u64> free = catalog_->client.free_bytes();
+        if (free) catalog_->free_bytes = *free;
+        return free;
+    }
     /// Returns the size of the snapshot's data objects, including digests and checksums.
     u64 stored_bytes(const snapshot_manifest& of) const noexcept {
         return snapshot_disk::stored_bytes(of);

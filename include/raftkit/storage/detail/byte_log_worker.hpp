@@ -94,7 +94,9 @@ public:
     }
     bool has_space_for(u64 bytes) const noexcept {
         const u64 limit = bytes_limit_.load();
-        return submitted_bytes_ <= limit && bytes <= limit - submitted_bytes_;
+        const bool fits = submitted_bytes_ <= limit && bytes <= limit - submitted_bytes_;
+        if (!fits) short_at_ = monotonic_now();
+        return fits;
     }
 
 private:
@@ -105,8 +107,12 @@ private:
     // Waits for the next job. Returns nothing when the thread must exit.
     std::optional<job> take() {
         std::unique_lock hold(guard_);
+        // While space is short, the measurements must keep up with a save on the same disk.
+        const bool is_short =
+            !Adapter::searches_free_bytes && measured_at_ < short_at_.load() + seconds(2);
+        const duration pause = is_short ? milliseconds(10) : seconds(1);
         const bool is_due = monotonic_now() >= measured_at_ + seconds(1);
-        if (is_due || !changed_.wait_for(hold, std::chrono::seconds(1),
+        if (is_due || !changed_.wait_for(hold, std::chrono::nanoseconds(pause.ns),
                                          [this] { return stopping_ || !jobs_.empty(); }))
             return call_job{};
         if (jobs_.empty()) return std::nullopt;
@@ -149,17 +155,12 @@ private:
             log_.commit(change);
         }
     }
-    // The event loop cannot call the store's ready_for(), so the thread searches for the largest
-    // size that fits. It searches again once an eighth of that is used, because a store may need
-    // more space than the entries have bytes.
+    // The event loop cannot call the store, so the thread measures the free space after each
+    // commit. A search with ready_for() is expensive, and waits until an eighth of it is used.
     void measure_space() {
-        u64 free = 0;
-        if constexpr (need::storage_ready_for<Adapter>) {
-            for (u64 step = u64{1} << 47; step != 0; step /= 2)
-                free += log_.ready_for(free + step) ? step : 0;
-        }
+        const u64 free = log_.free_bytes();
         bytes_limit_ = committed_bytes_ + free;
-        measure_after_bytes_ = committed_bytes_ + free / 8;
+        measure_after_bytes_ = committed_bytes_ + (Adapter::searches_free_bytes ? free / 8 : 0);
         measured_at_ = monotonic_now();
     }
 
@@ -169,6 +170,7 @@ private:
 
     u64 submitted_bytes_ = 0;          // Event loop only.
     std::atomic<u64> bytes_limit_{0};  // The store is full when submitted_bytes_ reaches this.
+    mutable std::atomic<instant> short_at_{instant{-never.ns}};  // The time of the last rejection.
 
     std::mutex guard_;  // Protects the queue and the two flags.
     std::condition_variable changed_;

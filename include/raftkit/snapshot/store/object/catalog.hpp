@@ -3,6 +3,7 @@
 // store's work thread may use the catalog. A reader has its own copy of the client, and shares only
 // the immutable stored_place of its snapshot.
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -119,7 +120,13 @@ struct object_catalog : detail::snapshot_catalog<const stored_place> {
     // Removed or abandoned snapshots, whose objects are erased once they have no readers.
     std::vector<std::shared_ptr<const stored_place>> trash;
     std::vector<std::string> left_over;  // the names of objects that await erasure
+    u64 free_bytes = ~u64{0};            // the client's latest measurement
 
+    // The node assumes that the chunks of a save take their space at once, so a writer must not
+    // buffer more than a small part of the free space.
+    u64 object_bytes() const noexcept {
+        return std::min(options.object_bytes, free_bytes / 64 + 1);
+    }
     bool ready() const noexcept { return !root.empty(); }
     std::string manifest_name(snapshot_id id) const {
         return root + "manifest/" + snapshot_disk::name_of(id);

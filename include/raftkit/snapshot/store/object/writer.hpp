@@ -57,7 +57,7 @@ public:
                 piece, [this](u32 section, u64 frame, byte_span bytes, const digest128& digest) {
                     return gather(section, frame, bytes, digest);
                 });
-            const bool full = gathered_.size() >= catalog_->options.object_bytes;
+            const bool full = gathered_.size() >= catalog_->object_bytes();
             return written && full ? put_staged() : written;
         });
     }
