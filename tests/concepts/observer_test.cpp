@@ -100,5 +100,6 @@ TEST_CASE("an observer that takes any event gets none that came after the first 
     static_assert(!hears<takes_anything, node_load::overload_changed>);
     static_assert(!hears<takes_anything, node_load::commands_failed>);
     static_assert(!hears<takes_anything, node_components::limitation_found>);
+    static_assert(!hears<takes_anything, node_space::disk_forecast>);
     CHECK(event_observer<takes_anything>);
 }

@@ -10,7 +10,8 @@ import subprocess
 import transient
 from mounts import enter_mount_namespace
 from raftctl import attempt, raftctl
-from support import (SHORT, Cluster, NotRun, case_seed, is_accepted, retry, retry_until_rejected, run, tests_of,
+from sharding import GROUPS, Sharded
+from support import (HELD, SHORT, Cluster, NotRun, case_seed, is_accepted, retry, retry_until_rejected, run, tests_of,
                      wait_until)
 
 DISK_BYTES, VALUE_BYTES = 24 << 20, 40_000
@@ -18,17 +19,16 @@ SMALL_SEGMENTS = ["--segment-bytes", 262144]
 WHILE_FULL = transient.IDEMPOTENT + transient.NO_SPACE
 
 
-class SmallDisks(Cluster):
-    """A cluster whose members have equal, small file systems."""
+class OnSmallDisks:
+    """The methods of a cluster whose members have small file systems."""
 
-    def __init__(self):
+    def mount_and_start(self, sizes):
         if not MAY_MOUNT:
             raise NotRun("this host allows no mounts")
-        super().__init__(3, SMALL_SEGMENTS, SHORT, start=False)
         self.random, self.next_key = random.Random(case_seed()), 0
-        for node in self.nodes:
+        for node, size in zip(self.nodes, sizes):
             os.mkdir(node.data)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%d" % DISK_BYTES, "kvd", node.data], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%d" % size, "kvd", node.data], check=True)
         self.start()
 
     def __exit__(self, *error):
@@ -36,52 +36,126 @@ class SmallDisks(Cluster):
         for node in self.nodes:
             subprocess.run(["umount", node.data], check=True)
 
-    def is_saturated(self):
-        """Returns whether the leader is full although it has saved all of its log, or has tried to."""
-        leader = self.leader()
-        now = leader.raft()
-        status = attempt([leader], "status")[1]["nodes"][0]["groups"][0]
-        has_failed = "snapshot failed index=%d why=no_space" % now["commit_index"] in leader.log_text()
-        return (has_failed or now["snapshot_index"] == now["commit_index"]) and status["health"] == "no_space"
+    def share(self):
+        return len(self.written) * VALUE_BYTES / DISK_BYTES
 
     def fill(self):
-        """Adds keys until the state takes at least 42% of the disk, and no save can make space for another key."""
+        """Adds keys until the state takes at least its promised share, and no save can make space for another key."""
         def adds_nothing():
             while True:
                 key, value = "k%d" % self.next_key, self.random.randbytes(VALUE_BYTES)
-                if not is_accepted(self.ask_leader("SET", key, value), WHILE_FULL):
-                    return len(self.written) * VALUE_BYTES >= 0.42 * DISK_BYTES and self.is_saturated()
+                if not is_accepted(self.ask("SET", key, value), WHILE_FULL):
+                    return self.share() >= self.share_min and self.is_saturated()
                 self.written[key] = value
                 self.next_key += 1
         wait_until(adds_nothing, "full disks")
-        # No larger state can be saved beside its predecessor.
-        assert len(self.written) * VALUE_BYTES < 0.5 * DISK_BYTES
+        assert self.share() < self.share_max
 
     def shrink(self, *command):
         """Applies a command to half of the keys, and waits until an ordinary write succeeds."""
         for key in list(self.written)[::2]:
-            retry(WHILE_FULL, self.ask_leader, command[0], key, *command[1:])
+            retry(WHILE_FULL, self.ask, command[0], key, *command[1:])
             del self.written[key]
-        retry(WHILE_FULL, self.ask_leader, "SET", "after", "shrinking")
+        retry(WHILE_FULL, self.ask, "SET", "after", "shrinking")
 
     def check_data(self):
         for key, value in self.written.items():
-            assert self.read(key) == value, key
+            assert retry(transient.ELECTION, self.ask, "GET", key) == value, key
+
+    def reported(self):
+        """Returns the status of every group on every member."""
+        return [group for node in attempt(self.nodes, "status")[1]["nodes"] for group in node["groups"]]
+
+    def fill_and_shrink_five_times(self):
+        for round_number in range(5):
+            self.fill()
+            if round_number % 2 == 1:
+                for node in self.nodes:
+                    node.kill()
+                for node in self.nodes:
+                    node.start()
+            self.check_data()
+            wait_until(lambda: attempt(self.nodes, "status")[0] == 0, "ready members")
+            self.shrink("DEL")
+        self.check_data()
+
+
+class SmallDisks(OnSmallDisks, Cluster):
+    share_min, share_max = 0.42, 0.5  # No larger state can be saved beside its predecessor.
+
+    def __init__(self, sizes=(DISK_BYTES,) * 3, election=SHORT):
+        super().__init__(3, SMALL_SEGMENTS, election, start=False)
+        self.mount_and_start(sizes)
+
+    def ask(self, *words):
+        return self.ask_leader(*words)
+
+    def is_saturated(self):
+        """Returns whether a quorum is full, and has saved all of the committed log."""
+        commit = self.leader().raft()["commit_index"]
+        return sum(node.raft()["snapshot_index"] == commit and
+                   attempt([node], "status")[1]["nodes"][0]["groups"][0]["health"] == "no_space"
+                   for node in self.alive()) >= 2
+
+
+class SmallHosts(OnSmallDisks, Sharded):
+    share_min, share_max = 0.7, GROUPS / (GROUPS + 1)  # Only the largest group needs a second copy.
+
+    def __init__(self):
+        super().__init__(3, SMALL_SEGMENTS, start=False)
+        self.mount_and_start((DISK_BYTES,) * 3)
+
+    def is_saturated(self):
+        return all(group["health"] == "no_space" for group in self.reported())
 
 
 def test_fill_and_shrink():
     """full disks keep serving reads, restart, and accept deletes, after which writes resume"""
     with SmallDisks() as cluster:
-        for restarts in False, True:
-            cluster.fill()
-            if restarts:
-                for node in cluster.nodes:
-                    node.kill()
-                cluster.start()
-            cluster.check_data()
-            wait_until(lambda: attempt(cluster.nodes, "status")[0] == 0, "ready members")
-            cluster.shrink("DEL")
+        cluster.fill_and_shrink_five_times()
+
+
+def test_fill_and_shrink_hosts():
+    """the groups of full hosts keep serving reads, restart, and accept deletes, after which writes resume"""
+    with SmallHosts() as cluster:
+        cluster.fill_and_shrink_five_times()
+
+
+def test_leader_has_larger_disk():
+    """a leader with a larger disk leaves its followers the space for deletes"""
+    with SmallDisks((4 * DISK_BYTES, DISK_BYTES, DISK_BYTES), HELD) as cluster:
+        cluster.make_leader(cluster.nodes[0])
+        cluster.fill()
+        cluster.shrink("DEL")
         cluster.check_data()
+
+
+def test_request_frees_space():
+    """a requested snapshot frees the space of a state that has been deleted"""
+    with Cluster(1, SMALL_SEGMENTS + ["--trailing", 0]) as cluster:
+        node = cluster.nodes[0]
+        for _ in range(2):
+            cluster.write(100, size=100_000)
+            raftctl([node], "snapshot")
+        assert len(snapshots(node)) == 2  # A state of the same size keeps its fallback.
+        cluster.write(100, size=100_000)
+        assert node.ask("FLUSHALL") == "OK"
+        raftctl([node], "snapshot")
+        wait_until(lambda: int(subprocess.run(["du", "-sk", node.data], capture_output=True).stdout.split()[0]) < 2048,
+                   "a small data directory")
+
+
+def test_deleted_spares():
+    """a node whose spare segments have been deleted keeps running"""
+    with Cluster(1, SMALL_SEGMENTS) as cluster:
+        node = cluster.nodes[0]
+        for prefix in "abc":
+            for path in wait_until(lambda: glob.glob(os.path.join(node.data, "**", "spare-*.log"), recursive=True), "a spare"):
+                os.unlink(path)
+            cluster.write(20, prefix, 50_000)
+        node.kill()
+        node.start()
+        assert all(cluster.read(key) == value for key, value in cluster.written.items())
 
 
 def test_member_was_down():

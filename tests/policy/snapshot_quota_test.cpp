@@ -146,3 +146,18 @@ TEST_CASE("groups on threads of their own share slots") {
     CHECK(seen_most <= most);
     CHECK(seen_most > 0);
 }
+
+TEST_CASE("a save that must run alone waits for all others, and keeps its place in line") {
+    const snapshot_quota disk({.saves_max = 3});
+    group first(disk, bulk_use::save), alone(disk, bulk_use::save), last(disk, bulk_use::save);
+    REQUIRE(first.take({}));
+    alone.slot.set_alone(true);
+    CHECK_FALSE(alone.take({}));
+    last.slot.set_alone(true);
+    CHECK_FALSE(last.take({}));
+    first.slot.give();
+    CHECK(alone.slot.came());
+    CHECK_FALSE(last.slot.came());
+    alone.slot.give();
+    CHECK(last.slot.came());
+}

@@ -60,7 +60,8 @@ struct about {
     /// The node announces priority 0 because it has recently given up leadership, and has no
     /// problem now, except perhaps a backlog.
     bool on_probation = false;
-    /// The node's disk has space only for commands that free space.
+    /// A follower has disk space only for commands that free space. A leader has just rejected a
+    /// command for lack of space.
     bool is_full = false;
     friend bool operator==(const about&, const about&) = default;
 };

@@ -21,7 +21,7 @@ struct modelled_log {
     detail::log_extent extent() const { return {bounds.first, bounds.applied, bounds.newest}; }
     u64 growth() const { return (bounds.applied.value - bounds.newest.value) * entry_bytes; }
     void compare_reserve() {
-        space.compare_reserve({.stored = 100, .growth = growth(), .may_shrink = true}, fits());
+        space.compare_reserve({.own = {100, growth()}, .may_shrink = true}, fits());
         space.on_store_measured(0, fits());
     }
     // Does what log_space asks for, and lets half a minute pass. No entry arrives meanwhile.
@@ -80,10 +80,11 @@ TEST_CASE("every combination of shortages ends without a new entry, whatever hol
 TEST_CASE("a state that has outgrown its disk admits only commands with an allowance") {
     constexpr u64 stored = 16U << 20, margin = stored / 16;
     modelled_log log;
+    log.options.snapshot_free_min = 0;
     u64 free = stored + 2 * margin;
     const auto fits = [&](u64 bytes) { return bytes <= free; };
     const auto rejects_at = [&](u64 growth) {
-        log.space.compare_reserve({.stored = stored, .growth = growth, .may_shrink = true}, fits);
+        log.space.compare_reserve({.own = {stored, growth}, .may_shrink = true}, fits);
         log.space.on_store_measured(free, fits);
         return log.space.snapshot_needs_space();
     };
@@ -102,6 +103,9 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
 
     CHECK_FALSE(log.space.must_save(log.extent(), 100, seconds(1), fits));
     CHECK(log.space.must_save(log.extent(), 100, minutes(1), fits));
+    log.space.set_leader_waiting(true);
+    CHECK(log.space.must_save(log.extent(), 100, seconds(1), fits));
+    log.space.set_leader_waiting(false);
     log.space.on_proposal_rejected(1);
     CHECK(log.space.must_save(log.extent(), 100, seconds(1), fits));
 
@@ -121,6 +125,53 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     CHECK_FALSE(admits(false, 1));
     log.space.set_state_shortage({errc::no_space});
     CHECK_FALSE(admits(true, 1));
+}
+
+TEST_CASE("the comparison of one group applies at once to the other groups of its host") {
+    constexpr u64 large = 16U << 20, small = 1U << 20, margin = (large + small) / 16;
+    constexpr u64 kept_for_votes = 256U << 10;
+    detail::snapshot_ledger host;
+    modelled_log idle, busy;
+    detail::disk_share idle_share, busy_share;
+    const auto compare = [&](modelled_log& log, detail::disk_share& held, detail::disk_share next) {
+        host.replace(held, next);
+        log.space.compare_reserve({held, host.total(), host.largest(), 0, true, &host},
+                                  [](u64 bytes) { return bytes <= large + 2 * margin; });
+    };
+    compare(idle, idle_share, {large});
+    compare(busy, busy_share, {small, margin - kept_for_votes});
+    CHECK_FALSE(idle.space.snapshot_needs_space());
+    CHECK_FALSE(busy.space.snapshot_needs_space());
+    compare(busy, busy_share, {small, margin - kept_for_votes + 1});
+    CHECK(idle.space.snapshot_needs_space());
+    CHECK(busy.space.snapshot_needs_space());
+    compare(idle, idle_share, {large / 2});
+    CHECK_FALSE(busy.space.snapshot_needs_space());
+}
+
+TEST_CASE("the early warning starts a third before the limit, and does not vary with the saves") {
+    constexpr u64 disk = 8000;
+    detail::snapshot_ledger ledger;
+    detail::disk_share held;
+    const auto is_low_at = [&](u64 state) {
+        u32 changes = 0;
+        for (const detail::disk_share moment : {detail::disk_share{state},
+                                                {state, 300},
+                                                {state, 300, state / 2},
+                                                {state, 0, 0, state + 300}}) {
+            ledger.replace(held, moment);
+            const u64 used = state + moment.growth + moment.written + moment.releasable;
+            changes += ledger.on_measured(disk - used);
+        }
+        CHECK(changes <= 1);
+        return ledger.is_low();
+    };
+    CHECK_FALSE(is_low_at(2990));  // Two copies of 4/3 of the state fit.
+    CHECK(is_low_at(3010));
+    CHECK(is_low_at(2700));
+    CHECK_FALSE(is_low_at(2600));
+    ledger.replace(held, {});
+    CHECK(ledger.needed_bytes() == 0);
 }
 
 TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {

@@ -284,3 +284,31 @@ TEST_CASE("a load overtakes a write that waits for space, unless that write repl
     }
     CHECK(replaced == 3);
 }
+
+TEST_CASE("the space for snapshots falls evenly, and is really free once it is wanted") {
+    const u64 segment = two_spares().segment_bytes;
+    sim_disk disk(1);
+    process node(disk, two_spares());
+    REQUIRE(node.open());
+    node.settle();
+    const u64 capacity = disk.used_bytes() + 12 * segment;
+    disk.set_capacity(capacity);
+    u64 space = node.wal().snapshot_space(0);
+    for (u64 index = 1; space > 2 * segment; ++index) {
+        REQUIRE_FALSE(node.run(append(index, 1, 1, 1000)).status);
+        work(node, seconds(1));
+        const u64 before = std::exchange(space, node.wal().snapshot_space(0));
+        // The first segment is sparse, and the log leaves it early.
+        if (index * 1000 > segment) CHECK(before - space <= segment / 2 + 4096);
+    }
+    const u64 used = disk.used_bytes();
+    CHECK(node.wal().snapshot_space(space) == space);
+    work(node, seconds(10));
+    CHECK(disk.used_bytes() == used - segment);
+    CHECK(node.wal().snapshot_space(space) == space);
+    CHECK(capacity - disk.used_bytes() >= space);
+
+    CHECK(node.wal().snapshot_space(0) == space);
+    work(node, seconds(10));
+    CHECK(disk.used_bytes() == used);
+}

@@ -78,7 +78,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .digest_at = 7,
                                             .digest = ~u64{0},
                                             .digest_kind = u64{1} << 32,
-                                            .on_probation = true}};
+                                            .on_probation = true,
+                                            .is_full = true}};
 
 }  // namespace
 

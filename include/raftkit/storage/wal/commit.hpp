@@ -24,6 +24,7 @@ bool wal_engine<Files, Clock>::check_io(const result<void>& done, bool spoilt) n
     }
     RAFTKIT_MARK(wal_failed);
     failed_ = why;
+    if (why.os == ENOENT) failed_ = {errc::io, 0, detail::io_errors.log_deleted, why.detail};
     return false;
 }
 

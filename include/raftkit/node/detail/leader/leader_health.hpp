@@ -150,7 +150,7 @@ private:
             [this](u64 bytes) { return admission_.has_space_for(bytes); });
         const problem measured = monitor_.leader_problem();
         if (measured != problem::ok) return measured;
-        if (is_full) return problem::no_space;
+        if (is_full && !state_.space.is_quorum_full()) return problem::no_space;
         const bool blocks = monitor_.keeps_blocking_on_disk();
         if (!blocks && !monitor_.has_long_backlog()) return problem::ok;
         const problem suspected = blocks ? problem::slow_log : problem::slow_apply;

@@ -1,6 +1,7 @@
 #pragma once
 // Makes a leader reject ordinary commands while too few voters have space for them. A leader with a
 // larger disk would otherwise fill the margin that its followers keep for commands that free space.
+// A leader that rejects commands announces that too, so that its followers save without delay.
 //
 // Invariant: only voters that are connected and announce a full disk can cause a rejection.
 
@@ -17,8 +18,13 @@ public:
     void advance() noexcept {
         if (!may_have_full_peer_) return;
         state_.space.set_quorum_full(state_.leads() && !has_quorum(false) && has_quorum(true));
+        const core::about* const leader = state_.core->announcement_of(state_.core->leader());
+        state_.space.set_leader_waiting(leader != nullptr && leader->is_full);
     }
-    void announce(core::about& own) const noexcept { own.is_full = state_.space.is_outgrown(); }
+    void announce(core::about& own) const noexcept {
+        own.is_full =
+            state_.leads() ? state_.space.has_just_rejected() : state_.space.is_outgrown();
+    }
     void on_announcement(node_id /*peer*/, const core::about& announced) noexcept {
         may_have_full_peer_ |= announced.is_full;
     }

@@ -32,8 +32,12 @@ public:
         const u64 written = parts_.appended_bytes + parts_.appended_entries * commit_padding_max;
         const bool has_state = parts_.phase != node_phase::needs_install;
         if (has_state) written_with_state_ = written;
+        if (is_elsewhere_ && applies && measurement_ == measurement::none &&
+            parts_.now >= measured_at_ + seconds(10))
+            measurement_ = measurement::wanted;
         // A host's budget limits the log of a group that has no state.
-        if (!is_supported || is_withdrawn_ || !(has_state ? applies : !is_hosted) ||
+        if (!is_supported || is_withdrawn_ || is_elsewhere_ ||
+            !(has_state ? applies : !is_hosted) ||
             !store_capabilities_of(parts_.snapshots).measures_space) {
             hold({});
             parts_.space.release_reserve();
@@ -48,7 +52,10 @@ public:
         if (measurement_ == measurement::none && needs_measurement(has_new_snapshot))
             measurement_ = measurement::wanted;
         check_at_ = parts_.now + parts_.options.heartbeat_interval;
-        check_at_bytes_ = written + std::max<u64>(parts_.space.wanted_bytes() / 128, 16U << 10);
+        // The entries that the groups of a host have not yet reported would add up.
+        const u64 step =
+            is_hosted ? 1 : std::max<u64>(parts_.space.wanted_bytes() / 128, 16U << 10);
+        check_at_bytes_ = written + step;
         return has_state && parts_.space.reserve_needs_save();
     }
     /// Returns true, once, if the caller must pass the store's free space to measured().
@@ -64,10 +71,14 @@ public:
         measurement_ = measurement::none;
         measured_at_ = parts_.now;
         if (is_withdrawn_) return true;
-        if (parts_.space.is_short() &&
-            parts_.space.on_store_measured(free, shared_.snapshot_fits()))
+        const auto fits = shared_.snapshot_fits();
+        if (is_hosted) {
+            is_elsewhere_ = free && !log_space::may_share_disk(*free, fits);
+        } else if (parts_.space.is_short() && parts_.space.on_store_measured(free, fits)) {
             check_at_ = {};
-        if (!free || held_.stored == 0 || parts_.phase != node_phase::serving) return true;
+        }
+        if (!free || is_elsewhere_ || held_.stored == 0 || parts_.phase != node_phase::serving)
+            return true;
         (void)forecast_save();  // An older snapshot may have been removed since the last one.
         snapshot_ledger& disk = shared_.ledger();
         if (disk.on_measured(*free))
@@ -77,6 +88,7 @@ public:
     /// Leaves the ledger for good. A host's resources may be gone once the group has closed.
     void withdraw() noexcept {
         hold({});
+        parts_.space.release_reserve();
         is_withdrawn_ = true;
     }
     void describe(node_status& into) const noexcept {
@@ -96,7 +108,7 @@ private:
     // The early warning needs a measurement after each snapshot, and once a minute for each disk.
     bool needs_measurement(bool has_new_snapshot) noexcept {
         const log_space& space = parts_.space;
-        if (space.is_short() &&
+        if (!is_hosted && space.is_short() &&
             (!space.must_free_reserve() || parts_.now >= measured_at_ + seconds(1)))
             return true;
         instant& due = shared_.ledger().measure_at;
@@ -139,8 +151,9 @@ private:
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
         hold({stored, growth, saved, releasable_bytes(covered, growth)});
-        const snapshot_ledger& disk = shared_.ledger();
-        return {held_, disk.total(), disk.largest(), padding, may_shrink};
+        snapshot_ledger& disk = shared_.ledger();
+        return {held_,   disk.total(), disk.largest(),
+                padding, may_shrink,   is_hosted ? &disk : nullptr};
     }
     u64 releasable_bytes(index_t covered, u64 growth) const noexcept {
         u64 bytes = parts_.log_bytes - std::min(parts_.log_bytes, growth);
@@ -166,6 +179,7 @@ private:
     snapshot_context<Parts>& shared_;
     disk_share held_;  // This group's share in the ledger.
     bool is_withdrawn_ = false;
+    bool is_elsewhere_ = false;  // The store of this hosted group is not on the disk of the log.
     measurement measurement_ = measurement::none;
     // The next comparison is due at this time, at this log position, or after another snapshot.
     instant check_at_{}, measured_at_{};

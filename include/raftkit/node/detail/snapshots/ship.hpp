@@ -137,6 +137,7 @@ public:
 
     void advance() {
         track_followers();
+        if (parts_.space.is_outgrown()) restart_outdated_transfers();
         sender_.advance(parts_.now, shared_.actions);
         sender_.each_queued([this](node_id to, const snapshot_meta& meta) {
             const u32 sends_max = parts_.options.snapshot_sends_max;
@@ -163,6 +164,22 @@ public:
 
 private:
     const kept_snapshots& kept() const noexcept { return shared_.saves.kept(); }
+
+    // The log no longer reaches these snapshots, so their receivers would need another one anyway.
+    // Until then they would take the space that deletes are meant to free.
+    [[gnu::cold]] void restart_outdated_transfers() {
+        const core::status& now = parts_.core->status();
+        for (u32 i = 0; i < now.peer_count; ++i) {
+            const node_id to = now.peers[i].id;
+            const snapshot_id* const sent = shared_.pins.leased_by(to);
+            if (sent == nullptr || sent->at.index >= shared_.saves.newest() ||
+                sent->at.index.next() >= now.first)
+                continue;
+            parts_.core->ship_ended(to, *sent, errc::busy);
+            shared_.progress.end(bulk_use::send, to);
+            cancel_transfer(to);
+        }
+    }
 
     void start_transfer(const ship_snapshot& what) {
         ship_snapshot needed = what;

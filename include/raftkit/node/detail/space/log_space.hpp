@@ -14,10 +14,10 @@
 //
 // A node that is short of space gives up these things, in this order:
 //
-//   1. older snapshots that the log no longer reaches
+//   1. surplus spare segments, and older snapshots that the log no longer reaches
 //   2. the entries that lagging followers need
 //   3. the fallback snapshot, together with its entries
-//   4. the entries that a snapshot transfer holds
+//   4. the entries that a snapshot transfer holds, and then the outdated snapshot of that transfer
 //   5. ordinary commands
 //
 // Invariant: the way out never waits for an entry that the shortage rejects. The entries that a
@@ -67,6 +67,7 @@ struct snapshot_forecast {
     u64 largest = own.stored;  ///< The largest snapshot of any of those groups.
     u64 padding = 0;           ///< The most that the log may have added to this group's `growth`.
     bool may_shrink = false;   ///< A new snapshot would cover more of the log.
+    snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
 };
 
 class log_space {
@@ -104,6 +105,9 @@ public:
     u64 missing_bytes() const noexcept { return smallest_rejected_; }
     /// Returns true if this follower has dropped entries in the last heartbeat interval.
     bool drops_entries() const noexcept { return now_ < drops_until_; }
+    bool has_just_rejected() const noexcept { return now_ < rejected_at_ + seconds(1); }
+    /// Records whether this follower's leader has just rejected a command.
+    void set_leader_waiting(bool is_waiting) noexcept { is_leader_waiting_ = is_waiting; }
     /// Returns true if the node reports the health `no_space`.
     bool lacks_space() const noexcept {
         return now_ < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
@@ -129,11 +133,12 @@ public:
     /// entries after it. A save is due once those entries would not fit again beside the reserve.
     /// The log may grow by an eighth of the snapshot first, so that saves are not too frequent. It
     /// never grows into the last sixteenth, which remains for the commands that free space. On a
-    /// host, the largest snapshot and the entries of all groups count.
+    /// host, the reserve is the largest snapshot, plus those fractions and entries of all groups.
     void compare_reserve(const snapshot_forecast& next, auto fits) noexcept {
         const auto unwritten = [&](u64 bytes) { return bytes - std::min(bytes, next.all.written); };
-        const u64 needed = next.largest + next.all.growth;
-        const u64 reserve = needed + next.largest / 8;
+        const u64 needed =
+            next.largest + next.all.growth + (next.largest != 0 ? urgent_free_bytes() : 0);
+        const u64 reserve = needed + next.all.stored / 8;
         const u64 grown = next.own.growth + next.padding;
         wanted_bytes_ = reserve + next.all.growth;
         margin_bytes_ = next.own.stored / 16;
@@ -141,18 +146,25 @@ public:
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
         is_at_margin_ = is_short_ && next.largest != 0 &&
-                        (is_at_margin_ || grown > next.own.stored / 64) &&
-                        !fits(unwritten(needed + next.largest / 16));
+                        (is_at_margin() || grown > next.own.stored / 64) &&
+                        !fits(unwritten(needed + next.all.stored / 16));
         const bool has_grown = is_short_ && next.may_shrink && grown > next.own.stored / 8 &&
-                               next.all.growth + next.padding > next.largest / 8;
+                               next.all.growth + next.padding > next.all.stored / 8;
         is_low_ = has_grown || is_at_margin_;
         is_reached_ = has_grown && !fits(unwritten(reserve));
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
         is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
         if (!is_short_) shares_disk_.reset();
+        host_ = next.host;
+        if (host_ == nullptr) return;
+        host_->is_at_margin = is_at_margin_;
+        shares_disk_ = true;  // A group whose store is on another disk has no share.
     }
     /// Gives up the reserve, because no snapshot can shrink the log now.
-    void release_reserve() noexcept { is_short_ = is_low_ = is_reached_ = is_at_margin_ = false; }
+    void release_reserve() noexcept {
+        is_short_ = is_low_ = is_reached_ = is_at_margin_ = false;
+        host_ = nullptr;
+    }
     /// Records the store's free space, if it is known. Returns true if that changes the decisions.
     bool on_store_measured(std::optional<u64> free, auto fits) noexcept {
         const bool shares = free && *free / 2 < wanted_bytes_ && may_share_disk(*free, fits);
@@ -173,7 +185,7 @@ public:
     bool must_free_reserve() const noexcept { return is_short_ && shares_disk_.value_or(false); }
 
     /// Returns true if only the margin is left, so that the leader must hold back its commands.
-    bool is_outgrown() const noexcept { return is_at_margin_ && snapshot_needs_space(); }
+    bool is_outgrown() const noexcept { return is_at_margin() && snapshot_needs_space(); }
     /// Records whether this leader lacks a quorum of voters that are not outgrown.
     void set_quorum_full(bool is_full) noexcept { is_quorum_full_ = is_full; }
     bool is_quorum_full() const noexcept { return is_quorum_full_; }
@@ -185,7 +197,7 @@ public:
     /// Returns true if a follower may store `bytes` of entries in the margin. The leader has
     /// admitted them, perhaps because they free space, and the next snapshot still fits.
     bool follower_may_use_margin(u64 bytes, auto fits) const noexcept {
-        return is_at_margin_ && !is_reached_ && !has_state_shortage_ &&
+        return is_at_margin() && !is_reached_ && !has_state_shortage_ &&
                fits(next_snapshot_bytes_ + 2 * bytes);
     }
     /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
@@ -239,7 +251,7 @@ public:
     /// running save may delay the measurement of the store, so that save is protected meanwhile.
     bool snapshot_needs_space() const noexcept {
         return has_state_shortage_ ||
-               ((is_reached_ || is_at_margin_) && shares_disk_.value_or(is_saving_));
+               ((is_reached_ || is_at_margin()) && shares_disk_.value_or(is_saving_));
     }
     /// Returns the reserve that an entry may use if the ordinary space is exhausted.
     static constexpr log_reserve reserve_for(entry_class kind) noexcept {
@@ -265,9 +277,9 @@ public:
     /// because compaction also releases older entries that share a segment with the covered ones.
     bool must_save(const log_extent& log, u64 growth, duration age, auto fits) noexcept {
         // A trickle of timers must not cause one save each, while no command waits for space.
-        const bool can_wait = is_at_margin_ && !is_reached_ && age < minutes(1) &&
+        const bool can_wait = is_at_margin() && !is_reached_ && age < minutes(1) &&
                               growth < std::min(margin_bytes_ / 4, allowance_min) &&
-                              now_ >= rejected_at_ + seconds(1);
+                              !has_just_rejected() && !is_leader_waiting_;
         if (can_wait) return shrinking_needs_save(log);
         if (is_full(fits) &&
             (growth >= std::min<u64>(largest_rejected_, 64U << 10) || age >= minutes(1)))
@@ -283,9 +295,9 @@ public:
     /// Returns the space that a save must leave free. If only the save can free space, that is
     /// just enough for writing votes.
     u64 free_bytes_min(auto fits) const noexcept {
-        constexpr u64 when_urgent = u64{256} << 10, when_full = u64{4} << 20;
+        constexpr u64 when_full = u64{4} << 20;
         const u64 usual = options_.snapshot_free_min;
-        if (is_urgent_) return std::min(usual, when_urgent);
+        if (is_urgent_) return urgent_free_bytes();
         return usual > when_full && !fits(options_.command_bytes_max) ? when_full : usual;
     }
 
@@ -355,6 +367,12 @@ private:
     static constexpr duration removal_delay = seconds(5);
     static constexpr u64 allowance_min = 64U << 10;
 
+    // The latest comparison of any group applies to its whole host. Otherwise each idle group could
+    // accept one more batch.
+    bool is_at_margin() const noexcept { return host_ ? host_->is_at_margin : is_at_margin_; }
+    u64 urgent_free_bytes() const noexcept {
+        return std::min<u64>(options_.snapshot_free_min, 256U << 10);
+    }
     bool shrinking_needs_save(const log_extent& log) const noexcept {
         return is_shrinking(log) && log.snapshot < shrink_upto_;
     }
@@ -371,13 +389,15 @@ private:
     instant rejected_at_ = core::long_ago, drops_until_, remove_at_ = never;
     bool has_new_rejection_ = false, has_state_shortage_ = false;
 
+    snapshot_ledger* host_ = nullptr;
     u64 wanted_bytes_ = 0, margin_bytes_ = 0, next_snapshot_bytes_ = 0;
     // With less and less space, the node frees what it can, saves, and rejects commands.
     bool is_short_ = false, is_low_ = false, is_reached_ = false;
     bool is_at_margin_ = false, is_disk_small_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
-    bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false;
+    bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false,
+         is_leader_waiting_ = false;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> shares_disk_;
 

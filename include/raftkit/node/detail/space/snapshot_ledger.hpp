@@ -64,6 +64,8 @@ public:
 
     /// When the next periodic measurement is due. The first group that notices it measures.
     instant measure_at{};
+    /// The latest verdict of any group of a host: only commands that free space still fit.
+    bool is_at_margin = false;
 
 private:
     disk_share total_;
