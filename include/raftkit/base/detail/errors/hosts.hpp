@@ -86,8 +86,8 @@ inline constexpr struct host_error_group : error_group {
         "the host has stopped", "Destroy it, and call open_host() again"};
     message snapshots_without_log{"host: snapshots without a log",
         "[@|the data directory] holds snapshots of groups, but the host's log is missing",
-        "Restore the log or mount its disk. If the log is lost, keep this directory, start the "
-        "host in a new one, and add its replicas to their groups again"};
+        "Restore the log or mount its disk. If the log is lost, keep this directory, remove this "
+        "host from its groups, and then add it again with a new directory"};
 } host_errors;
 // clang-format on
 

@@ -196,15 +196,15 @@ inline constexpr struct node_error_group : error_group {
         "no other voter can supply a snapshot to repair this node"};
     message no_snapshot_to_repair_message{no_snapshot_to_repair,
         "this node's data is corrupt[ in @], and no other voter has a copy",
-        "Keep the directory. Recover the remaining data with inspect recover, or restore a backup "
-        "into a new directory. Either may lack the latest writes"};
+        "Keep the directory, and restore a backup into a new directory. The backup may lack the "
+        "latest writes"};
     cause no_copy_to_repair{"beyond repair: no other voter has what is damaged",
         "the intact data names no other voter that could repair this node"};
     message no_copy_to_repair_message{no_copy_to_repair,
         "this node's data is corrupt[ in @], and its intact part names no other voter",
         "Keep the directory. If the cluster has other voters, remove this member on their leader, "
         "then add it again with a new directory and the cluster id. Otherwise restore a backup or "
-        "the output of inspect export. Either may lack the latest writes"};
+        "run inspect recover --discard-corrupt-tail. Either may lack the latest writes"};
     cause beyond_repair{
         "beyond repair: remove this member, add it as a learner on an empty directory, promote it",
         "this node cannot repair its data automatically"};

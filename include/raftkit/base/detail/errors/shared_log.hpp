@@ -23,11 +23,11 @@ inline constexpr struct shared_log_error_group : error_group {
         "the host's log[ @] or its file node.identity is missing, so the votes of all groups "
         "are unknown",
         "If the log was moved or its disk is not mounted, put it back. Otherwise keep the "
-        "directory, and add this host to its groups again with a new directory"};
+        "directory, remove this host from its groups, and then add it again with a new directory"};
     message end_in_doubt{"shared_log: the end of the log is in doubt",
         "the host's log is corrupt[ in @], and its newest votes may be lost",
-        "Keep the directory, and check this host's disk. Then add this host to its groups again "
-        "with a new directory"};
+        "Keep the directory, and check this host's disk. Remove this host from its groups, and "
+        "then add it again with a new directory"};
     message no_echo{"shared_log: a lost record has no echo",
         "record # of the host's log is lost[ in @], and may have contained a vote",
         end_in_doubt.remedy};
