@@ -245,7 +245,8 @@ int sharded_backend::open() {
     configure(loop_.log_lines());
     if (const raftkit::result<void> done = loop_.open(); !done) {
         const options& opts = server_->values();
-        if (log_damage_.file.empty()) return say_open_failed(program_, opts, done.why());
+        if (log_damage_.file.empty() || done.why().code == raftkit::errc::no_space)
+            return say_open_failed(program_, opts, done.why());
         return say_corrupt(program_, opts, log_damage_.file, log_damage_.offset, log_damage_.where);
     }
     int exit_code = open_groups();
