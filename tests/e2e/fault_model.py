@@ -22,12 +22,15 @@ PAUSE = "A process is paused for any length of time."
 NETWORK = "Messages are lost, delayed, duplicated or reordered, or the network is partitioned."
 CLOCKS = "Clocks jump or run at different speeds."
 FULL_DISK = "A disk is full."
+GROWING_STATE = "The state outgrows the disks."
 STALLED_DISK = "The leader's disk stalls."
 STUCK_APPLY = "The leader's state machine is stuck."
 SLOW_LINKS = "The links into the leader are slow."
 DESCRIPTORS = "The process runs out of file descriptors."
 IO_ERROR = "A write or `fsync` fails with an I/O error."
 BAD_SECTOR = "A sector is unreadable, or contains zeros, garbage, old data or another sector's data."
+LARGE_SECTOR = "A whole 4 KiB sector is bad, even the last one of the log."
+DELETED_FILE = "A file in the data directory is deleted."
 EMPTY_DISK = "A node restarts with an empty disk."
 
 # The faults that real processes cannot be given here: the row, the reason, and the file and name of its test.
@@ -48,8 +51,10 @@ CONFIGURATIONS = {"memory_node": {"state": "memory", "groups": 0}, "memory_host"
 
 # The cases that cannot apply to custom_node, and why. tests/docs/fault_model_test.py compares them with the docs.
 NO_ROCKSDB = "The fault affects RocksDB's files, and this configuration keeps its state in memory."
+NO_REPAIR = "`byte_log` cannot repair a corrupt entry, so the node refuses to start and must be replaced."
 NOT_FOR_CUSTOM_NODE = {
-    "repaired_log": "`byte_log` cannot repair a corrupt entry, so the node refuses to start and must be replaced.",
+    "repaired_log": NO_REPAIR, "repaired_last_sector": NO_REPAIR, "deleted_table": NO_ROCKSDB,
+    "deleted_spare_segments": "`byte_log` has no spare segments.",
     "adoption_lacks_space": NO_ROCKSDB, "install_lacks_descriptors": NO_ROCKSDB,
     "corrupt_state_is_remembered": NO_ROCKSDB, "corrupt_manifest": NO_ROCKSDB}
 CUSTOM_NODE_IN_CI = "power_cut", "corrupt_state_is_sent"  # CI runs these cells besides those that @case names.
@@ -101,6 +106,7 @@ class Cell(Ledger):
         self.is_custom = "components" in self.arguments
         # Parts of the paths of the log and the snapshots.
         self.log_path = "/log.sqlite" if self.is_custom else "/wal-"
+        self.log_files = "log.sqlite" if self.is_custom else "wal-*"
         self.snapshot_path = "/snapshots.sqlite" if self.is_custom else "/snap"
         self.state_files = "db/*.sst" if self.in_rocksdb else "snapshots.sqlite" if self.is_custom else "snap-*/*"
         self.start_load()
@@ -371,6 +377,31 @@ def commit_lacks_space(cell):
         cell.check_unready(cell.victim)
 
 
+@case(GROWING_STATE, "memory_node", small_disks=True, disk_megabytes=12)
+def state_outgrows_disks(cell):
+    """a cluster whose state fills its disks serves reads, restarts, and accepts writes again after deletes"""
+    if not cell.disks[cell.victim.id].mount:
+        raise NotRun("this host allows no mount namespace")
+    ballast, disk_bytes = 20000, shutil.disk_usage(cell.victim.data).total
+    cell.stop_load()
+    small_rows = sum(cell.history.length.values())
+    cell.start_load(padding=0, interval_ms=10, ballast=ballast)
+    cell.wait(lambda: (sum(cell.history.update().length.values()) - small_rows) * ballast > disk_bytes // 5,
+              "a state of a fifth of the disk")
+    cell.check_writes_stop()
+    cell.wait(lambda: "no_space" in cell.raftctl("status").stdout, "a report of the lack of space")
+    cell.wait_for_calls("length", 3)
+    with faults.crash(*cell.nodes):
+        pass
+    cell.wait_for_calls("length", 3)
+    load = cell.loads.pop()
+    load.stdin.close()  # The client sends no new commands, and exits when the rejected ones have succeeded.
+    cell.erase_rows(min(cell.history.update().length.values()) * 3 // 4)
+    assert cell.wait(lambda: load.poll() is not None, "the rejected commands") and load.returncode == 0
+    cell.start_load(padding=0)
+    cell.check_recovery()
+
+
 @contextlib.contextmanager
 def needing_snapshot(cell):
     """Yields a follower, which is isolated until the block ends and then needs a snapshot."""
@@ -486,7 +517,7 @@ def kill_and_corrupt_log(cell, contents):
         goal = max(member.replicas()[1]["commit_index"] for member in cell.nodes)
         cell.wait(lambda: cell.victim.replicas()[1]["applied_index"] >= goal, "the victim to apply the entry")
     cell.victim.kill()
-    path = faults.corrupt_row(cell.victim, "log.sqlite" if cell.is_custom else "wal-*", row, contents)
+    path = faults.corrupt_row(cell.victim, cell.log_files, row, contents)
     if path is None:
         raise Disturbed("the victim has received the row in a snapshot")
     return path
@@ -526,7 +557,7 @@ def unreadable_log(cell):
     cell.check_recovery()
 
 
-def corrupt_state(cell):
+def corrupt_state(cell, size=faults.SECTOR_BYTES):
     """Stops the load, and corrupts the victim's snapshot, or a table file that no snapshot has linked yet."""
     row = cell.newest_row()
     cell.wait_for_service(ROWS_THAT_FLUSH)
@@ -534,7 +565,7 @@ def corrupt_state(cell):
     cell.make_leader(cell.victim)
     if not cell.in_rocksdb:
         cell.operate("snapshot", members=[cell.victim])
-    path = faults.corrupt_row(cell.victim, cell.state_files, row)
+    path = faults.corrupt_row(cell.victim, cell.state_files, row, size=size)
     if path is None:
         raise Disturbed("no file has the row")
     return path
@@ -547,7 +578,16 @@ def has_logged_corruption(cell):
 @case(BAD_SECTOR, "rocksdb_node", repair="yes", **MANUAL_SNAPSHOTS)
 def corrupt_state_is_read(cell):
     """a member that reads its corrupt state returns no wrong row, and repairs the state"""
-    path = corrupt_state(cell)
+    check_read_repairs(cell, corrupt_state(cell))
+
+
+@case(LARGE_SECTOR, None, repair="yes", **MANUAL_SNAPSHOTS)
+def large_sector_of_state(cell):
+    """a member that reads a bad 4 KiB sector of its state returns no wrong row, and repairs the state"""
+    check_read_repairs(cell, corrupt_state(cell, faults.LARGE_SECTOR_BYTES))
+
+
+def check_read_repairs(cell, path):
     if cell.in_rocksdb:
         listed = cell.list_rows(1)
         if listed.returncode != 0:
@@ -633,6 +673,149 @@ def corrupt_manifest(cell):
         failed = cell.raftctl("--group", 1, "snapshot", members=[cell.victim])
         assert failed.returncode == 1 and "MANIFEST" in failed.stderr, failed
         cell.check_logs(cell.victim, "corrupt")
+    cell.check_recovery()
+
+
+def zero_last_sector(cell, stop_victim):
+    """Zeroes the 4 KiB sector with the victim's last row, which others[1] lacks. Leaves every member stopped."""
+    cell.others[1].kill()
+    cell.stop_load()
+    cell.start_load(padding=0)
+    cell.wait_for_service()
+    cell.stop_load()
+    stop_victim()
+    cell.others[0].kill()
+    last_row = next(reversed(cell.history.positions))
+    assert faults.corrupt_row(cell.victim, cell.log_files, last_row, "zeros", faults.LARGE_SECTOR_BYTES)
+
+
+@case(LARGE_SECTOR, "rocksdb_host", **MANUAL_SNAPSHOTS)
+def last_sector(cell):
+    """after a clean shutdown, a member that lost the last sector of its log refuses to start, and can be replaced"""
+    zero_last_sector(cell, cell.victim.shut_down)
+    cell.check_start_fails("corrupt|the log store .* key|host's log is lost")
+    replace_with_the_others(cell)
+
+
+def replace_with_the_others(cell):
+    assert all(member.start() for member in cell.others)
+    cell.start_load()
+    cell.check_quorum_serves()
+    cell.replace_victim()
+    cell.check_recovery()
+
+
+@case(LARGE_SECTOR, "memory_node", repair="yes", **MANUAL_SNAPSHOTS)
+def repaired_last_sector(cell):
+    """a member that crashed when idle and lost its last sector elects no member that lacks those writes"""
+    def kill_when_idle():
+        def is_idle():
+            before = [path.read_bytes() for path in cell.victim.files(cell.log_files)]
+            time.sleep(2)
+            return before == [path.read_bytes() for path in cell.victim.files(cell.log_files)]
+        cell.wait(is_idle, "an idle log")
+        cell.victim.kill()
+    zero_last_sector(cell, kill_when_idle)
+    if not cell.victim.start():  # A host needs the copy of each lost record, which the same sector may have held.
+        assert cell.is_host and re.search("may have contained a vote|votes may be lost", cell.victim.recent_log())
+        cell.victim.kill()
+        return replace_with_the_others(cell)
+    assert cell.others[1].start()
+    cell.check_logs(cell.victim, "corrupt")
+    cell.start_load()
+    cell.writes_within(LONGER_THAN_AN_ELECTION)  # The history fails if a new write takes the place of a lost one.
+    assert cell.others[0].start()
+    cell.check_recovery()
+
+
+# ---- deleted files ----
+
+def delete_snapshots(cell):
+    assert faults.delete(cell.victim, "snapshots.sqlite*" if cell.is_custom else "snap-*")
+
+
+def compact_log(cell):
+    for _ in range(2):
+        cell.wait_for_service()
+        cell.operate("snapshot", members=[cell.victim])
+
+
+@case(DELETED_FILE, "memory_host", **MANUAL_SNAPSHOTS)
+def deleted_snapshots(cell):
+    """a running leader replaces its deleted snapshots for a member that needs one, and can then restart"""
+    with faults.crash(cell.others[1]):
+        compact_log(cell)
+        cell.make_leader(cell.victim)
+        delete_snapshots(cell)
+        cell.others[0].kill()  # Only the victim can now supply a snapshot.
+    cell.wait_for_service()
+    assert cell.others[0].start()
+    with faults.crash(cell.victim):
+        pass
+    cell.check_recovery()
+
+
+@case(DELETED_FILE, None, repair="yes", **MANUAL_SNAPSHOTS)
+def snapshots_deleted_while_down(cell):
+    """with corruption::repair, a member that starts without its snapshots recovers"""
+    compact_log(cell)
+    with faults.crash(cell.victim):
+        delete_snapshots(cell)
+    cell.check_recovery()
+
+
+@case(DELETED_FILE, "memory_node")
+def deleted_spare_segments(cell):
+    """a member whose spare segments are deleted keeps writing its log"""
+    for _ in range(3):
+        cell.wait(lambda: faults.delete(cell.victim, "spare-*"), "a spare segment")
+        goal = newest_segment(cell.victim) + 2
+        cell.wait(lambda: newest_segment(cell.victim) >= goal, "new segments")
+    cell.check_recovery()
+
+
+@case(DELETED_FILE, "rocksdb_node", **MANUAL_SNAPSHOTS)
+def deleted_log(cell):
+    """a running member whose log is deleted stops, does not start on what is left, and can be replaced"""
+    def has_stopped():  # A member checks only its current segment, and may have moved on to a spare one.
+        faults.delete(cell.victim, cell.log_files)
+        return re.search("stopped.*wal-", cell.victim.recent_log())
+    assert faults.delete(cell.victim, cell.log_files)
+    if not cell.is_custom:  # SQLite keeps writing to a deleted file.
+        cell.wait(has_stopped, "the member to stop")
+        cell.check_unready(cell.victim)
+    cell.check_quorum_serves()
+    cell.victim.kill()
+    cell.check_start_fails("missing|corrupt|lost|data directory")
+    cell.replace_victim()
+    cell.check_recovery()
+
+
+@case(DELETED_FILE, None, **MANUAL_SNAPSHOTS)
+def segment_deleted_while_down(cell):
+    """a member does not serve without the log file that has its last writes, and can be replaced"""
+    cell.stop_load()
+    cell.victim.kill()
+    marker = b"<row %d>" % cell.newest_row()
+    [path for path in cell.victim.files(cell.log_files) if marker in path.read_bytes()][-1].unlink()
+    cell.check_start_fails("missing|corrupt|lost|data directory")
+    cell.start_load()
+    cell.check_quorum_serves()
+    cell.replace_victim()
+    cell.check_recovery()
+
+
+@case(DELETED_FILE, "rocksdb_node", needs_rocksdb=True, **MANUAL_SNAPSHOTS)
+def deleted_table(cell):
+    """a member whose table files are deleted does not serve, and rebuilds its state once that is moved away"""
+    cell.wait_for_service(ROWS_THAT_FLUSH)
+    cell.operate("snapshot", members=[cell.victim])
+    cell.victim.kill()
+    assert faults.delete(cell.victim, "state-1/db/*.sst")
+    cell.check_start_fails('follow "Wipe or restore a state on disk"')
+    cell.victim.kill()
+    shutil.move(Path(cell.victim.data, "state-1"), cell.folder)
+    assert cell.victim.start()
     cell.check_recovery()
 
 

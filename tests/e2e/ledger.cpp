@@ -5,8 +5,10 @@
 //          snapshot_entries= [join=CLUSTER] [repair=yes] [backup=DIRECTORY] [components=custom]
 //       Runs a member, which is a single node if `groups` is 0. See obey() for its standard input.
 //       With `components`, see run_custom_node().
-//   ledger mode=load servers= groups= first= padding= interval_ms= lifetime_s=
+//   ledger mode=load servers= groups= first= padding= interval_ms= lifetime_s= ballast=
 //       Appends rows and reads the length until its standard input ends, and prints every call.
+//   ledger mode=erase servers= group= count=
+//       Deletes the oldest rows, with commands that are marked as freeing space.
 //   ledger mode=list servers= group=
 //       Prints a line for each page of rows, with the fields of `page`.
 //
@@ -65,9 +67,10 @@ const examples::tls_directory& certificates() {
 struct row {
     u64 id;
     std::string text;
+    std::string ballast;  // Takes space in the state, unlike append::padding.
     instant expires = never;
 };
-// A timer deletes the oldest rows, which still count towards the length.
+// A timer or erase_oldest deletes the oldest rows, which still count towards the length.
 struct expired_rows {
     u64 count = 0;
     u64 hash = 0;
@@ -77,6 +80,9 @@ struct append {
     row added;
     std::string padding;  // Takes space only in the log.
     u32 lifetime_s;       // With 0, the row never expires.
+};
+struct erase_oldest {
+    using reply = u64;  // The number of rows that have been deleted so far.
 };
 struct length {
     using reply = u64;
@@ -93,7 +99,7 @@ struct read_page {
 };
 struct ledger_api {
     static constexpr std::string_view service_name = "ledger";
-    using command_set = typed::commands<typed::id<1, append>>;
+    using command_set = typed::commands<typed::id<1, append>, typed::id<2, erase_oldest>>;
     using query_set = remote::queries<typed::id<1, length>, typed::id<2, read_page>>;
 };
 
@@ -130,6 +136,12 @@ struct memory_ledger {
         now.rows.push_back(row_of(request, entry));
         return answer(length{});
     }
+    static bool frees_space(const erase_oldest&) noexcept { return true; }
+    u64 apply(const erase_oldest&) {
+        add_expired(now.expired, now.rows.at(0));
+        now.rows.erase(now.rows.begin());
+        return now.expired.count;
+    }
     instant next_due() const { return now.rows.empty() ? never : deletion_time(now.rows.front()); }
     void on_due(const command& entry) {
         auto oldest = now.rows.begin();
@@ -163,6 +175,15 @@ struct rocksdb_logic {
         db.put("length", position + 1);
         if (deletion_time(added) < next_due(db)) db.put("due", deletion_time(added));
         return position + 1;
+    }
+    static bool frees_space(const erase_oldest&) noexcept { return true; }
+    static u64 apply(rocks::transaction& db, const erase_oldest&) {
+        expired_rows expired = load_expired(db);
+        const auto oldest = rocks::key("row/", expired.count);
+        add_expired(expired, db.get<row>(oldest).value());
+        db.erase(oldest);
+        db.put("expired", expired);
+        return expired.count;
     }
     static instant next_due(const rocks::transaction& db) {
         return db.get<instant>("due").value_or(never);
@@ -243,10 +264,12 @@ struct opener {
 };
 
 // Injects the faults that arise inside an application, and confirms each line with "ok".
-// "measure heap" prints the number of allocated bytes before that word.
+// "measure heap" prints the number of allocated bytes before that word, and "stop" returns, so that
+// the member shuts down cleanly.
 void obey() {
     std::vector<int> hoard;
     for (std::string line; std::getline(std::cin, line); std::cout << "ok" << std::endl) {
+        if (line == "stop") return;
         if (line == "block apply" || line == "unblock apply") {
             apply_is_blocked = line == "block apply";
             apply_is_blocked.notify_all();
@@ -425,7 +448,7 @@ void run_load() {
     };
     std::deque<calls_in_flight> groups(std::max<u64>(number("groups"), 1));
     ledger_client client = connect_client();
-    const std::string padding(number("padding"), '.');
+    const std::string padding(number("padding"), '.'), ballast(number("ballast"), ':');
     const auto interval_ms = static_cast<int>(number("interval_ms"));
     const auto lifetime_s = static_cast<u32>(number("lifetime_s"));
     u64 id = number("first"), round = 0;
@@ -433,7 +456,7 @@ void run_load() {
         for (u64 group = 1; group <= groups.size(); ++group) {
             calls_in_flight& calls = groups[group - 1];
             if (calls.commands < 8) {
-                const append request{{++id, text_of(id)}, padding, lifetime_s};
+                const append request{{++id, text_of(id), ballast}, padding, lifetime_s};
                 record_call(client, group, id, "append", request, calls.commands);
             }
             if (calls.queries == 0 && round % 4 == 0)
@@ -443,6 +466,12 @@ void run_load() {
     for (const calls_in_flight& calls : groups) {
         while (calls.commands + calls.queries != 0) sleep_until(monotonic_now() + milliseconds(5));
     }
+}
+
+void run_erase() {
+    ledger_client client = connect_client();
+    for (u64 left = number("count"); left != 0; --left)
+        or_exit(client.group(number("group")).execute(erase_oldest{}, minutes(2)));
 }
 
 void run_list() {
@@ -465,9 +494,12 @@ int main(int argc, char** argv) {
         arguments[word.substr(0, word.find('='))] = word.substr(word.find('=') + 1);
     const std::string mode = arguments.at("mode");
     if (mode == "load") run_load();
+    if (mode == "erase") run_erase();
     if (mode == "list") run_list();
-    if (mode == "serve" && arguments.contains("components")) run_custom_node();
-    if (mode == "serve")
+    if (mode != "serve") return 0;
+    if (arguments.contains("components"))
+        run_custom_node();
+    else
         arguments.at("state") == "memory" ? run_member<memory_ledger>()
                                           : run_member<rocksdb_ledger>();
 }

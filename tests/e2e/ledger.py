@@ -71,6 +71,11 @@ class Member(Node):
             self.process.communicate()  # This closes the pipes, of which a long run would collect too many.
         self.process = None
 
+    def shut_down(self):
+        self.process.communicate("stop\n", DEADLINE)
+        assert self.process.returncode == 0, f"{self} has exited with {self.process.returncode}"
+        self.process = None
+
     def has_crashed(self):
         return self.process is not None and self.dead()
 
@@ -191,7 +196,7 @@ class Ledger(FaultyCluster):
 
     node_type = Member
 
-    def __init__(self, can_lose_power=False, small_disks=False, tls=None, **arguments):
+    def __init__(self, can_lose_power=False, small_disks=False, disk_megabytes=48, tls=None, **arguments):
         self.seed = case_seed()
         super().__init__(3, (), None, self.seed)
         self.tls = {"tls": tls} if tls else {}
@@ -199,7 +204,7 @@ class Ledger(FaultyCluster):
         self.groups = range(1, max(arguments["groups"], 1) + 1)
         self.history, self.loads, self.loads_started = History(Path(self.folder, "history")), [], 0
         for member in self.nodes if small_disks else ():
-            self.mount(member, megabytes=48)
+            self.mount(member, megabytes=disk_megabytes)
 
     def start(self):
         for member in self.nodes:
@@ -251,12 +256,12 @@ class Ledger(FaultyCluster):
 
     # ---- the load ----
 
-    def start_load(self, padding=2000, interval_ms=40, lifetime_s=0):
+    def start_load(self, padding=2000, interval_ms=40, lifetime_s=0, ballast=0):
         """Starts one more client process."""
         self.loads_started += 1
         words = command_line(mode="load", servers=self.addresses(), groups=self.arguments["groups"], padding=padding,
                              first=self.loads_started * 10**9, interval_ms=interval_ms, lifetime_s=lifetime_s,
-                             **self.tls)
+                             ballast=ballast, **self.tls)
         with open(self.history.path, "a") as history:
             self.loads.append(spawn(words, stdin=subprocess.PIPE, stdout=history))
 
@@ -282,6 +287,13 @@ class Ledger(FaultyCluster):
     def wait_for_service(self, writes=10):
         self.wait_for_calls("append", writes)
         self.wait_for_calls("length", 1)
+
+    def erase_rows(self, count):
+        """Deletes the oldest rows of every group."""
+        erasers = [spawn(command_line(mode="erase", servers=self.addresses(), group=group, count=count, **self.tls))
+                   for group in self.groups]
+        self.wait(lambda: all(each.poll() is not None for each in erasers), "the deletes")
+        assert all(each.returncode == 0 for each in erasers), "a delete has failed"
 
     def list_rows(self, group):
         """Returns the finished process of a client that has asked the group's leader for all rows."""

@@ -6,8 +6,10 @@ import contextlib
 import os
 import random
 import resource
+import shutil
 import signal
 import time
+from pathlib import Path
 
 
 @contextlib.contextmanager
@@ -131,12 +133,22 @@ def no_descriptors(*members):
         resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, limit)
 
 
-SECTOR_BYTES = 512
+def delete(member, pattern):
+    """Deletes the files and directories whose paths match `pattern`, and returns them. This fault cannot be removed."""
+    paths = [Path(directory, name) for directory, *lists in os.walk(member.data) for names in lists for name in names]
+    found = [path for path in paths if path.match(pattern)]
+    for path in found:
+        with contextlib.suppress(FileNotFoundError):  # A running member also deletes files.
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    return found
+
+
+SECTOR_BYTES, LARGE_SECTOR_BYTES = 512, 4096
 SECTOR_CONTENTS = ("zeros", "garbage", "another sector")
 
 
-def garbage_sector(cluster):
-    return random.Random(cluster.seed).randbytes(SECTOR_BYTES)
+def garbage_sector(cluster, size=SECTOR_BYTES):
+    return random.Random(cluster.seed).randbytes(size)
 
 
 def flip_bit(path, offset):
@@ -145,7 +157,7 @@ def flip_bit(path, offset):
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 0x40]), offset)
 
 
-def corrupt_row(member, pattern, row, contents="garbage"):
+def corrupt_row(member, pattern, row, contents="garbage", size=SECTOR_BYTES):
     """Overwrites a sector that holds the row, in the last file that matches `pattern`, and returns that file.
 
     Returns None if no such file has the row. This fault cannot be removed."""
@@ -155,10 +167,10 @@ def corrupt_row(member, pattern, row, contents="garbage"):
             marker = data.find(b"<row %d>" % row)
             if marker < 0:
                 continue
-            at = marker // SECTOR_BYTES * SECTOR_BYTES
-            other = at - SECTOR_BYTES if at else SECTOR_BYTES
-            sector = {"zeros": bytes(SECTOR_BYTES), "another sector": data[other:other + SECTOR_BYTES],
-                      "garbage": garbage_sector(member.cluster)}[contents]
+            at = marker // size * size
+            other = at - size if at else size
+            sector = {"zeros": bytes(size), "another sector": data[other:other + size],
+                      "garbage": garbage_sector(member.cluster, size)}[contents]
             os.pwrite(file.fileno(), sector[:len(data) - at], at)
             return path
     return None
