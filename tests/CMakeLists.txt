@@ -213,7 +213,7 @@ else()
         endif()
         raftkit_test_program(inspect "inspect;extended" ${files})
         target_link_libraries(raftkit_inspect_tests PRIVATE $<TARGET_NAME_IF_EXISTS:backup_keys>)
-        add_dependencies(raftkit_inspect_tests inspect)
+        add_dependencies(raftkit_inspect_tests inspect raftctl)
     endif()
 
     # What backup does, as its users call it.

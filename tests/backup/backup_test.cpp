@@ -31,6 +31,23 @@ TEST_CASE("what a stopped node was told is in the bucket, and an index is one of
     CHECK(here.status == 1);
 }
 
+TEST_CASE("inspect reads an archive once it is given what its errors ask for") {
+    using backup_tests::has;
+    shell here;
+    CHECK(here.run("echo a=1 | backup serve bucket one").empty());
+    const std::string advice = here.run("inspect extract bucket files");
+    CHECK_MESSAGE(has(advice, "use backup restore to"), advice);
+    const std::string state = here.run("printf %s $(backup restore bucket shelf 2>said)");
+    CHECK(has(here.run("inspect extract shelf restored && cat restored/*"), "a=1"));
+
+    CHECK(here.run("echo b=1 | backup serve bucket two " + state).empty());
+    const std::string mixed = here.run("inspect extract bucket mixed");
+    CHECK_MESSAGE(has(mixed, "name one snapshot (inspect list bucket)"), mixed);
+    const std::string named = "$(inspect list bucket | awk '/ imported / { print $NF }')";
+    const std::string output = here.run("inspect extract " + named + " named");
+    CHECK_MESSAGE(here.status == 0, output);
+}
+
 TEST_CASE("a state that is there wins over the snapshot to begin with, and that is said") {
     shell here;
     CHECK(here.run("echo a=1 | backup serve bucket one").empty());

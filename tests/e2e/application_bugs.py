@@ -105,6 +105,30 @@ def test_divergence():
     service.wait_until_ready()
 
 
+def test_replacing_a_diverged_member():
+    """the advice in a diverged member's log replaces its state with that of the majority"""
+    service = Service(3)
+    for member in (1, 2, 3):
+        service.start(member, SUFFIX="-wrong" if member == 3 else "")
+    service.wait_until_ready()
+    assert service.call("put") == "ok"
+    advice = "Remove that member. Once the removal has succeeded, add it again with a new data directory"
+    wait_until(lambda: any(advice in service.log(member) for member in service.members), "the advice")
+    wait_until(lambda: re.search(r"^data3 .* diverged$", service.raftctl("status").stdout, re.M), "the verdict")
+    wait_until(lambda: "Choose another voter" in service.raftctl("transfer", "3").stderr, "a rejected transfer")
+    wait_until(lambda: service.lead(2), "a transfer")
+    wait_until(lambda: "Export or recover from another member" in service.raftctl("inspect", "list", "data3").stderr)
+    assert service.raftctl("inspect", "export", "data2", "exported").returncode == 0
+    cluster_id = service.replicas()[0]["cluster"]
+    assert service.raftctl("remove", "3").returncode == 0
+    service.members[3].kill()
+    (service.folder / "data3").rename(service.folder / "kept")
+    service.start(3, JOIN=cluster_id)
+    assert service.raftctl("add", "3", service.peers[2], "--voter").returncode == 0
+    assert service.call("put") == "ok"
+    service.wait_until_ready()
+
+
 def test_upgrade():
     """an upgrade changes the digest, and a new command without a version waits for all members"""
     service = Service(3)

@@ -303,7 +303,8 @@ def test_log_of_0_2():
             ["parameter with NUL"], ["body with NUL"], ["temporary table"], ["statistics: x"], ["temporary trigger"]]
         # Unlike a new cluster, this one stays at feature level 1, which has no pending voters.
         status, said = cluster.leader().order("/nodes/add", "id=2&voter=true&address=127.0.0.1:%d" % SqlNode(cluster, 2).peer)
-        assert status == 409 and "Raise the feature level" in said, (status, said)
+        assert status == 409 and "or add the node as a learner" in said, (status, said)
+        assert cluster.leader().order("/nodes/add", "id=2&address=127.0.0.1:%d" % SqlNode(cluster, 2).peer)[0] == 200
 
 
 def test_compare():

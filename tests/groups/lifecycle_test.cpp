@@ -227,6 +227,7 @@ TEST_CASE("opening groups does not wait for the event loop, and removing one can
     for (u64 group = 10; group < 310; ++group) groups.push_back(site.create(group, {1}));
     check_error(host.remove(2, milliseconds(1)).why(), errc::outcome_unknown, "continues");
     release.set_value();
+    must(host.remove(2, hang_timeout));
     CHECK(eventually([&] { return site.metric(1, "host_leading_groups") == 301; }));
     CHECK(eventually([&] { return host.groups().size() == 301; }));
     host.stop();

@@ -179,6 +179,18 @@ TEST_CASE("reading an encrypted snapshot needs --key-file, and the error names t
     CHECK(here.run("cat files/*") == "the state at 6");
 }
 
+TEST_CASE("restore-group accepts an encrypted backup once it has been converted as advised") {
+    shell here;
+    create_host(here, 3);
+    save(here, 6, 42, false);
+    const std::string restore = "raftctl --group 1 --yes restore-group host ";
+    CHECK(has(here.run(restore + "store"), "with inspect export --key-file and inspect import"));
+    const std::string output =
+        here.run("inspect export --key-file keys store file && inspect import file plain && " +
+                 restore + "plain");
+    CHECK_MESSAGE(here.status == 0, output);
+}
+
 TEST_CASE("an export is decrypted with the key file and stays encrypted without it") {
     shell here;
     save(here, 6, 42, false);
