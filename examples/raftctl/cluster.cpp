@@ -56,7 +56,8 @@ group_view parse_group(const record& line) {
             .delay_ms = line.number("predicted_delay_ms"),
             .rejected = line.number("rejected_commands"),
             .expired = line.number("expired_commands"),
-            .table_full = line.number("session_table_rejections")};
+            .table_full = line.number("session_table_rejections"),
+            .install_advice = line.text("install_advice")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {

@@ -42,6 +42,7 @@ struct group_view {
     bool overloaded = false;
     std::string bottleneck{};  ///< Empty for a closed replica, and for a server before version 0.6.
     u64 delay_ms = 0, rejected = 0, expired = 0, table_full = 0;
+    std::string install_advice{};  ///< Empty unless the replica cannot use the leader's snapshot.
 
     const member_view* find(u64 id) const {
         const auto found = std::ranges::find(members, id, &member_view::id);

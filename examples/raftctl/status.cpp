@@ -20,6 +20,7 @@ json describe_replica(const group_view& view) {
     object.set("commit", view.commit).set("applied", view.applied).set("snapshot", view.snapshot);
     object.set("readiness", view.readiness).set("health", view.health);
     object.set("leadership_obstacle", view.leadership_obstacle);
+    if (!view.install_advice.empty()) object.set("install_advice", view.install_advice);
     object.set("history", identity_text(view.history));
     if (view.digest_at != 0)
         object.set("digest_at", view.digest_at).set("digest", hexadecimal(view.digest));
@@ -37,6 +38,7 @@ json describe_replica(const group_view& view) {
 std::string replica_state(const group_view& view) {
     if (view.rival != 0) return view.rival_cluster != 0 ? "outdated" : "disputed";
     if (view.leadership_obstacle == "diverged") return "diverged";
+    if (!view.install_advice.empty()) return view.readiness + ", " + view.install_advice;
     if (view.health != "ok") return view.readiness + ", " + view.health;
     const std::string& obstacle = view.leadership_obstacle;
     const bool is_usual = obstacle == "none" || obstacle == "unknown" || obstacle == "witness";

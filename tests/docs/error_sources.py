@@ -45,6 +45,7 @@ INDIRECT = [
     ("sender$", "no_snapshot no_space"),
     ("snapshot/store/file: .* missing", "corrupt"),
     ("wal/scrub: |wal: (node|the log|the newest segment( is|'s)|a frame (before|that)|a sector)", "corrupt"),
+    ("wal: (the header or size of an older|no space to skip)", "corrupt"),
     ("transport: (?!damaged|hangs|no hello)", "foreign"),
     (r"transport/router\.\w+_cluster", "foreign"),
     ("transport: damaged", "corrupt"),

@@ -161,6 +161,7 @@ TEST_CASE("a member that cannot restore a snapshot fetches it more and more seld
     c.run(seconds(60));
     CHECK(one.state.restores >= 4);
     CHECK(one.state.restores <= 9);
+    CHECK(one.up->status().install_failure.code == errc::corrupt);
 }
 
 TEST_CASE("a restore in place that fails leaves the node failed until another install") {

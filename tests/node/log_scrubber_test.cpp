@@ -86,13 +86,40 @@ TEST_CASE("an older snapshot does not hold the log behind it if nobody gets past
     CHECK(one.heard.published == 2);  // the newer one stands for them
 }
 
-TEST_CASE("a disk that does not give a cold segment is told, and looked at again") {
+TEST_CASE("an unreadable sector in a cold segment is repaired as corruption is") {
     lone_member one(true);
     REQUIRE(one.disk.break_sector(second_segment, 4096));
+    REQUIRE(one.run_until([&] { return one.up->status().first > index_t{14}; }, seconds(30)));
+    CHECK(one.heard.damaged == 1);
+    CHECK(one.up->status().serving_reads);
+}
+
+TEST_CASE("a disk that fails every read of the log is reported, and checked again") {
+    lone_member one(true);
+    one.disk.fail(testing::disk_call::read, 1, EIO, 1000);
     REQUIRE(one.run_until([&] { return one.heard.failed == 2; }, seconds(30)));
     CHECK(one.heard.last_failed.use == bulk_use::scrub);
     CHECK(one.heard.damaged == 0);
     CHECK(one.up->status().serving_reads);
+}
+
+TEST_CASE("a start that lacks the space to skip covered corruption says so") {
+    for (const bool repairs : {false, true}) {
+        lone_member one(repairs);
+        one.host.trailing_entries = 1000;
+        one.start_again();
+        one.elect();
+        one.save(1);
+        one.write(1);
+        one.crash(1);
+        REQUIRE(one.disk.flip_bits(second_segment, 5000));
+        one.disk.set_capacity(one.disk.used_bytes());
+        const error why = one.start(1).why();
+        CHECK(why.code == errc::corrupt);
+        CHECK_MESSAGE(to_string(why).find("Free some space") != std::string::npos, to_string(why));
+        one.disk.set_capacity(sim_disk::unlimited);
+        CHECK(one.start(1));
+    }
 }
 
 TEST_CASE("a leader that cannot read entries for a learner checks its log and sends a snapshot") {
@@ -116,8 +143,7 @@ TEST_CASE("a leader that cannot read entries for a learner checks its log and se
     added.next.members.push_back({{2}, member_role::learner, {}, 0, {}});
     leader.up->change_members(added);
     leader.after_tick = [&] { learner.poll(leader.now); };
-    CHECK(leader.run_until([&] { return leader.heard.failed != 0; }, seconds(2)));
-    CHECK(leader.heard.last_failed.use == bulk_use::scrub);
+    CHECK(leader.run_until([&] { return leader.heard.damaged != 0; }, seconds(2)));
     CHECK(leader.run_until(
         [&] { return learner.machine().digest() == leader.up->machine().digest(); }, seconds(20)));
 }

@@ -18,6 +18,7 @@ struct rot {
     errc shows = errc::corrupt;
     std::vector<snapshot_id> set_aside;
     std::optional<snapshot_id> missing{};  // This snapshot is listed, but cannot be opened.
+    int os = 0;
 };
 
 class rotting_snapshots : public memory_snapshots {
@@ -42,7 +43,8 @@ public:
         if (!inner) return inner.why();
         const bool rotten =
             by_->everything || std::find(by_->ids.begin(), by_->ids.end(), id) != by_->ids.end();
-        return reader(std::move(*inner), rotten ? error{by_->shows, 0, "rot", 4711} : error{});
+        return reader(std::move(*inner),
+                      rotten ? error{by_->shows, by_->os, "rot", 4711} : error{});
     }
     result<void> quarantine(snapshot_id id) noexcept {
         by_->set_aside.push_back(id);
@@ -265,4 +267,44 @@ TEST_CASE("a node that has no snapshot left sleeps, though log was to be given u
     one.now = one.now + seconds(60);
     CHECK(one.run_until([&] { return one.up->deadline() > one.now; }));
     CHECK(one.up->status().first == index_t{1});
+}
+
+TEST_CASE("the class of an error in a scrub decides about quarantine and a new snapshot") {
+    struct row {
+        errc code;
+        int os;
+        bool quarantines, saves;
+    };
+    for (const row each :
+         {row{errc::corrupt, 0, true, true}, row{errc::io, EIO, false, true},
+          row{errc::incompatible, 0, false, false}, row{errc::io, EMFILE, false, false}}) {
+        INFO(std::string(name_of(each.code)), " ", each.os);
+        lonely one;
+        one.options.snapshot_scrub_interval = seconds(100);
+        one.start_serving();
+        one.fill(40);
+        one.bad.ids = {one.save(1)};
+        one.fill(1);
+        one.bad.shows = each.code;
+        one.bad.os = each.os;
+        one.run(seconds(20));
+        CHECK(one.bad.set_aside.size() == u64{each.quarantines});
+        CHECK(one.heard.published == 1 + u64{each.saves});
+        if (each.os == EIO) CHECK(one.heard.failed >= 2);  // The scrubber has reread it.
+    }
+}
+
+TEST_CASE("only the first of a series of saves that read back corrupt is quarantined") {
+    lonely one;
+    one.options.snapshot_verify_published = true;
+    one.start_serving();
+    one.bad.everything = true;
+    while (one.up->status().snapshots_failed < 3) {
+        one.fill(5);
+        asked<snapshot_ticket> ticket;
+        one.up->snapshot_now(ticket);
+        REQUIRE(one.run_until([&] { return ticket.done(); }));
+    }
+    CHECK(one.bad.set_aside.size() == 1);
+    CHECK(one.kept().empty());
 }

@@ -323,3 +323,26 @@ TEST_CASE("another content under an id that is stored here is refused, ours is l
     CHECK(stored_text(of.store, id_of(20)) == std::vector<std::string>{"ours"});
     of.check_no_trace();
 }
+
+TEST_CASE("a stored snapshot is not quarantined if opening it fails for another cause") {
+    for (const errc why : {errc::io, errc::no_space, errc::incompatible}) {
+        follower of;
+        of.leader_has(20, {"same"});
+        of.kept.insert(store_text(of.store, id_of(20), {"same"}, 64), of.now);
+        of.store.todo->fail_at = "open";
+        of.store.todo->why = why;
+        of.offer();
+        of.work_off();
+        CHECK(of.failures() == failed{install_status::cancelled});
+        CHECK(of.told<order::quarantine_snapshot>() == 0);
+    }
+}
+
+TEST_CASE("an offer in a newer format is not reported to the leader as corrupt") {
+    follower of;
+    of.leader_has(20, {text_of(100)});
+    ++of.offered.meta.format;
+    of.offer();
+    CHECK(of.failures() == failed{install_status::restore_failed});
+    of.check_no_trace();
+}

@@ -241,6 +241,13 @@ TEST_CASE("a published snapshot that does not read back is quarantined and the s
     CHECK(of.store.todo->quarantined == 1);
     CHECK(of.store.todo->readers == 0);
     CHECK(of.listed() == 1);
+
+    of.store.todo->why = errc::no_space;  // A shortage says nothing about the bytes.
+    job_t unverified = of.make({text_of(700)}, 12);
+    of.work.run(unverified);
+    CHECK(unverified.status.code == errc::no_space);
+    CHECK(of.store.todo->quarantined == 1);
+    CHECK(of.listed() == 1);
 }
 
 TEST_CASE("who closes does not wait until a snapshot was read back, and nothing relies on it") {

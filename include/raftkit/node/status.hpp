@@ -120,6 +120,8 @@ struct node_status : core::status {
     u64 snapshot_needs_bytes = 0;
     /// True if the next snapshot will not fit on the disk once the state has grown by a third.
     bool disk_is_low = false;
+    /// Why this node backs off from the leader's snapshots. No error once it has caught up.
+    error install_failure{};
 
     node_status() noexcept = default;
     /// Copies the fields of the consensus core, and leaves the other fields at their defaults.

@@ -25,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/base/detail/owned.hpp>
@@ -119,6 +120,8 @@ public:
             case install_verdict::start: break;
         }
         result<offered_snapshot> decoded = decode_offer(offered.manifest.bytes());
+        if (detail::fault_of(decoded.why()) == detail::fault_class::newer_format)
+            return answer(install_status::restore_failed, decoded.why());
         if (!decoded || check_offer(offered.meta, decoded->manifest, chunk_bytes_max_))
             return answer(install_status::corrupt);
         if (const error why = check_readable_ ? check_readable_(decoded->manifest) : error{})
@@ -200,7 +203,7 @@ public:
         job_->running = false;
         job_->bytes = 0;
         if (!job_->status) return run_next_step(now, out);
-        if (job_->status.code == errc::corrupt) failed_verification_ = id();
+        if (detail::is_corrupt(job_->status)) failed_verification_ = id();
         fail(status_for(job_->status.code), out, job_->status);
     }
 
@@ -224,7 +227,7 @@ public:
     void restore_ended(error status, snapshot_actions& out, std::string file = {}) {
         if (!install_->restoring()) return;
         if (!status) return install_->enter(phase_t::filled);
-        if (status.code == errc::corrupt)
+        if (detail::is_corrupt(status))
             out.add(order::quarantine_snapshot{id(), damage_in(id(), status, std::move(file))});
         fail(install_status::restore_failed, out, status);
     }

@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/snapshot/actions.hpp>
 #include <raftkit/snapshot/bounds.hpp>
@@ -132,7 +133,7 @@ public:
         job_.running = false;
         if (!job_.done) return out.add(order::run_job{&job_});
         running_ = false;
-        if (job_.status.code != errc::corrupt) return;
+        if (!detail::is_corrupt(job_.status)) return;
         out.add(order::quarantine_snapshot{job_.id, damage_in(job_.id, job_.status, job_.file)});
     }
     snapshot_id looked_at() const noexcept { return job_.id; }

@@ -27,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
@@ -561,7 +562,7 @@ private:
     // A corrupt snapshot is quarantined, so that the next transfer uses a different one.
     void fail_unreadable(transfer& one, snapshot_actions& out) {
         const error why = one.job.status;
-        if (why.code == errc::corrupt)
+        if (detail::is_corrupt(why))
             out.add(order::quarantine_snapshot{one.id(), damage_in(one.id(), why, one.job.file)});
         fail(one, why.code, out);
     }

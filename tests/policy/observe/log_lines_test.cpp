@@ -59,8 +59,9 @@ TEST_CASE(
     tell(log, prepare_failed{5});
     log.line("%s", "all members\nhave joined");
     CHECK(new_log_lines(errors) ==
-          "words[1] cannot create the next log file, failed_attempts=5: free some space on the "
-          "log's disk, or raise the limit on open files. log = false turns these lines "
+          "words[1] cannot create the next log file, failed_attempts=5: if the log's disk is full, "
+          "free some space. Otherwise check the limit on open files, and the system log for I/O "
+          "errors. log = false turns these lines "
           "off\nwords[1] all members?have joined\n");
     log.shows = log_lines::level::nothing;
     tell(log, prepare_failed{});
@@ -89,10 +90,17 @@ TEST_CASE("a slow or failed snapshot transfer is logged by both the sender and t
           "seconds=20\nwords[1] snapshot in progress use=send index=51 to=4 bytes=30 of=50 "
           "seconds=20\nwords[1] snapshot failed index=51 from=2 bytes=30 of=50 why=no_space: there "
           "is no space left. Free some disk space. No acknowledged write is "
-          "lost. If the state is in memory, any *.corrupt snapshots can move to another disk\n"
+          "lost\n"
           "words[1] snapshot not installed index=51 to=4 bytes=50 why=cancelled: node 4 did "
           "not install the snapshot. Check its log output for the cause, such as a full "
           "disk\nwords[1] snapshot sent index=51 to=4\n");
+    for (const error why : {error{errc::incompatible, 0, "format"}, {errc::io, EIO, "write"}}) {
+        tell(log, snapshot_failed{.use = bulk_use::restore, .why = why, .peer = {2}});
+        const std::string line = new_log_lines(errors);
+        CHECK((line.find("upgrade it") != std::string::npos) == (why.os == 0));
+        CHECK((line.find("disk may be failing") != std::string::npos) == (why.os == EIO));
+        CHECK(line.find("space") == std::string::npos);
+    }
 }
 
 TEST_CASE("a snapshot that a joining node cannot take yet is not logged as a problem") {
@@ -207,8 +215,9 @@ TEST_CASE("the keep callback gets problem lines, without the hint, even if loggi
     tell(log, prepare_failed{1});
     log.line("advice");
     CHECK(kept ==
-          "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
-          "log's disk, or raise the limit on open files|words[1] advice|");
+          "words[1] cannot create the next log file, failed_attempts=1: if the log's disk is full, "
+          "free some space. Otherwise check the limit on open files, and the system log for I/O "
+          "errors|words[1] advice|");
     CHECK(new_log_lines(errors) == "");
 }
 
@@ -228,10 +237,11 @@ TEST_CASE("the keep callback gets problem lines as they are written to the log")
     clock.advance(milliseconds(1050));
     tell(log, disk_measured{});
     CHECK(kept ==
-          "words[1] cannot create the next log file, failed_attempts=1: free some space on the "
-          "log's disk, or raise the limit on open files|words[1] a?line|words[1] cannot create the "
-          "next log file, failed_attempts=3: free some space on the log's disk, or raise the "
-          "limit on open files (repeated 2 times)|");
+          "words[1] cannot create the next log file, failed_attempts=1: if the log's disk is full, "
+          "free some space. Otherwise check the limit on open files, and the system log for I/O "
+          "errors|words[1] a?line|words[1] cannot create the "
+          "next log file, failed_attempts=3: if the log's disk is full, free some space. Otherwise "
+          "check the limit on open files, and the system log for I/O errors (repeated 2 times)|");
     CHECK(new_log_lines(errors).find("phase=") != std::string::npos);
 }
 

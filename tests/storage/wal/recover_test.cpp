@@ -155,7 +155,7 @@ TEST_CASE("row 5: a bad header below the run that still holds entries") {
     sim_disk disk(1);
     play(disk, rotated);
     REQUIRE(disk.flip_bits(wal_path(1), 40));
-    EXPECT_MARK(wal_row_5_gap, check_damage(disk, damaged_part::log, wal_path(2)));
+    EXPECT_MARK(wal_row_5_gap, check_damage(disk, damaged_part::log, wal_path(1)));
 }
 
 TEST_CASE("row 5: the segment that holds the base's configuration is missing") {
@@ -163,7 +163,7 @@ TEST_CASE("row 5: the segment that holds the base's configuration is missing") {
     play(disk, {append(1, 1, 4, 2000), compact(4, 1), append(5, 1, 4, 2000)});
     REQUIRE(disk.exists(wal_path(1)));
     REQUIRE(disk.flip_bits(wal_path(1), 40));
-    EXPECT_MARK(wal_row_5_gap, check_damage(disk, damaged_part::log, wal_path(2)));
+    EXPECT_MARK(wal_row_5_gap, check_damage(disk, damaged_part::log, wal_path(1)));
 }
 
 TEST_CASE("row 5: a base without its record, one whose term the last entry denies, no index left") {

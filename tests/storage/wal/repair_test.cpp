@@ -476,3 +476,29 @@ TEST_CASE("a crash at any call of open_after() loses no entry") {
     CHECK(seen.why() == "");
     CHECK(seen.calls > 20);
 }
+
+TEST_CASE("corruption that causes a gap is reported in its own segment") {
+    using detail::storage_errors;
+    sim_disk disk(1);
+    play_long_log(disk);
+    u64 segment = 2, offset = 0;
+    std::string where = storage_errors.old_header_corrupt.where;
+    SUBCASE("the header of an older segment") {}
+    SUBCASE("a frame before the record of the base") {
+        process node(disk);
+        REQUIRE(node.open());
+        REQUIRE_FALSE(node.run(append(21, 3)).status);
+        REQUIRE_FALSE(node.run(compact(20, 2)).status);
+        node.settle();
+        node.close();
+        REQUIRE_FALSE(disk.exists(wal_path(1)));
+        while (!disk.exists(wal_path(segment)) || disk.exists(wal_path(segment + 1))) ++segment;
+        offset = wal_disk::segment_header_bytes;
+        where = storage_errors.durable_frame_corrupt.where;
+    }
+    REQUIRE(disk.garble_sector(wal_path(segment), offset));
+    const damage found = process(disk).open().value().found.value();
+    CHECK(found.file == wal_path(segment));
+    CHECK(found.offset == offset);
+    CHECK(found.where == where);
+}

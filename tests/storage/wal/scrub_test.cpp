@@ -163,13 +163,31 @@ TEST_CASE("a segment that is retired and written anew while it is read is no dam
     }
 }
 
-TEST_CASE("memory does not hide what the disk lost, and a failing disk ends the cycle") {
+TEST_CASE("memory does not hide what the disk lost, and an unreadable frame is corrupt") {
     sim_disk disk(1);
     process node(disk);
     fill(node);
     const std::string path = segments(disk)[2];
     REQUIRE(disk.break_sector(path, wal_disk::segment_header_bytes));
     const cycle seen = read_again(disk);
-    CHECK(seen.ended == errc::io);
-    CHECK(seen.found.empty());
+    CHECK(seen.ended == errc::ok);
+    REQUIRE(seen.found.size() == 1);
+    CHECK(seen.found[0].file == path);
+    CHECK(seen.found[0].where == std::string(detail::storage_errors.unreadable_sector.where));
+}
+
+TEST_CASE("a passing read error is no corruption, and a failing disk ends the cycle") {
+    sim_disk disk(1);
+    process node(disk);
+    fill(node);
+    // The first two reads are those of segment headers.
+    disk.fail(disk_call::read, 3, EIO, 3);
+    cycle seen = read_again(disk);
+    CHECK((seen.ended == errc::ok && seen.found.empty()));
+    for (const auto& [nth, number] : {std::pair{1U, EIO}, {3U, EMFILE}}) {
+        disk.fail(disk_call::read, nth, number, 1000);
+        seen = read_again(disk);
+        CHECK((seen.ended == errc::io && seen.found.empty()));
+        disk.clear_faults();
+    }
 }

@@ -33,6 +33,9 @@ constexpr fault_class fault_of(const error& why) noexcept {
     return why.code == errc::incompatible ? fault_class::newer_format : fault_class::other;
 }
 
+constexpr bool is_corrupt(const error& why) noexcept {
+    return fault_of(why) == fault_class::corrupt;
+}
 constexpr bool is_unreadable(const error& why) noexcept {
     return fault_of(why) == fault_class::unreadable;
 }
@@ -41,7 +44,7 @@ constexpr bool is_shortage(const error& why) noexcept {
 }
 /// Returns whether the bytes are corrupt or unreadable.
 constexpr bool has_bad_bytes(const error& why) noexcept {
-    return fault_of(why) == fault_class::corrupt || is_unreadable(why);
+    return is_corrupt(why) || is_unreadable(why);
 }
 
 }  // namespace detail

@@ -135,6 +135,15 @@ result<void> quarantine_or_remove(Store& store, snapshot_id id) {
     }
 }
 
+/// Deletes the quarantined snapshots that `verified` supersedes, except for the newest `kept` ones,
+/// if the store can. If `kept` is 0, fails with `no_space` while any other one occupies space.
+template <class Store>
+result<void> prune_quarantine(Store& store, snapshot_id verified, u32 kept) {
+    if constexpr (requires { store.prune_quarantine(verified, kept); })
+        return store.prune_quarantine(verified, kept);
+    return {};
+}
+
 /// Undoes the compression, encryption or deduplication that `store` applies to its snapshots.
 template <class Store, class Reader>
 auto decode_backup([[maybe_unused]] Store& store, result<Reader> stored,

@@ -23,6 +23,7 @@
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/node/detail/snapshots/corrupt_state.hpp>
 #include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/none.hpp>
@@ -193,6 +194,7 @@ public:
     /// Runs the timers and executes all pending actions. The driver calls it in every iteration.
     void advance() {
         while (work_job* job = shared_.throttled.take_due(parts_.now)) shared_.run_now(*job);
+        prune_quarantine();
         saver_.advance();
         shared_.saves.advance(parts_.now, shared_.actions);
         shipper.advance();
@@ -388,11 +390,31 @@ private:
         } else if (outcome.asked.what == store_call::remove) {
             parts_.notify(snapshot_removed{outcome.asked.id, outcome.status});
             shared_.saves.removed(outcome.asked.id, outcome.status, shared_.actions);
+        } else if (outcome.asked.what == store_call::prune) {
+            if (outcome.status) parts_.notify(snapshot_failed{bulk_use::scrub, {}, outcome.status});
         } else if (outcome.listing) {
             adopt_listing(outcome);
         }
         if (outcome.asked.what == store_call::list && outcome.asked.ticket != nullptr)
             shared_.saves.request(*outcome.asked.ticket, parts_.now, shared_.actions);
+        start_store_call();
+    }
+
+    // Keeps two superseded snapshots in quarantine, or none while space is short. The newest
+    // snapshot supersedes nothing until its save has been verified, or its install has completed.
+    void prune_quarantine() {
+        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
+        const snapshot_id before = verified_;
+        const bool is_saving = shared_.saves.phase() != save_phase::idle;
+        if (newest != nullptr && !newest->manifest.meta.installing && !is_saving)
+            verified_ = newest->manifest.meta.id;
+        const bool is_short = shared_.needs_pruning || parts_.space.lacks_space();
+        if (shared_.closing() || (verified_ == before && (!is_short || parts_.now < prune_at_)))
+            return;
+        if (is_short) prune_at_ = parts_.now + seconds(10);
+        shared_.needs_pruning = false;
+        store_calls_.add(
+            {.what = store_call::prune, .id = verified_, .who = {}, .kept = is_short ? 0U : 2U});
         start_store_call();
     }
 
@@ -437,14 +459,20 @@ private:
         shared_.needs_repair_save |= corrupt == nullptr || !corrupt->manifest.meta.installing;
     }
 
-    // Handles a step of the scrubber, which periodically verifies stored snapshots. A read error is
-    // only reported, because the next cycle reads the snapshot again.
+    // Handles a step of the scrubber, which periodically verifies stored snapshots. A read error
+    // that the store has not confirmed as corruption quarantines nothing. If it repeats in the
+    // newest snapshot, the node saves another one as soon as it has applied an entry.
     void scrubber_stepped() {
         scrubber_.stepped(shared_.actions);
         const error why = scrubber_.ended_by();
-        if (why && why.code != errc::corrupt && why.code != errc::not_found &&
-            why.code != errc::cancelled)
-            parts_.notify(snapshot_failed{bulk_use::scrub, scrubber_.looked_at().at, why});
+        const snapshot_id id = scrubber_.looked_at();
+        if (!why || is_corrupt(why) || why.code == errc::cancelled) return;
+        if (fault_of(why) == fault_class::missing) return look_for_deleted_files();
+        parts_.notify(snapshot_failed{bulk_use::scrub, id.at, why});
+        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
+        if (!is_unreadable(why) || newest == nullptr || newest->manifest.meta.id != id) return;
+        if (std::exchange(unreadable_, id) != id) return scrubber_.restart();
+        shared_.needs_repair_save = shared_.actions.next.trigger = true;
     }
 
     // The periodic measurement runs only if the observer or a subscriber wants its result.
@@ -469,7 +497,9 @@ public:
 private:
     store_queue<store> store_calls_;
     scrubber<store> scrubber_;
-    instant measure_at_{}, look_at_{};
+    snapshot_id unreadable_;  // The last snapshot that the scrubber could not read.
+    snapshot_id verified_;    // The snapshot that supersedes quarantined ones.
+    instant measure_at_{}, look_at_{}, prune_at_{};
 };
 
 /// The snapshot manager for a node with these components.

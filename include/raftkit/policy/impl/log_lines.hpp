@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
@@ -55,8 +56,9 @@ RAFTKIT_INLINE void log_lines::on(const core::transfer_begun& now) noexcept {
 }
 RAFTKIT_INLINE void log_lines::on(const prepare_failed& now) noexcept {
     log_line(level::problems, log_text::key_of('p'),
-             "cannot create the next log file, failed_attempts=%llu: free some space on the log's "
-             "disk, or raise the limit on open files",
+             "cannot create the next log file, failed_attempts=%llu: if the log's disk is full, "
+             "free some space. Otherwise check the limit on open files, and the system log for I/O "
+             "errors",
              log_text::n(now.count));
 }
 RAFTKIT_INLINE void log_lines::on(const snapshot_begun& now) noexcept {
@@ -109,9 +111,10 @@ RAFTKIT_INLINE void log_lines::on(const snapshot_failed& now) noexcept {
                       log_text::n(now.bytes_total));
     }
     const char* advice = "";
-    if (now.why.code == errc::no_space && now.peer)
-        advice = ". If the state is in memory, any *.corrupt snapshots can move to another disk";
-    if (now.why.code == errc::corrupt && now.use == bulk_use::receive)
+    if (raftkit::detail::fault_of(now.why) == raftkit::detail::fault_class::newer_format &&
+        now.peer && now.use != bulk_use::send)
+        advice = ". This node stays behind until you upgrade it to the leader's version";
+    if (raftkit::detail::is_corrupt(now.why) && now.use == bulk_use::receive)
         advice = ". The sender's copy may be the corrupt one, so read its log output first";
     log_line(cancelled ? level::all : level::problems, log_text::key_of('s', 0, now.why.where),
              "snapshot failed index=%llu%s why=%s: %s%s", log_text::n(now.at.index.value), with,

@@ -4,6 +4,7 @@
 #include <string>
 
 #include <raftkit/node/status.hpp>
+#include <raftkit/policy/detail/install_advice.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace remote::monitoring {
@@ -36,6 +37,8 @@ inline const char* why_not_ready(const node_status& now) {
     using enum node_readiness::state;
     if (now.leadership_obstacle == node_health::obstacle::diverged)
         return "its state has diverged from the majority's; fix the cause and replace this member";
+    if (now.install_failure && now.readiness != stopped && now.readiness != no_leader)
+        return raftkit::detail::install_advice(now.install_failure);
     switch (now.readiness) {
         case ready: return "";
         case starting: return "it is loading its snapshot or replaying its log";

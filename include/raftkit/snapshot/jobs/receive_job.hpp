@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/concepts/refinements.hpp>
@@ -90,7 +91,9 @@ private:
                 // A witness has what it wants of a state, and no digest.
                 differs = stored && !detail::keeps_metadata_only(*store_) &&
                           opened->manifest().meta.digest != manifest_.meta.digest;
-                return {};
+                // Any other error may leave the stored copy intact, so it must not be quarantined.
+                const error why = opened.why();
+                return detail::is_corrupt(why) || why.code == errc::not_found ? error{} : why;
             }
             case command_t::create: {
                 if (wants_leftover) reusing.take_leftover(*store_, manifest_);

@@ -17,6 +17,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/lean_optional.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/snapshot_store.hpp>
@@ -59,6 +60,9 @@ public:
     // Ensures, when done without an error: published() holds. listing() may still be missing.
     const std::optional<snapshot_manifest>& published() const noexcept { return published_; }
     std::optional<std::vector<snapshot_manifest>>& listing() noexcept { return listing_; }
+
+    /// Whether a snapshot that reads back with bad bytes is quarantined, instead of removed.
+    bool keeps_bad_copy = true;
 
     void step() noexcept;
     void refuse(error why) noexcept {
@@ -225,7 +229,8 @@ error save_job<Image, Store>::verify_saved() noexcept {
     const snapshot_id id = published_->meta.id;
     const auto refuse = [&](error why) {
         reader_.reset();
-        (void)detail::quarantine_or_remove(*store_, id);
+        const bool is_evidence = keeps_bad_copy && detail::has_bad_bytes(why);
+        (void)(is_evidence ? detail::quarantine_or_remove(*store_, id) : store_->remove(id));
         return why;
     };
     if (!reader_) {

@@ -19,12 +19,24 @@
 RAFTKIT_NAMESPACE_BEGIN
 
 struct store_request {
-    enum class kind : u8 { recover, list, remove, settle, quarantine, forget, measure, open };
+    // The calls from `measure` on are not followed by a listing.
+    enum class kind : u8 {
+        recover,
+        list,
+        remove,
+        settle,
+        quarantine,
+        forget,
+        measure,
+        open,
+        prune
+    };
     kind what = kind::list;
     snapshot_id id;
     identity who;                       // recover
     snapshot_ticket* ticket = nullptr;  // open: an opened_snapshot, which gets the reader
     std::optional<damage> found{};      // quarantine: why, if nobody was told yet
+    u32 kept = 0;                       // prune: the number of superseded copies that stay
 };
 
 struct store_outcome {
@@ -50,9 +62,7 @@ public:
     void step() noexcept {
         outcome.status = status = call();
         done = true;
-        const store_request::kind call_made = outcome.asked.what;
-        if (call_made == store_request::kind::measure || call_made == store_request::kind::open)
-            return;
+        if (outcome.asked.what >= store_request::kind::measure) return;
         result<std::vector<snapshot_manifest>> listed = store_->list();
         if (listed) outcome.listing = std::move(*listed);
         if (!listed && !status) outcome.status = status = listed.why();
@@ -76,6 +86,9 @@ private:
             case store_request::kind::forget: return forget();
             case store_request::kind::measure: return measure();
             case store_request::kind::open: return open();
+            case store_request::kind::prune:
+                return detail::prune_quarantine(*store_, outcome.asked.id, outcome.asked.kept)
+                    .why();
         }
         return {};
     }

@@ -253,6 +253,9 @@ public:
     {
         return through(store_call::quarantine, [&] { return inner().quarantine(id); });
     }
+    result<void> prune_quarantine(snapshot_id verified, u32 kept) {
+        return detail::prune_quarantine(inner(), verified, kept);
+    }
     result<reader> leftover(const snapshot_manifest& wanted)
         requires need::leftover_store<Store>
     {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/store.hpp>
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/result.hpp>
 #include <raftkit/io/detail/file_status.hpp>
 #include <raftkit/io/files.hpp>
@@ -44,7 +45,7 @@ result<void> write_file(Files& files, const std::string& path, byte_span bytes,
 template <class Files>
 error classify_read_error(Files& files, error why, u64 offset, const std::string& other_file,
                           const auto& reread) noexcept {
-    if (why.os != EIO) return why;
+    if (!detail::is_unreadable(why)) return why;
     auto other = files.open(other_file, {});
     const auto is_disk_readable = [&] {
         if constexpr (requires { files.forget_cached(*other); }) files.forget_cached(*other);
@@ -53,7 +54,7 @@ error classify_read_error(Files& files, error why, u64 offset, const std::string
     };
     if (!other || !is_disk_readable()) return why;
     for (int retries = 0; retries < 3; ++retries) {
-        if (reread().why().os != EIO || !is_disk_readable()) return why;
+        if (!detail::is_unreadable(reread().why()) || !is_disk_readable()) return why;
     }
     return {errc::corrupt, 0, detail::store_errors.sector_unreadable, offset};
 }

@@ -60,6 +60,8 @@ public:
     result<void> remove(snapshot_id id) noexcept;
     result<void> settle(snapshot_id id) noexcept;
     result<void> quarantine(snapshot_id id) noexcept;
+    /// Implements detail::prune_quarantine().
+    result<void> prune_quarantine(snapshot_id verified, u32 kept) noexcept;
     result<reader> leftover(const snapshot_manifest& wanted) noexcept;  // leftover_store
     result<void> forget_staged() noexcept;  // of an install that nobody went on with
     void forget_staged_below(snapshot_id id) noexcept;

@@ -69,6 +69,9 @@ public:
     {
         return in_both([id](auto& store) { return store.quarantine(id); });
     }
+    result<void> prune_quarantine(snapshot_id verified, u32 kept) {
+        return detail::prune_quarantine(of_->local, verified, kept);
+    }
     result<void> forget_staged()
         requires(forgetting_store<Local> && forgetting_store<Remote>)
     {

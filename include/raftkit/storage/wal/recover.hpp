@@ -370,6 +370,14 @@ result<void> wal_recovery<Files>::judge_tail(file_window<Files>& window, const s
         RAFTKIT_MARK(wal_row_5_gap);
         damaged(5, damaged_part::log, replayed_segment_, replayed_offset_, replayed_.where,
                 missing);
+        // Corruption explains the gap, so its place is reported instead.
+        if (frames_sound && tail->proof) {
+            damaged(5, damaged_part::log, in.seq, verdict_.end.offset,
+                    detail::storage_errors.durable_frame_corrupt, missing);
+        } else if (frames_sound && run_ > 0 && seen_[run_ - 1].seq + 1 == seen_[run_].seq) {
+            damaged(5, damaged_part::log, seen_[run_ - 1].seq, 0,
+                    detail::storage_errors.old_header_corrupt, missing);
+        }
         const bool known = frames_sound && verdict_.log.last().term <= verdict_.log.hard().term;
         return known ? hear_newest() : result<void>();
     }

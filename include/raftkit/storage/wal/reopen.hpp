@@ -4,6 +4,7 @@
 // cache and then lost in a power cut would be an acknowledged entry lost. Every step may be the
 // last one: the next open() does it again.
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/storage/wal/engine.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -60,7 +61,7 @@ template <files Files, class Clock>
 result<wal_disk::wal_verdict> wal_engine<Files, Clock>::examine(const identity& owner, bool known) {
     const std::string& directory = options_->directory;
     auto strict = wal_disk::wal_recovery(files_, directory, owner, known).decide();
-    if (strict.why().os != EIO) return strict;
+    if (!detail::is_unreadable(strict.why())) return strict;
     detail::tolerant_files<Files> tolerant(files_);
     auto seen = wal_disk::wal_recovery(tolerant, directory, owner, known).decide();
     if (!seen || tolerant.unreadable_sectors == 0) return strict;

@@ -11,6 +11,7 @@
 // The entries before the damage are kept if the newest snapshot is among them, or nothing of them
 // is missing. Else the log begins anew at that snapshot, or at its very start.
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/storage/identity.hpp>
 #include <raftkit/storage/wal/detail/replay_after.hpp>
 #include <raftkit/storage/wal/jobs.hpp>
@@ -48,8 +49,8 @@ public:
     [[gnu::cold]] result<bool> mend(wal_verdict& seen, node_identity& owner,
                                     const wal_mending& mending, identity_store<Files>& identities);
     /// Copies the entries after `snapshot` into a new log without a fence. Returns false if one of
-    /// them is lost, or if the disk has no space for the copy.
-    [[gnu::cold]] result<bool> skip_covered(const wal_verdict& seen, const identity& owner,
+    /// them is lost, or if the disk has no space for the copy, which `seen.found` then says.
+    [[gnu::cold]] result<bool> skip_covered(wal_verdict& seen, const identity& owner,
                                             const log_base& snapshot);
 
 private:
@@ -120,13 +121,13 @@ result<bool> wal_repair<Files>::mend(wal_verdict& seen, node_identity& owner,
 }
 
 template <files Files>
-result<bool> wal_repair<Files>::skip_covered(const wal_verdict& seen, const identity& owner,
+result<bool> wal_repair<Files>::skip_covered(wal_verdict& seen, const identity& owner,
                                              const log_base& snapshot) {
     // The corrupt frames may have held a fence, or be newer than the copy of a mark.
     if (!seen.last_word || seen.last_word->is_mark_copy() || (owner.incarnation & fences_max) != 0)
         return false;
     const result<log_replay> rest = suffix_replay(files_, options_->directory, seen).run(snapshot);
-    if (!rest) return rest.why().code == errc::corrupt ? result<bool>(false) : rest.why();
+    if (!rest) return detail::is_corrupt(rest.why()) ? result<bool>(false) : rest.why();
     std::vector<std::byte> records;
     add_base_record(records, rest->base(), local_record::reset);
     segment_header next;
@@ -138,8 +139,9 @@ result<bool> wal_repair<Files>::skip_covered(const wal_verdict& seen, const iden
     frame_header frame;
     frame.records = 1;
     const result<void> done = write_segment(seen, next, frame, records, &*rest);
-    if (done.why().code == errc::no_space) return false;
-    return done ? result<bool>(true) : done.why();
+    if (done.why().code != errc::no_space) return done ? result<bool>(true) : done.why();
+    seen.found->where = detail::storage_errors.skip_lacks_space;
+    return false;
 }
 
 template <files Files>

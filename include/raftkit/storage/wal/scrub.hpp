@@ -35,7 +35,7 @@ public:
 
     /// Verifies about the next 1 MiB of the log, but at least one frame (the data of one group
     /// commit). Blocks on the disk. If the step finds corruption, the pass skips the rest of that
-    /// segment. An I/O error aborts the pass.
+    /// segment. A frame that stays unreadable counts as corrupt. Any other error aborts the pass.
     result<log_scrubbed> step() noexcept;
 
 private:

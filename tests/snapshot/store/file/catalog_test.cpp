@@ -44,3 +44,19 @@ TEST_CASE("the store keeps only the last rejected transfer, and every quarantine
     CHECK(std::ranges::count_if(names,
                                 [](const auto& name) { return name.starts_with("snap-"); }) == 2);
 }
+
+TEST_CASE("a snapshot that is quarantined or deleted supersedes nothing") {
+    testing::sim_disk disk{1};
+    saved(disk, {10, 20, 30, 40});
+    store catalog = opened(disk);
+    REQUIRE((catalog.quarantine(id_at(10)) && catalog.quarantine(id_at(40))));
+    auto files = disk.files();
+    REQUIRE(snapshot_disk::remove_tree(files, directory_of(30)));
+    for (const u64 gone : {30U, 40U}) {
+        CHECK(catalog.prune_quarantine(id_at(gone), 0).why().code == errc::no_space);
+        CHECK(files.list(directory_of(10) + ".corrupt"));
+    }
+    CHECK(catalog.prune_quarantine(id_at(20), 0).why().code == errc::no_space);
+    CHECK_FALSE(files.list(directory_of(10) + ".corrupt"));
+    CHECK(files.list(directory_of(40) + ".corrupt"));
+}

@@ -127,6 +127,11 @@ inline constexpr struct storage_error_group : error_group {
         "a frame in an older log segment is corrupt"};
     cause durable_frame_corrupt{"wal: a frame that was durable is damaged",
         "a log frame that was already durable is corrupt"};
+    cause old_header_corrupt{"wal: the header or size of an older segment",
+        "an older log segment has a corrupt or unreadable header, or the wrong size"};
+    cause skip_lacks_space{"wal: no space to skip covered corruption",
+        "a snapshot covers this corruption, but the disk has no space to copy the later entries. "
+        "Free some space, and start the node again"};
     cause unreadable_sector{"wal: a sector is unreadable", "a sector of the log is unreadable"};
     message unsynced_frame_lost{"wal: a frame was in memory alone, and is gone",
         "the last entries of the log never reached the disk", "Restart the node"};

@@ -159,6 +159,10 @@ inline constexpr struct store_error_group : error_group {
         "the node's only snapshot[ @] has an unreadable sector",
         "Check the disk, and start the node again. If the error remains, add .corrupt to that "
         "directory's name, so that the node tries to start without it"};
+    message quarantine_needed{"snapshot/store/file: a quarantined snapshot is not superseded",
+        "disk space is short, and the quarantined snapshot[ @] may be this node's only copy",
+        "Move that directory to another disk if the node keeps its state in memory or waits for a "
+        "snapshot. Otherwise free other space"};
     cause file_manifest_corrupt{"snapshot/store/file: a damaged manifest",
         "a snapshot manifest is corrupt"};
     cause file_reference_missing{"snapshot/store/file: a referenced file is missing",

@@ -88,6 +88,9 @@ public:
     result<void> remove(snapshot_id id) { return calls_->remove(store_.get(), id); }
     result<void> settle(snapshot_id id) { return calls_->settle(store_.get(), id); }
     result<void> quarantine(snapshot_id id) { return calls_->quarantine(store_.get(), id); }
+    result<void> prune_quarantine(snapshot_id verified, u32 kept) {
+        return calls_->prune_quarantine(store_.get(), verified, kept);
+    }
     result<reader> leftover(const snapshot_manifest& wanted) {
         return wrap<reader>(calls_->leftover(store_.get(), wanted));
     }

@@ -58,6 +58,7 @@ struct store_calls {
     result<void> (*remove)(void*, snapshot_id);
     result<void> (*settle)(void*, snapshot_id);
     result<void> (*quarantine)(void*, snapshot_id);
+    result<void> (*prune_quarantine)(void*, snapshot_id verified, u32 kept);
     result<erased_ptr> (*leftover)(void*, const snapshot_manifest&);
     result<void> (*forget_staged)(void*);
     result<u64> (*free_bytes)(void*);
@@ -169,6 +170,9 @@ struct store_table {
     static auto quarantine(void* self, snapshot_id id) {
         return detail::quarantine_or_remove(of(self), id);
     }
+    static auto prune_quarantine(void* self, snapshot_id verified, u32 kept) {
+        return detail::prune_quarantine(of(self), verified, kept);
+    }
     static result<erased_ptr> leftover(void* self, const snapshot_manifest& wanted) {
         if constexpr (need::leftover_store<Store>) return erase(of(self).leftover(wanted));
         return error{errc::not_found};
@@ -208,6 +212,7 @@ struct store_table {
                                        .remove = &remove,
                                        .settle = &settle,
                                        .quarantine = &quarantine,
+                                       .prune_quarantine = &prune_quarantine,
                                        .leftover = &leftover,
                                        .forget_staged = &forget_staged,
                                        .free_bytes = &free_bytes,

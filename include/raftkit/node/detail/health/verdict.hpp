@@ -165,6 +165,7 @@ struct replica_troubles {
     bool has_backlog = false;   ///< A committed entry has waited half a timeout to be applied.
     bool has_diverged = false;  ///< The verdict of divergence_guard.
     bool has_corrupt_storage = false;  ///< The state machine itself has found corruption.
+    error install_failure{};           ///< As in node_status.
 
     constexpr bool is_corrupt() const noexcept { return has_corrupt_state || has_corrupt_storage; }
 };
@@ -225,7 +226,7 @@ inline health_verdict assess_replica(const replica_facts& facts) noexcept {
                            facts.is_closing || facts.troubles.stall != obstacle::none};
     if (facts.progress == state::ready &&
         (facts.troubles.stays_unhealthy || facts.troubles.is_corrupt() || facts.is_blocked ||
-         common == obstacle::diverged))
+         facts.troubles.install_failure || common == obstacle::diverged))
         verdict.to_serve = state::catching_up;
     if (common == obstacle::stopped) verdict.to_serve = state::stopped;
     if (common == obstacle::rival) verdict.to_serve = state::no_leader;

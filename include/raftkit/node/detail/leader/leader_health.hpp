@@ -10,6 +10,7 @@
 // Invariant: every transfer that this duty starts for a problem has a reason, which the observer
 // receives with the role change.
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/core/quorum.hpp>
 #include <raftkit/node/detail/leader/leader_duty.hpp>
 #include <raftkit/node/detail/leader/progress_monitor.hpp>
@@ -58,6 +59,11 @@ public:
         // A state machine applies nothing while it waits for a snapshot or restores one.
         const bool restores = into.installing || into.phase != node_phase::serving;
         into.health = restores && health() == problem::slow_apply ? problem::ok : health();
+        // A new enumerator would break applications' switches, so a field holds the cause.
+        into.install_failure = state_.troubles.install_failure;
+        if (into.install_failure && into.health == problem::ok)
+            into.health =
+                is_shortage(into.install_failure) ? problem::no_space : problem::slow_apply;
     }
     /// Updates the inputs of the health verdict. The driver calls it once in each poll().
     void update_troubles() noexcept {

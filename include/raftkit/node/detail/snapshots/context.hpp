@@ -130,6 +130,8 @@ public:
     bool needs_repair_save = false;
     /// A peer or a merge has found a wrong digest, so the stored snapshots must be verified now.
     bool needs_scrub = false;
+    /// Space is short, so the superseded snapshots in quarantine must be deleted.
+    bool needs_pruning = false;
 
 private:
     struct destroy_job : work_job {

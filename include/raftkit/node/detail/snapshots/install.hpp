@@ -159,7 +159,7 @@ public:
                                              .bytes = meta.bytes,
                                              .took = took,
                                              .bytes_stored = shared_.stored_bytes(*stored)});
-            if (!has_failed_restore_) offer_pause_ = {};
+            if (!has_failed_install_) offer_pause_ = {};
             shared_.saves.install_stored(*stored, parts_.now, shared_.actions);
         }
         if (!receiver_.core_decided(parts_.core->snapshot_received(meta), shared_.actions)) return;
@@ -237,7 +237,7 @@ public:
         shared_.progress.end(bulk_use::receive);
         // An install that has superseded this one keeps the quota slot.
         if (!shared_.install.runs()) quota_slot_.give();
-        if (installed) shared_.needs_repair_save = has_failed_restore_ = false;
+        if (installed) shared_.needs_repair_save = has_failed_install_ = false;
         if (installed) offer_pause_ = {};
         shared_.saves.install_ended(installed, parts_.now, shared_.actions);
         // If the log has overtaken the snapshot, no further write may follow to settle it.
@@ -266,7 +266,10 @@ public:
             parts_.notify(failure);
         }
         // A snapshot that this node cannot use is retried once without a pause.
-        if (is_shortage(cause) || (unreadable && std::exchange(has_failed_restore_, true))) {
+        const bool is_local = unreadable || (cause && cause.code != errc::timed_out);
+        if (is_shortage(cause) || (is_local && std::exchange(has_failed_install_, true))) {
+            parts_.troubles.install_failure = cause;
+            failed_index_ = id.at.index;
             const duration shortest = parts_.options.snapshot_backoff_min;
             const duration longest = std::min(parts_.options.snapshot_backoff_max, seconds(30));
             offer_pause_ = std::max(shortest, std::min(offer_pause_ * 2, longest));
@@ -334,6 +337,8 @@ public:
 
     void advance() {
         receiver_.advance(parts_.now, shared_.actions);
+        if (parts_.troubles.install_failure && parts_.core->applied() >= failed_index_)
+            parts_.troubles.install_failure = {};
         if (std::exchange(has_resumed_offer_, false) && !shared_.install.runs()) quota_slot_.give();
         if (queued_offer_ && !shared_.install.runs()) resume_queued_offer();
     }
@@ -468,7 +473,7 @@ private:
         // An older snapshot can share a corrupt file with a newer incremental one. It has then been
         // quarantined together with the newer one, and its restore fails with `not_found`.
         const bool quarantined = why.code == errc::not_found && skipped_corruption_;
-        if (why.code != errc::corrupt && !quarantined) {
+        if (!is_corrupt(why) && !quarantined) {
             startup_failure_ = why;
             return;
         }
@@ -514,11 +519,12 @@ private:
     instant queued_until_;
     bool has_resumed_offer_ = false;
     bool watches_stable_ = false;
-    // After an install has failed because the disk was full, snapshot offers are rejected until
+    // After an install has failed for a local cause, snapshot offers are rejected until
     // this time. Otherwise the node would fetch the snapshot again and again.
     instant accept_offers_at_{};
     duration offer_pause_{};
-    bool has_failed_restore_ = false;
+    bool has_failed_install_ = false;
+    index_t failed_index_;  // The index of the snapshot that caused the pause.
 
     // The current or most recent restore.
     restore_phase phase_ = restore_phase::none;

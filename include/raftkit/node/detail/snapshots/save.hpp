@@ -169,6 +169,7 @@ private:
         parts_.space.set_saving(true);
         job_ = make_owned<job_t>(parts_.snapshots, std::move(*image_), std::move(manifest), options,
                                  parts_.port());
+        job_->keeps_bad_copy = shared_.saves.counts().failures == 0;
         image_.reset();
         shared_.actions.add(order::run_job{&*job_});
     }

@@ -357,6 +357,7 @@ private:
     // Removes the snapshots below `index` that the policy would let expire after further saves,
     // which may never happen while space is short. The newest applied snapshot stays.
     [[gnu::cold]] void remove_older_snapshots(index_t index) {
+        shared_.needs_pruning = true;
         const kept_snapshots::entry* current = shared_.saves.kept().reached(parts_.core->applied());
         if (!serving_ || current == nullptr) return;
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {

@@ -15,10 +15,11 @@
 // A node that is short of space gives up these things, in this order:
 //
 //   1. surplus spare segments, and older snapshots that the log no longer reaches
-//   2. the entries that lagging followers need
-//   3. the fallback snapshot, together with its entries
-//   4. the entries that a snapshot transfer holds, and then the outdated snapshot of that transfer
-//   5. ordinary commands
+//   2. quarantined snapshots that an intact one supersedes
+//   3. the entries that lagging followers need
+//   4. the fallback snapshot, together with its entries
+//   5. the entries that a snapshot transfer holds, and then the outdated snapshot of that transfer
+//   6. ordinary commands
 //
 // Invariant: the way out never waits for an entry that the shortage rejects. The entries that a
 // snapshot, a new leader or a replacement disk depends on may use a reserve.

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/concepts/detail/snapshot_hooks.hpp>
 #include <raftkit/concepts/observer.hpp>
 #include <raftkit/concepts/policies.hpp>
@@ -43,7 +44,7 @@ result<std::optional<damage>> corruption_in(Store& store, snapshot_id id, u32 ch
     u32 section = 0;
     const error why = read_through(store, id, chunk_bytes, section);
     if (!why) return std::optional<damage>{};
-    if (why.code != errc::corrupt) return why;
+    if (!is_corrupt(why)) return why;
     std::string file;
     if constexpr (locating_store<Store>) file = store.file_of(id, section);
     return std::optional<damage>(damage_in(id, why, std::move(file)));

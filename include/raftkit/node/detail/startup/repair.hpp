@@ -11,6 +11,7 @@
 // restricted (core/README.md, rules R1 and R2). The core fetches the missing data from the leader,
 // and then lifts the fence.
 
+#include <raftkit/base/detail/errors/storage.hpp>
 #include <raftkit/node/detail/startup/startup.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -30,6 +31,7 @@ error startup<Parts>::skip_covered_corruption([[maybe_unused]] disk_contents& fo
         if (!corrupt || *corrupt) return corrupt.why();
         result<recovered_log> rest =
             parts_.storage.open_after(found.who, parts_.port(), {newest.id.at, newest.members});
+        if (rest && rest->found) found.log.found->where = rest->found->where;
         if (!rest || rest->found) return rest.why();
         corruption_.report_repair(*found.log.found);
         found.log = std::move(*rest);
@@ -72,8 +74,11 @@ error startup<Parts>::repair_log(disk_contents& found,
         const configuration& members = !log.members.empty() ? log.members.back()
                                        : has_snapshot       ? intact_base.members
                                                             : log.base.members;
+        const bool lacks_space =
+            is_caused_by({errc::corrupt, 0, corruption.where}, storage_errors.skip_lacks_space);
         if (!others_vote(members, parts_.self.self))
-            return corruption_.reject(corruption, node_errors.no_copy_to_repair);
+            return corruption_.reject(corruption,
+                                      lacks_space ? nullptr : node_errors.no_copy_to_repair.where);
         // Move the corrupt snapshots out of the store before repairing the log. If the log restarts
         // at an older, intact snapshot, it ends before the corrupt snapshots, and the next start
         // would wrongly conclude from them that log entries were lost.

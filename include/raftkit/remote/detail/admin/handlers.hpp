@@ -9,6 +9,7 @@
 #include <raftkit/core/configuration_change.hpp>
 #include <raftkit/node/detail/membership/edit.hpp>
 #include <raftkit/node/detail/requests/confirmed_transfer.hpp>
+#include <raftkit/policy/detail/install_advice.hpp>
 #include <raftkit/remote/detail/admin/snapshots.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -26,6 +27,8 @@ inline void describe_replica(const node_status& now, const configuration* member
     group.set("snapshot_progress", now.snapshot_work.bytes);
     group.set("level", now.level).set("commands", now.commands);
     group.set("readiness", name_of(now.readiness)).set("health", name_of(now.health));
+    if (now.install_failure)
+        group.set("install_advice", raftkit::detail::install_advice(now.install_failure));
     group.set("leadership_obstacle", name_of(now.leadership_obstacle));
     group.set("snapshot_obstacle", name_of(now.snapshot_obstacle));
     if (now.rival) group.set("rival", now.rival.value).set("rival_cluster", now.rival_cluster);

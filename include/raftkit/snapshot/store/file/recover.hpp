@@ -16,6 +16,7 @@
 // files of trash are touched.
 
 #include <raftkit/base/detail/errors/checkpoint.hpp>
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/base/detail/few.hpp>
 #include <raftkit/base/detail/lean_vector.hpp>
 #include <raftkit/snapshot/store/impl/file.hpp>
@@ -69,7 +70,7 @@ basic_file_snapshots<Files>::inspect(const std::vector<std::string>& names) noex
         const std::optional<snapshot_id> id = snapshot_disk::published_id(name);
         if (!id) continue;
         result<snapshot_manifest> manifest = load(catalog().root + "/" + name, *id);
-        if (!manifest && manifest.why().code != errc::corrupt) {
+        if (!manifest && !detail::is_corrupt(manifest.why())) {
             error why = manifest.why();
             if (why.detail == 0) why.detail = id->at.index.value;
             return why;

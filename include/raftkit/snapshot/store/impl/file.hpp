@@ -183,6 +183,31 @@ result<void> basic_file_snapshots<Files>::quarantine(snapshot_id id) noexcept {
     return catalog().sync_trash();
 }
 
+template <class Files>
+result<void> basic_file_snapshots<Files>::prune_quarantine(snapshot_id verified,
+                                                           u32 kept) noexcept {
+    if (!catalog().ready()) return detail::store_not_recovered();
+    catalog().forget_deleted();
+    if (kept == 0) catalog().drop_rejected_transfers();
+    const std::vector<std::string> names =
+        files().list(catalog().root).value_or(std::vector<std::string>{});
+    error remaining;
+    u32 superseded = 0;
+    for (auto name = names.rbegin(); name != names.rend(); ++name) {  // The names are sorted.
+        const std::optional<snapshot_id> id = snapshot_disk::quarantined_id(*name);
+        // A name such as *.corrupt.keep belongs to an operator.
+        if (!id || name->find_last_not_of("-0123456789") != name->find(".corrupt") + 7) continue;
+        const std::string directory = catalog().root + "/" + *name;
+        if (id->at.index <= verified.at.index && catalog().find(verified) != nullptr) {
+            if (++superseded > kept) (void)catalog().reclaim(directory);
+        } else if (kept == 0) {
+            remaining = detail::about({errc::no_space, 0, detail::store_errors.quarantine_needed},
+                                      directory);
+        }
+    }
+    return remaining;
+}
+
 // Opens the unfinished install of another snapshot as a source of chunks for `wanted`. Its
 // directory is first renamed to a trash name, so that a crash never leaves two resumable installs.
 // The directory is not deleted while the returned reader exists.

@@ -9,6 +9,7 @@
 
 #include <mutex>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/storage/shared/detail/budget.hpp>
 #include <raftkit/storage/shared/detail/group_table.hpp>
 #include <raftkit/storage/shared/detail/read.hpp>
@@ -270,7 +271,7 @@ inline void engine::announce_failure() {
 
 inline result<log_scrubbed> engine::scrub_step() noexcept {
     result<log_scrubbed> step = inner.scrub_step();
-    if (step ? !step->found : step.why().os != EIO) return step;
+    if (step ? !step->found : !is_unreadable(step.why())) return step;
     // If the position is unknown, the whole log is rewritten.
     const index_t through = step && step->found->last ? step->found->last : index_max;
     {

@@ -3,6 +3,7 @@
 // end of the log, which makes that extent dead, and then compacts the inner storage. It needs no
 // help from a group, so it also works for closed groups and for groups that never compact.
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/storage/shared/detail/inner_storage.hpp>
 #include <raftkit/storage/shared/detail/open_group.hpp>
 #include <raftkit/storage/shared/detail/space.hpp>
@@ -179,7 +180,7 @@ inline void reclaimer::on_read(const std::vector<run>& records) {
 // the event loop once, but it saves the entries of the groups that the corruption did not hit.
 inline bool reclaimer::on_failed_read(u64 sequence, const error& why) {
     if (sequence <= extents().base()) return true;
-    if (why.code != errc::corrupt && why.os != EIO) return false;
+    if (!has_bad_bytes(why)) return false;
     extents().containing(sequence).full = true;
     const extent corrupt = extents().containing(sequence);
     const auto copy = [](void* self, u64 number, byte_span record) {

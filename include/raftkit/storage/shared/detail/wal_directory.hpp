@@ -8,6 +8,7 @@
 //   log.salvaged/    a complete copy, which the next open() renames to log/
 //   log.damaged-N/   a corrupt log that was replaced, and that nothing opens again
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/storage/shared/detail/inner_storage.hpp>
 #include <raftkit/storage/shared/detail/salvage.hpp>
@@ -120,7 +121,7 @@ result<bool> wal_directory<Files, Runner>::claim_directory(const identity& host,
     if (!lock) return lock.why();
     lock_ = std::move(*lock);
     const auto owner = marker().read();
-    if (!owner && owner.why().code != errc::corrupt && owner.why().os != EIO) return owner.why();
+    if (!owner && !has_bad_bytes(owner.why())) return owner.why();
     const bool marked = owner && owner->has_value();
     if (const error why = marked ? identity_store<Files>::mistake((*owner)->self, host) : error{})
         return detail::about_numbered(why, root_);
@@ -153,7 +154,7 @@ result<recovered_log> wal_directory<Files, Runner>::open_or_salvage(const identi
                                                                     completion_port port,
                                                                     opening_report& report) {
     result<recovered_log> found = log.open(host, port);
-    if (found ? !found->found : found.why().os != EIO) return found;
+    if (found ? !found->found : !is_unreadable(found.why())) return found;
     if (found) report.found = found->found;
     if (!found || found->found->part != damaged_part::hard_state) {
         const result<bool> salvaged = salvage(report);

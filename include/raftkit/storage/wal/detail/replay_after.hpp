@@ -4,6 +4,7 @@
 //
 // Invariant: a log is returned only if it has every entry from its base to the last durable frame.
 
+#include <raftkit/base/assert.hpp>
 #include <raftkit/storage/wal/detail/tolerant_files.hpp>
 #include <raftkit/storage/wal/recover.hpp>
 
@@ -30,6 +31,8 @@ public:
         const log_id last = log_.last();
         if (at_.number < durable_ || log_.finish_after(snapshot) || log_.last() != last)
             return error{errc::corrupt, 0, detail::storage_errors.durable_frame_corrupt};
+        const index_t base = log_.base().at.index;
+        RAFTKIT_ASSERT(base == last.index || log_.places().find(base.next()) != nullptr);
         return std::move(log_);
     }
 

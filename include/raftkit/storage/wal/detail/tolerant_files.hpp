@@ -2,6 +2,7 @@
 // Reads the segments of a log that may have unreadable sectors or corrupt headers, and erases such
 // sectors for a repair.
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/storage/wal/scan.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -15,14 +16,14 @@ public:
 
     result<u64> read_at(typename Files::handle& file, u64 offset, mutable_byte_span into) noexcept {
         result<u64> read = Files::read_at(file, offset, into);
-        if (read.why().os != EIO) return read;
+        if (!is_unreadable(read.why())) return read;
         for (u64 done = 0; done < into.size();) {
             const u64 to_boundary =
                 wal_disk::sector_bytes - (offset + done) % wal_disk::sector_bytes;
             const auto sector = into.subspan(done, std::min<u64>(to_boundary, into.size() - done));
             read = read_with_retries(file, offset + done, sector);
             if (read && *read < sector.size()) return done + *read;
-            if (!read && read.why().os != EIO) return read;
+            if (!read && !is_unreadable(read.why())) return read;
             if (!read) {
                 std::fill(sector.begin(), sector.end(), std::byte{});
                 ++unreadable_sectors;
@@ -41,7 +42,7 @@ private:
         constexpr u32 attempts_max = 4;
         for (u32 attempt = 1;; ++attempt) {
             result<u64> read = Files::read_at(file, offset, into);
-            if (read.why().os != EIO || attempt == attempts_max) return read;
+            if (!is_unreadable(read.why()) || attempt == attempts_max) return read;
         }
     }
 };

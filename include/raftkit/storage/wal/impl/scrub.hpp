@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/errors/storage.hpp>
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/port/events.hpp>
 #include <raftkit/storage/wal/scan.hpp>
 #include <raftkit/storage/wal/scrub.hpp>
@@ -26,6 +27,7 @@ public:
 private:
     using handle = typename Files::handle;
     static constexpr u64 step_bytes = u64{1} << 20;
+    static constexpr u32 reads_max = 4;
 
     std::string path(u64 seq) const { return path_of(directory_, {file_kind::segment, seq}); }
     result<void> list() noexcept;
@@ -45,6 +47,7 @@ private:
     std::optional<segment_header> next_;  // none: damaged, and nobody knows where this one ends
     chain_place place_;
     index_t last_;  // of the log, at `place_`
+    u32 failed_reads_ = 0;
 };
 
 template <class Files>
@@ -141,8 +144,11 @@ result<log_scrubbed> scrub_cycle<Files>::read_frames() noexcept {
     const u64 begun = place_.offset;
     while (place_.offset - begun < step_bytes) {
         const auto seen = read_frame(window, header_, place_);
-        if (!seen) return seen.why();
-        if (seen->verdict == frame_verdict::valid) {
+        const bool is_unreadable = detail::is_unreadable(seen.why());
+        if (!seen && !is_unreadable) return seen.why();
+        if (is_unreadable && ++failed_reads_ < reads_max) break;  // The next step rereads.
+        failed_reads_ = 0;
+        if (seen && seen->verdict == frame_verdict::valid) {
             place_ = place_.after(seen->header);
             last_ = seen->header.last.index;
             continue;
@@ -151,6 +157,9 @@ result<log_scrubbed> scrub_cycle<Files>::read_frames() noexcept {
             !next_ || (place_.number == next_->last_frame && place_.chain == next_->chain);
         file_.reset();
         const u64 seq = segments_[at_++];
+        if (is_unreadable)
+            return damaged(seq, damaged_part::log, place_.offset,
+                           detail::storage_errors.unreadable_sector);
         if (!whole)
             return damaged(seq, damaged_part::log, place_.offset,
                            detail::storage_errors.scrub_frame);

@@ -1,0 +1,112 @@
+// A member reports that it cannot use the leader's snapshot, and bounds its quarantined snapshots.
+
+#include <doctest/doctest.h>
+
+#include <raftkit/remote/monitoring/readiness.hpp>
+
+#include <node/support/shelf_trio.hpp>
+
+namespace unusable_snapshot_test {
+
+using namespace node_tests;
+
+// A store that rejects every new snapshot with `*failure`, if that is an error.
+struct failing_store : memory_snapshots {
+    result<writer> create(const snapshot_manifest& wanted) {
+        return *failure ? *failure : memory_snapshots::create(wanted);
+    }
+    const error* failure = nullptr;
+};
+struct failing_host : memory_host<> {
+    failing_store make_store() const { return {{shelf}, &failure}; }
+    error failure;
+};
+
+TEST_CASE("a member that cannot install a snapshot backs off, and is unhealthy until it can") {
+    using health = node_health::state;
+    struct row {
+        error failure;
+        health reported;
+        const char* advice;
+    };
+    for (const row& each : {row{{errc::incompatible}, health::slow_apply, "upgrade it"},
+                            row{{errc::io, EIO}, health::slow_apply, "check that disk"},
+                            row{{errc::corrupt}, health::slow_apply, "the leader's"},
+                            row{{errc::io, EMFILE}, health::no_space, "file descriptors"}}) {
+        CAPTURE(each.advice);
+        basic_cluster<failing_host> nodes(3);
+        nodes.start_all();
+        const u64 leader = nodes.elect(), lagging = nodes.follower();
+        nodes.crash(lagging);
+        nodes.set_many(1500);
+        nodes.save(leader);
+        nodes.at(lagging).failure = each.failure;
+        REQUIRE(nodes.start(lagging));
+        nodes.run(seconds(60));
+        const node_status stuck = nodes.status(lagging);
+        CHECK(nodes.at(lagging).heard.failed <= 9);
+        CHECK(stuck.install_failure.code == each.failure.code);
+        CHECK(stuck.health == each.reported);
+        CHECK_FALSE(stuck.ready());
+        CHECK(std::string(remote::monitoring::why_not_ready(stuck)).find(each.advice) !=
+              std::string::npos);
+
+        nodes.at(lagging).failure = {};
+        REQUIRE(nodes.run_until([&] { return nodes.status(lagging).ready(); }, seconds(60)));
+        CHECK_FALSE(nodes.status(lagging).install_failure);
+        CHECK(nodes.status(lagging).health == health::ok);
+    }
+}
+
+struct quarantining_trio : shelf_trio {
+    quarantining_trio() {
+        options.snapshot_free_min = 0;
+        for (u64 id = 1; id <= 3; ++id) start(id);
+        led = elect();
+        write(10);
+    }
+    // Returns the path of a new directory that looks like a quarantined snapshot.
+    std::string plant(u64 index, const char* suffix = ".corrupt") {
+        const std::string path =
+            "snap/snap-" + snapshot_disk::name_of({{{index}, {1}}, 7}) + suffix;
+        at(led).shelf.plant(path + "/section-000.snap", std::vector<std::byte>(64U << 10));
+        return path;
+    }
+    bool exists(const std::string& path) { return bool(at(led).shelf.files().list(path)); }
+
+    u64 led = 0;
+};
+
+TEST_CASE_FIXTURE(quarantining_trio, "a node keeps two superseded snapshots in quarantine") {
+    const std::string oldest = plant(1), second = plant(2, ".corrupt-2"), third = plant(3),
+                      fourth = plant(4), renamed = plant(1, ".corrupt.keep"), later = plant(999);
+    run(seconds(1));
+    CHECK(exists(oldest));
+    save(led);
+    run(seconds(1));
+    CHECK_FALSE(exists(oldest));
+    CHECK_FALSE(exists(second));
+    CHECK((exists(third) && exists(fourth) && exists(renamed) && exists(later)));
+    CHECK(at(led).heard.failed == 0);
+}
+
+TEST_CASE_FIXTURE(quarantining_trio, "a full disk loses the superseded copies, and no other one") {
+    save(led);
+    write(10);
+    const std::string superseded = plant(1), later = plant(status(led).applied.value);
+    at(led).shelf.set_capacity(at(led).shelf.used_bytes());
+    asked<snapshot_ticket> ticket;
+    at(led).up->snapshot_now(ticket);
+    REQUIRE(run_until([&] { return !exists(superseded); }));
+    REQUIRE(run_until([&] { return at(led).heard.last_failed.use == bulk_use::scrub; }));
+    CHECK(ticket.how.code == errc::no_space);
+    CHECK(exists(later));
+    CHECK(to_string(at(led).heard.last_failed.why).find(later) != std::string::npos);
+    at(led).shelf.commit_journal();
+    asked<snapshot_ticket> again;
+    at(led).up->snapshot_now(again);
+    REQUIRE(run_until([&] { return again.done(); }));
+    CHECK_MESSAGE(again.ok(), to_string(again.how));
+}
+
+}  // namespace unusable_snapshot_test
