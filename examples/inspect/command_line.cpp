@@ -89,7 +89,7 @@ Options of recover:
   --learner ID=ADDRESS    add a learner to the new cluster; repeatable (default: no learners)
   --survivor DIR          also read the surviving host DIR, and give each group the newest log
                           that any survivor has; repeatable (default: no other survivors)
-  --discard-corrupt-tail  accept a node's corrupt log, and lose all entries from the corruption
+  --discard-corrupt-tail  accept a corrupt log, and lose all entries from the corruption
                           on, even acknowledged ones (default: refuse a corrupt log)
 
 Option of the summary, verify and recover:
@@ -154,8 +154,6 @@ error dispatch(const command_row& command, const request& asked) {
             return refuse(place + " contains only the log of a host: name the host's directory");
         warn_if_node_diverged(place);
         if (kind != directory_kind::host) continue;
-        if (asked.discard_corrupt_tail)
-            return refuse("--discard-corrupt-tail applies only to a single node, not to a host");
         if (command.run_on_host != nullptr) return command.run_on_host(asked);
         return refuse(place + " belongs to a host with many groups: run inspect unpack " + place +
                       " GROUP NEW first, and then use NEW");

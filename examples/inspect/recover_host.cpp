@@ -146,7 +146,7 @@ error recover_host(const request& req) {
     paths.insert(paths.begin(), req.words[0]);
     std::vector<survivor> survivors;
     for (const std::string& directory : paths) {
-        result<survivor> opened = open_survivor(directory);
+        result<survivor> opened = open_survivor(directory, req.discard_corrupt_tail);
         if (!opened) return opened.why();
         survivors.push_back(std::move(*opened));
     }

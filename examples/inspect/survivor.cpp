@@ -13,7 +13,14 @@
 
 namespace inspect {
 
-result<survivor> open_survivor(const std::string& directory) {
+// Returns null unless the host's log is usable only without its corrupt tail.
+static std::unique_ptr<host_log> intact_prefix_of(const std::string& directory) {
+    auto log = std::make_unique<host_log>(posix_files(), directory);
+    if (!log->read(true) || !log->has_discarded_tail() || log->groups().empty()) log.reset();
+    return log;
+}
+
+result<survivor> open_survivor(const std::string& directory, bool discard_corrupt_tail) {
     if (kind_of_directory(directory) != directory_kind::host) {
         return refuse(directory +
                       (recovery::has_custom_log(directory)
@@ -25,9 +32,24 @@ result<survivor> open_survivor(const std::string& directory) {
     if (lock.why().code == errc::busy)
         return refuse(directory + " is in use, or is named twice: stop the host before recovery");
     if (!lock) return lock.why();
-    std::unique_ptr<host_log> log = read_host_log(directory);
+    std::unique_ptr<host_log> log = discard_corrupt_tail ? intact_prefix_of(directory) : nullptr;
+    if (log) {
+        std::printf(
+            "the log in %s is corrupt\n"
+            "LOST: in each group, any entries after the last one below, even acknowledged ones,\n"
+            "  and any group that is not listed\n",
+            directory.c_str());
+    } else {
+        log = read_host_log(directory);
+    }
     (void)std::fflush(stdout);
-    if (!log) return refuse("nothing was done, because the log in " + directory + " is unusable");
+    if (!log) {
+        return refuse("nothing was done, because the log in " + directory + " is unusable" +
+                      (intact_prefix_of(directory)
+                           ? ". Prefer an intact host or a backup. Otherwise run inspect recover "
+                             "with --discard-corrupt-tail, which loses the latest writes"
+                           : ""));
+    }
     return survivor{{}, directory, std::move(*lock), std::move(log)};
 }
 

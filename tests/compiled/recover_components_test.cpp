@@ -166,3 +166,13 @@ TEST_CASE_FIXTURE(lost_quorum, "a member with custom components cannot be starte
     running->stop();
     CHECK(survivor.open(again));
 }
+
+TEST_CASE_FIXTURE(lost_quorum, "the recovery says why it cannot discard a Storage's corrupt tail") {
+    custom_database copy;
+    asked.dry_run = asked.discard_corrupt_tail = true;
+    CHECK(recover_into(copy));
+    survivor.rows.at(recover_into(copy)->last.index.value).front() ^= 1;
+    const error why = recover_into(copy).why();
+    CHECK(why.code == errc::corrupt);
+    CHECK(to_string(why).find("discard_corrupt_tail does not apply") != std::string::npos);
+}

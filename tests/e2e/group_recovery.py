@@ -244,6 +244,31 @@ def test_recovered_host():
         wait_for_value(two, b"saved")
 
 
+def test_corrupt_survivor():
+    """a sole surviving host with a lost sector at the end of its log follows the advice, and keeps its snapshots"""
+    with Hosts() as hosts:
+        one = hosts.nodes[0]
+        one.stop()
+        hosts.kill()
+        segment = min(Path(one.data, "log").glob("wal-*.log"))
+        with segment.open("r+b") as file:
+            # The last used page has only the copy of the mark, and the page before it has the last frames.
+            file.seek(((len(file.read(1 << 19).rstrip(b"\0")) - 1) // 4096 - 1) * 4096)
+            file.write(bytes(4096))
+        before = files_of(one)
+        command = "inspect", "recover", one.data, one.data + ".new", "--yes"
+        refused = raftctl(*command)
+        assert refused.returncode != 0 and "--discard-corrupt-tail" in refused.stderr, refused
+        done = raftctl(*command, "--discard-corrupt-tail")
+        assert done.returncode == 0 and "LOST" in done.stdout, done
+        assert files_of(one) == before
+        shutil.rmtree(one.data)
+        os.rename(one.data + ".new", one.data)
+        one.start()
+        for group in KEY:
+            wait_for_value(one, b"latest", group)
+
+
 def test_recovered_twice():
     """a host that is recovered beside a quorum does not stop it, and of two recovered hosts only the last serves"""
     with Hosts() as hosts:

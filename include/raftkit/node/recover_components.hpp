@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/node/recover_offline.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -36,6 +37,9 @@ public:
             return about(invalid(node_errors.recover_target_exists), asked_->into);
 
         const result<recovered_log> opened = log_.open(*owner);
+        if (asked_->discard_corrupt_tail &&
+            (opened ? bool(opened->found) : is_corrupt(opened.why())))
+            return {errc::corrupt, 0, node_errors.recover_cannot_discard};
         if (!opened) return opened.why();
         if (opened->found) return {errc::corrupt, 0, opened->found->where, opened->found->offset};
         if (!opened->last.index && !opened->hard.term) return no_state();

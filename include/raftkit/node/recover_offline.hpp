@@ -57,7 +57,7 @@ struct offline_recovery {
     /// The old node's id and cluster id. Only a Storage without stored_identity() needs them.
     identity who{};
     /// Accepts a corrupt `wal`, and keeps only its entries before the corruption. **The later
-    /// entries are lost, even acknowledged ones.** A custom Storage ignores this option.
+    /// entries are lost, even acknowledged ones.** A corrupt custom Storage is still rejected.
     bool discard_corrupt_tail = false;
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // Reads the shared log of a host without opening it, for tools such as inspect.
 
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/storage/shared/detail/open_group.hpp>
 #include <raftkit/storage/shared/detail/wal_directory.hpp>
 
@@ -24,8 +25,10 @@ public:
           survey_(files, directory_) {}
 
     /// Reads and verifies the whole log. Must be called once, before the other functions. Fails
-    /// with `corrupt` if the host would not open.
-    result<void> read() {
+    /// with `corrupt` if the host would not open. With `discard_corrupt_tail`, it then keeps the
+    /// records before the first lost one instead, and the groups that they define completely.
+    /// **Votes and acknowledged entries may be lost**, so only a new cluster may use the result.
+    result<void> read(bool discard_corrupt_tail = false) {
         const auto stored = identity_store<Files>(files_, directory_, 0).read();
         if (!stored) return stored.why();
         if (!*stored) {
@@ -34,12 +37,15 @@ public:
         }
         host_ = (*stored)->self;
         error why = survey_.examine(host_);
+        has_discarded_tail_ = discard_corrupt_tail && detail::is_corrupt(why);
+        if (has_discarded_tail_) why = survey_.keep_prefix();
         contents_.extents.start_after(survey_.base());
         const auto replay = [this](u64 at, byte_span record) {
             return contents_.replay(at, record);
         };
         if (!why) why = survey_.for_each_record(replay);
-        if (!why) why = contents_.finish_replay();
+        if (has_discarded_tail_) contents_.keep_complete_groups();
+        if (!why && !has_discarded_tail_) why = contents_.finish_replay();
         if (why) return why;
         return {};
     }
@@ -49,6 +55,7 @@ public:
     const identity& host() const noexcept { return host_; }
     /// Returns the first corruption in the log. If read() has succeeded, the host can salvage it.
     const std::optional<damage>& found() const noexcept { return survey_.found(); }
+    bool has_discarded_tail() const noexcept { return has_discarded_tail_; }
     /// Returns the stored groups in the order of their ids.
     std::vector<stored_group> groups() const {
         std::vector<stored_group> stored;
@@ -87,8 +94,10 @@ public:
     /// Returns the result that group_log::repair() would have, or nothing if `group` is not stored.
     std::optional<recovered_log> repaired_log_of(u64 group, const log_base* snapshot) const {
         std::optional<recovered_log> log = log_of(group);
-        if (log && log->found)
+        if (log && (log->found || has_discarded_tail_)) {
             (void)detail::shared_disk::repair_group(contents_.groups.at(group), *log, snapshot, {});
+            log->hard.term = std::max(log->hard.term, log->last.term);
+        }
         return log;
     }
     /// Reads the whole log again, and returns the entries of `log` in order. `log` must be a result
@@ -99,6 +108,7 @@ private:
     Files files_;
     std::string directory_;
     identity host_;
+    bool has_discarded_tail_ = false;
     detail::shared_disk::log_survey<Files> survey_;
     detail::shared_disk::log_contents contents_{shared_log_options{}.read_bytes};
 };

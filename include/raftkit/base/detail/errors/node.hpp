@@ -297,6 +297,11 @@ inline constexpr struct node_error_group : error_group {
         "the node[ in @] keeps its log in a custom Storage, which this program cannot read",
         "Use the service's own recovery command, which must pass its components to "
         "recover_offline(), or to hosting::export_host() if it has many groups"};
+    message recover_cannot_discard{"recover_offline: a Storage cannot discard its corrupt tail",
+        "the log is corrupt, and discard_corrupt_tail does not apply, because a Storage serves no "
+        "entries once it has reported corruption",
+        "Recover from another member, or restore a backup. For a wal, use the overload of "
+        "recover_offline() that takes no components"};
     message recover_needs_identity{"recover_offline: which node?",
         "the Storage lacks stored_identity(), so the recovery does not know the old node",
         "Set `who` to that node's id and cluster id"};

@@ -39,11 +39,13 @@ struct stopped_host {
     /// the group is not stored, or if no usable log remains.
     std::optional<recovered_log> usable_log_of(u64 group) const {
         std::optional<recovered_log> usable = log->log_of(group);
-        if (!usable || !usable->found) return usable;
+        if (!usable || !(usable->found || log->has_discarded_tail())) return usable;
         const std::optional<snapshot_meta> newest = store_of(usable->self).newest();
         const log_base snapshot = newest ? log_base{newest->id.at, newest->members} : log_base{};
         if (newest && !newest->installing) usable = log->log_after(group, snapshot);
-        if (usable->found) usable = log->repaired_log_of(group, newest ? &snapshot : nullptr);
+        // After a discarded tail, the snapshot can be newer than the whole log.
+        if (usable->found || snapshot.at.index > usable->base.at.index)
+            usable = log->repaired_log_of(group, newest ? &snapshot : nullptr);
         if (usable->found) usable.reset();
         return usable;
     }

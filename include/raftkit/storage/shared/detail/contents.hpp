@@ -76,6 +76,11 @@ public:
     error replay(u64 sequence, byte_span bytes);
     // Checks that the replayed records define a complete state for every group.
     error finish_replay();
+    // Like finish_replay(), but erases the groups without a complete state. Only tools may call it.
+    void keep_complete_groups() {
+        for (auto at = groups.begin(); at != groups.end();)
+            at = is_consistent(at->second) ? std::next(at) : groups.erase(at);
+    }
     // Applies the record that follows all earlier ones. `group` is null for an echo.
     error apply(const group_record& record, group_state* group);
 

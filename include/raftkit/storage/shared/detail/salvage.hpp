@@ -3,7 +3,7 @@
 // changing it, and substitutes the echo for each lost record. write_salvaged() copies the result to
 // a new wal.
 //
-// Invariant: the survey succeeds only if it can provide every record that may have been durable and
+// Invariant: examine() succeeds only if it can provide every record that may have been durable and
 // that a restart needs, at least without its entries. No term or vote is then lost.
 
 #include <map>
@@ -25,8 +25,10 @@ public:
 
     // Reads the whole log, which belongs to `owner`. Fails with `corrupt` if a vote may be lost.
     error examine(const identity& owner);
+    // Restricts the survey to the oldest unbroken series of records, whatever the later ones held.
+    error keep_prefix();
     // Calls `visit(sequence, record)`, which returns an error, for each record after base().
-    // Requires: examine() has succeeded.
+    // Requires: examine() or keep_prefix() has succeeded.
     template <class Visit>
     error for_each_record(Visit visit);
 
@@ -107,6 +109,20 @@ error log_survey<Files>::examine(const identity& owner) {
     }
     if (last_ < end) return refuse(detail::shared_log_errors.end_in_doubt);
     return check_gaps_are_echoed();
+}
+
+template <files Files>
+error log_survey<Files>::keep_prefix() {
+    auto listed = list_segments(files_, directory_);
+    if (!listed) return listed.why();
+    segments_ = std::move(*listed);
+    base_ = last_ = 0;
+    const auto extend = [this](u64 sequence, byte_span) {
+        if (last_ == 0) base_ = last_ = sequence - 1;
+        if (sequence == last_ + 1) ++last_;
+        return error{};
+    };
+    return frame_reader(files_, directory_, true).read(segments_, 0, index_max.value, extend);
 }
 
 // Recovery takes an unreadable last frame for the end of the log, or for a torn write.
