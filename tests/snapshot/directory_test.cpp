@@ -107,7 +107,23 @@ struct linking_tables : tables {
     std::string source;
 };
 
+// A later version of the state machine, which changes its tables in place.
+struct mutable_tables : tables {
+    static bool is_immutable(std::string_view) { return false; }
+};
+
 }  // namespace
+
+TEST_CASE("a restore copies a file that the snapshot shares but the state machine now changes") {
+    sim_disk disk(1);
+    replica node(disk);
+    const snapshot_meta meta = save_with(node, "a");
+    mutable_tables later{node.state};
+    REQUIRE_FALSE(restore(later, node.store, meta));
+    CHECK(later.contents() == std::string(table_bytes, 'a'));
+    REQUIRE(disk.flip_bits("db/tables/0.sst", 1));
+    CHECK_FALSE(node.verify(meta.id));
+}
 
 TEST_CASE("an immutable file is read once and never copied, even across a restart") {
     sim_disk disk(1);
