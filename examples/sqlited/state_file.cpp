@@ -60,7 +60,8 @@ result<log_id> read_position(const connection& on) {
 }
 
 error file_error(const char* where, const std::error_code& why) {
-    return {why == std::errc::no_space_on_device ? errc::no_space : errc::io, why.value(), where};
+    const bool is_full = why.value() == ENOSPC || why.value() == EDQUOT;
+    return {is_full ? errc::no_space : errc::io, why.value(), where};
 }
 
 constexpr int busy_timeout_ms = 5000;

@@ -1,5 +1,10 @@
 #include "writer_files.hpp"
 
+#include <cerrno>
+#include <filesystem>
+
+#include <raftkit/io/files.hpp>
+
 namespace sqlited {
 
 namespace {
@@ -55,10 +60,10 @@ int read_until_end(sqlite3_file* file, void* into, int bytes, sqlite3_int64 at) 
 
 int write_and_remember(sqlite3_file* file, const void* from, int bytes, sqlite3_int64 at) {
     const bool has_failed = entry_failure != nullptr && *entry_failure != SQLITE_OK;
-    const int why =
-        has_failed ? *entry_failure : record_failure(system_write(file, from, bytes, at));
+    int why = has_failed ? *entry_failure : system_write(file, from, bytes, at);
+    if (!has_failed && why == SQLITE_IOERR_WRITE && errno == EDQUOT) why = SQLITE_FULL;
     if (why == SQLITE_FULL) disk_full = true;
-    return why;
+    return record_failure(why);
 }
 
 sqlite3_io_methods remembering(const sqlite3_io_methods& of) {
@@ -72,9 +77,20 @@ sqlite3_io_methods remembering(const sqlite3_io_methods& of) {
     return made;
 }
 
-int open_file(sqlite3_vfs* vfs, const char* name, sqlite3_file* file, int flags, int* opened) {
+// SQLite maps the index of its WAL from a file. On a copy-on-write file system, a store to that
+// mapping raises SIGBUS if the disk is full. With unix-excl, the index is on the heap for all
+// connections of this process, and other processes are locked out.
+sqlite3_vfs* vfs_for(const char* name, int flags) {
+    const bool needs_heap =
+        name != nullptr && (flags & SQLITE_OPEN_MAIN_DB) != 0 &&
+        raftkit::posix_files().copies_on_write(std::filesystem::path(name).parent_path());
+    return sqlite3_vfs_find(needs_heap ? "unix-excl" : nullptr);
+}
+
+int open_file(sqlite3_vfs*, const char* name, sqlite3_file* file, int flags, int* opened) {
     int granted = 0;
-    const int why = sqlite3_vfs_find(nullptr)->xOpen(vfs, name, file, flags, &granted);
+    sqlite3_vfs* const system = vfs_for(name, flags);
+    const int why = system->xOpen(system, name, file, flags, &granted);
     if (why != SQLITE_OK || file->pMethods == nullptr) return record_failure(why);
     // SQLite retries a failed open as read-only, which would later look like a fault of the file.
     if ((flags & SQLITE_OPEN_READWRITE) != 0 && (granted & SQLITE_OPEN_READONLY) != 0) {

@@ -666,6 +666,29 @@ def test_temporary_files():
         assert node.rows("SELECT count(*) FROM (SELECT a FROM t ORDER BY a DESC LIMIT 2999)") == [[2999]]
 
 
+def test_full_btrfs():
+    """queries continue on a full copy-on-write file system, where a store to a mapped file raises SIGBUS"""
+    with SqlCluster(1, ["--segment-bytes", 1 << 20], start=False) as cluster:
+        node, image = cluster.nodes[0], pathlib.Path(cluster.folder, "image")
+        os.mkdir(node.data)
+        with image.open("wb") as file:
+            file.truncate(160 << 20)
+        mounted = ["unshare", "-m", "sh", "-c", 'mount -o loop "$0" "$1" && shift && exec "$@"', str(image), node.data]
+        if not shutil.which("mkfs.btrfs") or any(subprocess.run(each, capture_output=True).returncode != 0
+                                                 for each in (["mkfs.btrfs", image], [*mounted, "true"])):
+            raise NotRun("this needs root, a loop device and mkfs.btrfs (apt install btrfs-progs)")
+        words = node.words
+        node.words = lambda *more: mounted + words(*more)
+        node.start()
+        cluster.leader().execute("CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
+        disk = "/proc/%d/root%s" % (node.process.pid, node.data)
+        for number, size in enumerate(["1M", "4k"] * 3):  # btrfs frees some space after each sync.
+            subprocess.run(["dd", "if=/dev/zero", "of=%s/foreign-%d" % (disk, number), "bs=" + size],
+                           capture_output=True)
+            subprocess.run(["sync", "-f", disk], check=True)
+            assert node.rows("SELECT a FROM t", "none") == [[1]]
+
+
 def test_node_that_stops_by_itself():
     """a node whose database is damaged stops at once, whatever its clients still wait for"""
     with SqlCluster(1, options=["--request-ms", 600000]) as cluster:

@@ -25,19 +25,23 @@ void fill_table(member& node) {
                  "INSERT INTO t SELECT randomblob(400) FROM n");
 }
 
-// While it lives, every write of SQLite fails with ENOSPC.
+// While it lives, every write of SQLite fails with ENOSPC or EDQUOT.
 struct full_disk {
-    full_disk() { replace_writes(reinterpret_cast<sqlite3_syscall_ptr>(&fail)); }
+    explicit full_disk(int number = ENOSPC) {
+        failure = number;
+        replace_writes(reinterpret_cast<sqlite3_syscall_ptr>(&fail));
+    }
     ~full_disk() { replace_writes(nullptr); }
 
     static ssize_t fail(int, const void*, std::size_t, off_t) {
-        errno = ENOSPC;
+        errno = failure;
         return -1;
     }
     static void replace_writes(sqlite3_syscall_ptr with) {
         sqlite3_vfs* vfs = sqlite3_vfs_find("unix");
         for (const char* name : {"pwrite", "pwrite64"}) vfs->xSetSystemCall(vfs, name, with);
     }
+    static inline int failure = 0;
 };
 
 // While it lives, the read with the given number fails with EIO.
@@ -160,6 +164,10 @@ TEST_CASE("an entry that finds the disk full waits, and takes effect once") {
     const char* const insert = "INSERT INTO t VALUES(1)";
     SUBCASE("entry of 0.2") { node.execute(insert); }
     SUBCASE("entry of 0.3") { node.request(insert); }
+    SUBCASE("a quota") {
+        full.emplace(EDQUOT);
+        node.request(insert);
+    }
     SUBCASE("VACUUM") {
         node.request("VACUUM");
         node.request(insert);
