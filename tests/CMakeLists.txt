@@ -266,7 +266,7 @@ list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
 file(GLOB reasons RELATIVE "${PROJECT_SOURCE_DIR}/examples/reasons" "${PROJECT_SOURCE_DIR}/examples/reasons/*.cpp")
 list(TRANSFORM reasons REPLACE "^(.+)\\.cpp$" "reason_\\1")
 raftkit_share_code(raftkit_shared_precompiled_code ${programs} ${reasons} raftkit_exit_in_writer remote_texts
-    asio_tickets buggy_service ledger locks queue rocksdb_member shards)
+    asio_tickets buggy_service ledger locks queue rocksdb_member rocksdb_shelf shards)
 # These two files check what a single header provides.
 set_source_files_properties(compat/headers_of_raftkit_test.cpp compat/headers_of_open_test.cpp
     PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

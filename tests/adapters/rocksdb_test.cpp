@@ -26,6 +26,7 @@ using namespace raftkit;
 namespace {
 
 namespace fs = std::filesystem;
+using enum detail::compaction_mode;
 using rows = std::map<std::string, std::string>;
 
 struct append_text {
@@ -147,15 +148,9 @@ struct failing_tables : rocksdb::FileSystemWrapper {
             return rocksdb::IOStatus::IOError("While pread offset 0", std::strerror(EIO));
         }
     };
-    rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, u64* bytes,
-                                   rocksdb::IODebugContext*) override {
-        *bytes = free_bytes;
-        return rocksdb::IOStatus::OK();
-    }
     std::atomic<int> failure{0}, spared{0}, failing_blob_reads{0}, failing_creations{0};
     std::atomic<const char*> full_directory{""};  // Where `failing_creations` applies.
     std::atomic<bool> fails_all_files{false}, has_bad_sectors{false};
-    std::atomic<u64> free_bytes{u64{1} << 40};
 };
 struct failing_disk : disk {
     failing_disk() { options.env = env.get(); }
@@ -589,22 +584,92 @@ TEST_CASE_FIXTURE(failing_disk,
 }
 
 TEST_CASE_FIXTURE(failing_disk,
-                  "a compaction that does not fit is a shortage, but does not stop writes") {
+                  "a compaction that does not fit asks for its space, but does not stop writes") {
     options.level0_file_num_compaction_trigger = 2;
+    options.max_compaction_bytes = 1000;
     stored_notebook state = open();
     files->failure = ENOSPC;
-    files->free_bytes = 20'000;
     for (const u64 index : {1U, 2U}) {
         REQUIRE(write(state, index, {"a", std::string(10'000, 'x')}));
         if (index == 1) REQUIRE_FALSE(state.flush());  // RocksDB 7.8 acts differently afterwards.
         files->spared = 1;
         REQUIRE(state.flush());
     }
-    REQUIRE(testing_support::eventually([&] { return !state.check_storage(); }));
-    CHECK(state.check_storage().why().code == errc::no_space);
+    const auto needed = [&] { return state.poll_compaction(automatic).bytes_needed; };
+    REQUIRE(testing_support::eventually([&] { return needed() > 20'000; }));
+    CHECK(state.check_storage());  // Deletes are the way out, so the node must still admit them.
     CHECK(write(state, 3, {"b", "x"}));  // A stopped database could lose a scheduled flush.
     files->failure = 0;
-    CHECK(testing_support::eventually([&] { return bool(state.check_storage()); }));
+    CHECK(testing_support::eventually([&] { return needed() == 1000; }));
+}
+
+TEST_CASE_FIXTURE(disk, "a database that is low on space compacts its overwritten data once") {
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", std::string(100'000, 'x')}));
+    REQUIRE(state.flush());
+    REQUIRE(write(state, 2, {"a", "y"}));
+    CHECK_FALSE(state.poll_compaction(automatic).is_running);
+    CHECK(state.poll_compaction(automatic).bytes_needed > 200'000);
+    REQUIRE(
+        testing_support::eventually([&] { return state.poll_compaction(reclaim).completed != 0; }));
+    CHECK(state.poll_compaction(reclaim).bytes_needed < 110'000);
+    CHECK(rows_of(state) == rows{{"a", std::string(100'000, 'x') + 'y'}});
+}
+
+TEST_CASE_FIXTURE(disk, "RocksDB starts no compaction while the node has paused them") {
+    options.level0_file_num_compaction_trigger = 2;
+    stored_notebook state = open();
+    state.poll_compaction(paused);
+    for (u64 index = 1; index <= 20; ++index) {
+        REQUIRE(write(state, index, {"a", "x"}));
+        REQUIRE(state.flush());
+    }
+    CHECK(state.poll_compaction(paused).completed == 0);
+    CHECK(testing_support::eventually(
+        [&] { return state.poll_compaction(automatic).completed != 0; }));
+}
+
+TEST_CASE_FIXTURE(disk, "a table that this RocksDB cannot read is not corrupt") {
+    const auto verify = open("reader").file_verifier();
+    bool raises_version = false;
+    SUBCASE("a later version of the format") { raises_version = true; }
+    SUBCASE("another kind of table") {
+        rocksdb::PlainTableOptions format;
+        format.hash_table_ratio = 0;
+        options.table_factory.reset(rocksdb::NewPlainTableFactory(format));
+    }
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "1"}));
+    auto job = state.begin_checkpoint().value();
+    REQUIRE(save(job, "copy"));
+    fs::path table;
+    for (const auto& file : fs::directory_iterator(root + "/copy/db")) {
+        if (file.path().extension() == ".sst") table = file.path();
+    }
+    // The version precedes the magic number, which has 8 bytes.
+    if (raises_version) std::fstream(table).seekp(-12, std::ios::end).put(99);
+    const error why = verify(table).why();
+    CHECK_MESSAGE(why.code == errc::incompatible, to_string(why));
+    CHECK(verify.check_directory(root + "/copy/db").why().code == errc::incompatible);
+    CHECK_FALSE(fs::exists(root + "/copy/db/SUSPECT"));
+}
+
+TEST_CASE_FIXTURE(disk, "checking a snapshot opens only a few of its tables") {
+    options.disable_auto_compactions = true;
+    stored_notebook state = open();
+    for (u64 index = 1; index <= 100; ++index) {
+        REQUIRE(write(state, index, {std::to_string(index), "x"}));
+        REQUIRE(state.flush());
+    }
+    auto job = state.begin_checkpoint().value();
+    REQUIRE(save(job, "copy"));
+    rlimit usual{};
+    REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
+    const rlimit few{170, usual.rlim_max};  // The database holds 100 of these descriptors.
+    ::setrlimit(RLIMIT_NOFILE, &few);
+    const result<void> opens = state.file_verifier().check_directory(root + "/copy/db");
+    ::setrlimit(RLIMIT_NOFILE, &usual);
+    CHECK(opens);
 }
 
 TEST_CASE_FIXTURE(failing_disk, "a compaction that cannot read a table reports corruption") {

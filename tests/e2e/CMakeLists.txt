@@ -68,6 +68,13 @@ if(TARGET raftkit_rocksdb AND faults)
         "$<TARGET_FILE:rocksdb_member>" "$<TARGET_FILE:kill_points>")
     set_tests_properties(e2e/rocksdb_crashes PROPERTIES LABELS "e2e;extended" COST 60
         ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
+
+    add_executable(rocksdb_shelf rocksdb_shelf.cpp)
+    target_link_libraries(rocksdb_shelf PRIVATE raftkit::compiled_groups raftkit_rocksdb)
+    add_test(NAME e2e/rocksdb_full_disks COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_full_disks.py"
+        "$<TARGET_FILE:rocksdb_shelf>")
+    set_tests_properties(e2e/rocksdb_full_disks PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77 COST 60
+        ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
 endif()
 if(TARGET raftkit_rocksdb AND TARGET PkgConfig::RAFTKIT_GRPC AND TARGET SQLite::SQLite3 AND faults)
     # CI runs each case of the fault model in one or two configurations, and tests/run.sh --long runs all five.

@@ -27,11 +27,13 @@ struct engine_switches {
     u64 unflushed = 0, applies = 0, flush_requests = 0;
     std::size_t full_at = ~std::size_t{0}, largest_transaction = 0;  // In bytes of commands.
     log_id flushed;
+    detail::compaction_status compaction;
+    u64 compaction_requests = 0;
 };
 
 // Stores each batch as one table. contents() includes the open transaction, so only the node can
 // hide it.
-template <bool CutsLog>
+template <bool CutsLog, bool Compacts>
 class engine : public tables {
 public:
     static constexpr bool cuts_log_at_durable_index = CutsLog;
@@ -77,6 +79,13 @@ public:
     std::optional<u32> stored_schema() const { return switches_->schema; }
     u64 unflushed_bytes() const { return switches_->unflushed; }
     void request_flush() { ++switches_->flush_requests; }
+    detail::compaction_status poll_compaction(detail::compaction_mode mode)
+        requires Compacts
+    {
+        switches_->compaction_requests += mode == detail::compaction_mode::reclaim;
+        return switches_->compaction;
+    }
+    static bool frees_space(std::string_view text) noexcept { return text == "-"; }
     u64 digest() const noexcept { return contents().size(); }
     std::string contents() const { return committed_ + pending_; }
 
@@ -100,9 +109,11 @@ struct engine_policies : test_policies {
     probing_trigger trigger{};
 };
 
-template <bool CutsLog>
+template <bool CutsLog, bool Compacts>
 struct engine_host : plain_log_host<> {
-    auto make_machine() { return checkpoints::adapter<engine<CutsLog>>({files, switches}); }
+    auto make_machine() {
+        return checkpoints::adapter<engine<CutsLog, Compacts>>({files, switches});
+    }
     auto make_store() { return basic_file_snapshots<testing::sim_files>("snap", files.files()); }
     engine_policies make_policies() {
         engine_policies rules;
@@ -149,9 +160,10 @@ struct requests {
     std::deque<text_watch> watches;
 };
 
-template <bool CutsLog = false>
-struct engines : requests, basic_cluster<engine_host<CutsLog>> {
-    explicit engines(u64 count, bool repairs = false) : basic_cluster<engine_host<CutsLog>>(count) {
+template <bool CutsLog = false, bool Compacts = false>
+struct engines : requests, basic_cluster<engine_host<CutsLog, Compacts>> {
+    explicit engines(u64 count, bool repairs = false)
+        : basic_cluster<engine_host<CutsLog, Compacts>>(count) {
         for (u64 id = 1; id <= count; ++id) {
             this->at(id).repairs = repairs;
             this->at(id).options.snapshot_free_min = 0;
@@ -343,6 +355,42 @@ TEST_CASE("a node releases its reserve for a flush, and rejects commands until i
     one.node(1).close(one.now + seconds(5));
     CHECK_FALSE(one.stop_cause(1));
     CHECK_FALSE(disk.exists("db.reserve"));
+}
+
+TEST_CASE("an engine that is low on space gets only deletes, and its snapshot is renewed") {
+    engines<false, true> three(3);
+    const auto snapshots = [&](u64 id) {
+        std::vector<std::string> paths = three.at(id).files.paths();
+        std::erase_if(paths, [](const std::string& path) {
+            return !path.starts_with("snap/snap-") || !path.ends_with("manifest.snap");
+        });
+        return paths;
+    };
+    for (const u64 id : {1U, 2U, 3U}) {
+        three.at(id).files.set_capacity(100 << 20);
+        three.switches(id).unflushed = 1 << 20;
+        three.switches(id).compaction.bytes_needed = 100 << 20;
+    }
+    REQUIRE_FALSE(three.write("a"));
+    for (const u64 id : {1U, 2U, 3U}) REQUIRE(three.reaches(id, health::no_space));
+    CHECK(three.write("b").code == errc::busy);
+    CHECK_FALSE(three.write("-"));
+    three.run(seconds(20));
+
+    for (const u64 id : {1U, 2U, 3U}) {
+        CHECK(three.contents(id) == "a-");
+        CHECK(three.at(id).files.exists("db.reserve"));
+        CHECK(three.switches(id).compaction_requests != 0);
+        const std::vector<std::string> before = snapshots(id);
+        const u64 saved = three.status(id).snapshots_saved;
+        three.switches(id).compaction = {.completed = 1};
+        three.run(seconds(3));
+        CHECK(three.status(id).snapshots_saved == saved + 1);
+        REQUIRE(snapshots(id).size() == 1);
+        CHECK(snapshots(id) != before);
+    }
+    three.elect();
+    CHECK_FALSE(three.write("c"));
 }
 
 TEST_CASE("a node resumes with a smaller reserve if the peak of a burst never fits") {

@@ -139,6 +139,9 @@ public:
     result<void> check_storage() { return store_->check_storage(); }
     u64 unflushed_bytes() const { return store_->database().unflushed_bytes(); }
     void request_flush() { store_->request_flush(); }
+    auto poll_compaction(raftkit::detail::compaction_mode mode) {
+        return store_->poll_compaction(mode);
+    }
     void close_storage() { store_->close(); }
 
     const std::string& state_directory() const noexcept { return store_->database().directory(); }

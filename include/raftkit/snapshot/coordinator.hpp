@@ -11,7 +11,8 @@
 // Invariants:
 // - A client's request (a ticket) is either in `waiting_`, for the next capture, or in
 //   `sharing_save_`, for the running save. Exactly one order::finish_ticket completes it.
-// - A new snapshot has a higher index than every listed one. Otherwise the save is abandoned.
+// - A new snapshot has a higher index than every listed one, or it renews the newest one and has a
+//   higher nonce. Otherwise the save is abandoned.
 //
 // The coordinator follows the calling convention in actions.hpp.
 
@@ -110,11 +111,11 @@ public:
     /// Starts a save that the trigger policy has requested, provided that asks_trigger() is true
     /// and there is new state to save.
     void due(const char* cause, instant now, snapshot_actions& out) {
-        if (!asks_trigger(now) || applied_ <= newest()) return;
+        if (!asks_trigger(now) || is_covered(applied_, wants_renewal_)) return;
         // A captured image may lag behind the applied index, for example after a barrier entry. The
         // trigger policy then keeps requesting a save, and without this check the node would
         // capture in a loop.
-        if (applied_ == nothing_new_at_ && !closing_) return;
+        if (applied_ == nothing_new_at_ && !closing_ && !wants_renewal_) return;
         final_save_begun_ = closing_;
         begin_save(cause, out);
     }
@@ -125,6 +126,15 @@ public:
         due("log full", now, out);
         purpose_ = detail::save_purpose::log_space;
     }
+
+    /// Lets the next save repeat the newest snapshot's index. That snapshot links files which the
+    /// state machine has replaced, and a full node may get no further entry.
+    void request_renewal() noexcept {
+        wants_renewal_ = !kept_.empty() || phase_ != save_phase::idle;
+    }
+    bool wants_renewal() const noexcept { return wants_renewal_; }
+    /// Returns true once after a requested renewal, when the older snapshots can be removed.
+    bool take_renewal() noexcept { return std::exchange(has_renewed_, false); }
 
     // ---- The steps of a save ----
 
@@ -156,7 +166,7 @@ public:
         if (basis->at.index > applied_)
             return drop({errc::not_applied, 0, detail::snapshot_errors.image_not_applied,
                          basis->at.index.value});
-        if (basis->at.index <= newest()) {  // A stored snapshot already covers the image.
+        if (is_covered(basis->at.index, is_renewing_)) {
             nothing_new_at_ = applied_at_save_start_;
             answer_nothing_new(sharing_save_, out);
             return drop({});
@@ -177,7 +187,7 @@ public:
     /// must then cancel the job and run it once more.
     bool may_publish() noexcept {
         RAFTKIT_ASSERT(phase_ == save_phase::saving || phase_ == save_phase::publishing);
-        if (cancelled_ || saving_.at.index <= newest()) return false;
+        if (cancelled_ || is_covered(saving_.at.index, is_renewing_)) return false;
         phase_ = save_phase::publishing;
         return true;
     }
@@ -193,6 +203,7 @@ public:
         if (listing != nullptr) kept_.adopt(*listing, now);
         kept_.insert(*published, now);
         ++counts_.saved;
+        has_renewed_ |= is_renewing_;
         counts_.failures = 0;
         retry_at_ = {};
         backing_off_ = false;
@@ -361,6 +372,9 @@ private:
     static index_t index_of(const kept_snapshots::entry* kept) noexcept {
         return kept != nullptr ? kept->manifest.meta.id.at.index : index_t{};
     }
+    bool is_covered(index_t index, bool renews) const noexcept {
+        return renews ? index < newest() : index <= newest();
+    }
     static error closing_error() noexcept {
         return {errc::stopped, 0, "snapshot_now: the node closes"};
     }
@@ -390,6 +404,7 @@ private:
         cause_ = cause;
         purpose_ = detail::save_purpose::routine;
         applied_at_save_start_ = applied_;
+        is_renewing_ = std::exchange(wants_renewal_, false);
         cancelled_ = false;
         out.add(order::capture{});
     }
@@ -402,6 +417,8 @@ private:
         mixed = (mixed ^ static_cast<u64>(now.ns)) * 0xff51afd7ed558ccdULL;
         mixed = (mixed ^ (mixed >> 32)) * 0xd6e8feb86659fd93ULL;
         mixed ^= mixed >> 32;
+        if (is_renewing_ && kept_.newest() != nullptr)
+            sequence_ = std::max(sequence_, kept_.newest()->manifest.meta.id.nonce >> 32);
         ++sequence_;
         return {at, sequence_ << 32 | (mixed & 0xffff'ffff)};
     }
@@ -418,6 +435,7 @@ private:
         phase_ = save_phase::idle;
         saving_ = {};
         cancelled_ = false;
+        wants_renewal_ |= is_renewing_ && status;
         RAFTKIT_ASSERT(status || sharing_save_.empty());
         if (status.code == errc::cancelled) {
             // A cancelled save is not a failure. Its requests return to the front of the queue.
@@ -503,6 +521,7 @@ private:
     detail::save_purpose purpose_{};
     snapshot_id saving_;
     bool cancelled_ = false;
+    bool wants_renewal_ = false, is_renewing_ = false, has_renewed_ = false;
     tickets waiting_, sharing_save_;
     bool peers_waiting_ = false;     // Peers wait for the next capture.
     bool peers_share_save_ = false;  // Peers wait for the running save.

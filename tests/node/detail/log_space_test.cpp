@@ -123,7 +123,9 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     log.space.grant_allowance(100);
     log.now = log.now + minutes(60);
     CHECK_FALSE(admits(false, 1));
-    log.space.set_state_shortage({errc::no_space});
+    log.space.set_state_shortage({}, true);
+    CHECK(admits(true, 1));
+    log.space.set_state_shortage({errc::no_space}, true);
     CHECK_FALSE(admits(true, 1));
 }
 

@@ -59,10 +59,11 @@ inline error rocksdb_error(const rocksdb_status& status, const std::string& path
     if (status.ok()) return {};
     const int os = errno_of_rocksdb(status);
     const bool is_rejected = os == 0 && (status.IsInvalidArgument() || status.IsNotSupported());
-    const errc code = os == ENOSPC || os == EDQUOT ? errc::no_space
-                      : status.IsCorruption()      ? errc::corrupt
-                      : is_rejected                ? errc::incompatible
-                                                   : errc::io;
+    const errc code = os == ENOSPC || os == EDQUOT        ? errc::no_space
+                      : is_unknown_rocksdb_format(status) ? errc::incompatible
+                      : status.IsCorruption()             ? errc::corrupt
+                      : is_rejected                       ? errc::incompatible
+                                                          : errc::io;
     std::string subject = path + ": " + status.ToString();
     // The message adds the text of `os`.
     if (os != 0 && subject.ends_with(std::strerror(os))) subject.resize(subject.rfind(':'));
@@ -89,6 +90,7 @@ inline const rocksdb::BlockBasedTableOptions* block_table_options(const rocksdb:
 inline rocksdb::Options options_for_snapshot(rocksdb::Options options) {
     options.create_if_missing = false;
     options.disable_auto_compactions = true;
+    options.max_open_files = 20;  // The current database is still open. This is RocksDB's minimum.
     return options;
 }
 
@@ -153,6 +155,8 @@ public:
         options.max_write_buffer_number = std::max(options.max_write_buffer_number, 3);
         // Every checkpoint copies the MANIFEST.
         options.max_manifest_file_size = std::min<u64>(options.max_manifest_file_size, 16 << 20);
+        // On a full disk, a partial preallocation would take the space that opening needs.
+        options.manifest_preallocation_size = 0;
         // Batches are sorted, so each insertion should start its search at the previous one.
         auto& hints = options.memtable_insert_with_hint_prefix_extractor;
         if (!hints) hints.reset(rocksdb::NewFixedPrefixTransform(1));
@@ -168,6 +172,7 @@ public:
         if (const error why = error_of(open_rocksdb(options, directory_, db_))) return why;
         [[maybe_unused]] static const int once = std::atexit([] { is_exiting_ = true; });
         memtable_bytes_ = db_->GetOptions().write_buffer_size;
+        compaction_bytes_max_ = db_->GetOptions().max_compaction_bytes;
 
         const result<log_id> stored = flushed_position();
         if (!stored) return stored.why();
@@ -246,14 +251,12 @@ public:
         listener_->is_resuming = false;
         return status.IsBusy() ? error{} : error_of(status);  // RocksDB is recovering by itself.
     }
-    /// Returns `no_space` while the compaction that has failed last would fail again.
-    error check_compaction_fits() const {
-        const u64 needed = listener_->compaction_bytes;
-        u64 free = needed;
-        if (needed != 0) db_->GetEnv()->GetFreeSpace(directory_, &free).PermitUncheckedError();
-        if (free >= needed) return {};
-        return error_of(rocksdb_status::NoSpace("a compaction does not fit"));
+    /// Returns the most that one compaction writes. A failed one may have exceeded RocksDB's limit.
+    u64 compaction_bytes() const {
+        const u64 all = property(rocksdb::DB::Properties::kLiveSstFilesSize) + unflushed_bytes();
+        return std::min(all, std::max<u64>(compaction_bytes_max_, listener_->compaction_bytes));
     }
+    u64 compactions() const noexcept { return listener_->compactions; }
     /// Returns the first corruption that any call has found since open().
     error corruption() const {
         if (!is_corrupt_) return {};
@@ -288,7 +291,7 @@ public:
     }
     /// Converts the status of a RocksDB call.
     error error_of(const rocksdb_status& status) const {
-        if (status.IsCorruption()) {
+        if (status.IsCorruption() && !is_unknown_rocksdb_format(status)) {
             const std::lock_guard lock(mutex_);
             if (!is_corrupt_.exchange(true)) {
                 corruption_ = status;
@@ -345,7 +348,7 @@ private:
     log_id position_;
     std::shared_ptr<rocksdb_shortage_listener> listener_;
     std::optional<u32> schema_;
-    u64 memtable_bytes_ = 0;
+    u64 memtable_bytes_ = 0, compaction_bytes_max_ = 0;
     mutable std::atomic<bool> is_corrupt_{false};
     mutable std::mutex mutex_;  // Protects `corruption_`.
     mutable rocksdb_status corruption_;

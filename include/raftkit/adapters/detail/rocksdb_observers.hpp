@@ -41,6 +41,19 @@ inline int errno_of_rocksdb(const rocksdb_status& status) {
     }
     return 0;
 }
+/// Returns whether RocksDB has failed on a format that it does not know. It reports most of these
+/// cases as corruption, so only the text distinguishes them.
+inline bool is_unknown_rocksdb_format(const rocksdb_status& status) {
+    if (!status.IsCorruption()) return false;
+    const std::string text = status.ToString();
+    // The last part is the magic number of plain tables, for a reader of block-based ones.
+    for (const char* part :
+         {"unsupported format_version", "Unknown Footer version", "VersionEdit: unknown tag",
+          "custom field not supported", "found 9386102602707473764"}) {
+        if (text.find(part) != std::string::npos) return true;
+    }
+    return false;
+}
 /// Returns whether a result of errno_of_rocksdb() means a lack of space or descriptors.
 constexpr bool is_shortage_errno(int number) noexcept { return number != 0 && number != EIO; }
 
@@ -72,12 +85,14 @@ struct rocksdb_shortage_listener : rocksdb::EventListener {
     }
     void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
         compaction_bytes = job.status.IsNoSpace() ? job.stats.total_input_bytes : 0;
+        if (job.status.ok()) ++compactions;
     }
 
     std::atomic<bool> is_stopped{false};  ///< An error has stopped writes and background work.
     /// Resume() is waiting for the background work, which a repeated compaction would never end.
     std::atomic<bool> is_resuming{false};
     std::atomic<u64> compaction_bytes{0};  ///< The size of the last compaction, if it did not fit.
+    std::atomic<u64> compactions{0};       ///< The number that have succeeded.
 };
 
 /// Writes the file LOG for a RocksDB before 8.2. Its own logger fails an assertion after a failed

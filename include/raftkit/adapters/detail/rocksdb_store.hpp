@@ -6,9 +6,11 @@
 //   db/        the database
 //   db.owner   the cluster that the database belongs to (see node/detail/startup/state_owner.hpp)
 //   db.reserve free space for one flush (see node/detail/apply/storage_keeper.hpp)
+//   db.start   free space for opening the database on a full disk
 //   db.work/   the snapshots that the node is saving or restoring (see checkpoints.hpp)
 //   staging/   the checkpoints that the node has not taken over yet
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -19,13 +21,16 @@
 #include <vector>
 
 #include <raftkit/adapters/detail/rocksdb_checkpoint.hpp>
+#include <raftkit/adapters/detail/rocksdb_compactor.hpp>
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
 #include <raftkit/adapters/detail/rocksdb_digest.hpp>
 #include <raftkit/adapters/detail/rocksdb_records.hpp>
 #include <raftkit/adapters/detail/rocksdb_verifier.hpp>
 #include <raftkit/adapters/rocksdb_transaction.hpp>
+#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/checkpoints.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/node/detail/machines/storage_hooks.hpp>
 #include <raftkit/port/transactional.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -60,6 +65,7 @@ public:
     ~rocksdb_store() { close(); }
     void close() {
         collect_checkpoint();
+        compactor_.reset();
         // The flush only shortens the next start, which replays the log otherwise.
         if (database_.is_open() && !options_.avoid_flush_during_shutdown) (void)database_.flush();
         database_.close();
@@ -106,8 +112,19 @@ public:
     error check_storage() {
         if (failure()) return unwritten_ ? failure() : final_failure();
         if (const error why = database_.corruption()) return why;
-        if (const error why = database_.resume()) return why;
-        return database_.check_compaction_fits();
+        return database_.resume();
+    }
+    compaction_status poll_compaction(compaction_mode mode) {
+        if (failure()) return {};
+        if (!options_.disable_auto_compactions)
+            compactor_->pause_others(mode != compaction_mode::automatic);
+        if (mode == compaction_mode::reclaim && compactor_->is_due(free_bytes())) {
+            request_flush();
+            compactor_->start(free_bytes());
+        }
+        // Once the compaction has ended, the count includes it.
+        const bool is_running = compactor_->is_running();
+        return {database_.compaction_bytes(), database_.compactions(), is_running};
     }
     /// check_storage() reports a failure.
     void request_flush() {
@@ -156,6 +173,7 @@ public:
             return about({errc::corrupt, 0, checkpoint_errors.file_corrupt}, corrupt_file_);
         collect_checkpoint();
         if (const error why = database_.start_flush()) return why;
+        reserve_for_start(8U << 20);
         // A job can outlive this object, so a counter would not give unique names.
         checkpoint_job job{std::make_shared<rocksdb_checkpoint>(
             database_, staging_ / std::to_string(os_random()))};
@@ -208,13 +226,29 @@ private:
         std::error_code code;
         // After a crash on a full disk, opening the database needs the reserved space.
         std::filesystem::remove(root / "db.reserve", code);
+        std::filesystem::remove(root / "db.start", code);
         std::filesystem::remove_all(staging_, code);
         return code ? rocksdb_file_error(code, staging_) : create_directories(staging_);
+    }
+
+    u64 free_bytes() const { return posix_files().free_bytes(database_.directory()).value_or(0U); }
+
+    // Grows db.start as far as `kept_free` bytes remain. db.reserve does not suffice for a start,
+    // because the node releases it for a flush, and another file may then take that space.
+    void reserve_for_start(u64 kept_free) const {
+        posix_files disk;
+        auto file = disk.open(database_.directory() + ".start", {.write = true, .create = true});
+        if (!file) return;
+        const u64 spare = std::max(free_bytes(), kept_free) - kept_free;
+        (void)disk.allocate_blocks(*file,
+                                   std::min<u64>(2U << 20, disk.size(*file).value_or(0U) + spare));
     }
 
     error open_database() {
         database_.close();  // An earlier attempt may have failed after it had opened the database.
         if (const error why = database_.open(options_)) return why;
+        reserve_for_start(64U << 10);
+        compactor_.emplace(database_);
         flushed_ = database_.position();
         if (const error why = digest_ ? digest_->open() : error{}) return why;
         return records_.open();
@@ -233,8 +267,8 @@ private:
             const std::string path = database_.directory() + name;
             if (!name.ends_with(".sst") && !name.ends_with(".blob")) continue;
             const error why = verifier()(path).why();
-            if (is_shortage_errno(why.os)) return why;
-            if (why.code != errc::corrupt && why.os != EIO) continue;  // Intact, or compacted away.
+            if (is_shortage(why)) return why;
+            if (!has_bad_bytes(why)) continue;  // Intact, or compacted away.
             corrupt_file_ = path;
             (void)database_.error_of(rocksdb_status::Corruption("invalid checksum", path));
             return {};
@@ -254,6 +288,7 @@ private:
         if (const error why = retry_during_shortage([&] { return store_position(snapshot); }))
             return why;
         collect_checkpoint();
+        compactor_.reset();
         database_.close();
         if (const error why = snapshot.move_into_place().why()) return why;
         return retry_during_shortage([this] { return open_database(); });
@@ -279,6 +314,7 @@ private:
     rocks::transaction transaction_{database_};
     rocksdb_records records_{database_};
     std::optional<rocksdb_digest> digest_;
+    std::optional<rocksdb_compactor> compactor_;
     std::weak_ptr<rocksdb_checkpoint> checkpoint_;
     std::optional<std::pair<rocksdb::WriteBatch, log_id>> unwritten_;  // Of a failed commit.
     std::string corrupt_file_;  // The result of verify_suspect_files().

@@ -20,6 +20,7 @@
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
 #include <raftkit/base/checksum.hpp>
+#include <raftkit/base/detail/fault_class.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
@@ -100,11 +101,11 @@ struct rocksdb_verifier {
         if (!path.ends_with(".sst") || block_table_options(options) == nullptr) return {};
         return rocksdb_error(rocksdb::VerifySstFileChecksum(options, {}, path), path);
     }
-    /// Fails if space or descriptors do not suffice to open the snapshot in `directory`. The node
-    /// retries after that for as long as necessary, whereas adopt() can wait only briefly.
+    /// Fails if a shortage or an unknown format prevents opening the snapshot in `directory`. The
+    /// node retries after that for as long as necessary, whereas a failure of adopt() stops it.
     result<void> check_directory(const std::string& directory) const {
         const error why = rocksdb_database(directory).open(options_for_snapshot(options));
-        return is_shortage_errno(why.os) ? why : error{};
+        return is_shortage(why) || fault_of(why) == fault_class::newer_format ? why : error{};
     }
     rocksdb::Options options;
 };

@@ -62,6 +62,8 @@ inline constexpr struct rocksdb_error_group : error_group {
     message failed_corrupt{failed, "RocksDB has found corrupt data[ in @]",
         "Check the disk, and follow \"Wipe or restore a state on disk\" in "
         "docs/operations/runbook.md", has_code<errc::corrupt>};
+    message failed_format{failed, "this build of RocksDB can't read the files[ in @]",
+        "Run the RocksDB version and options that wrote them", has_code<errc::incompatible>};
     // The remedy is that of the errno.
     message failed_shortage{failed, "RocksDB can't continue[ in @]", "",
         [](const error& why) noexcept { return why.os != 0 && why.os != EIO; }};

@@ -5,6 +5,8 @@
 //
 // Invariant: the state is discarded only while another member leads, as in corrupt_state.hpp.
 
+#include <utility>
+
 #include <raftkit/base/detail/errors/checkpoint.hpp>
 #include <raftkit/node/detail/apply/storage_keeper.hpp>
 #include <raftkit/node/parts.hpp>
@@ -24,13 +26,14 @@ public:
 
     /// Takes the results of a step of the applier.
     void on_step(const auto& corruption_policy) {
-        parts_.space.set_state_shortage(keeper_.shortage);
+        parts_.space.set_state_shortage(keeper_.shortage, keeper_.is_low);
+        if (std::exchange(keeper_.has_compacted, false)) parts_.space.on_state_compacted();
         if (keeper_.corruption && !corruption_) report(keeper_.corruption, corruption_policy);
         if (!keeper_.corruption) corruption_.reset();
         parts_.troubles.has_corrupt_storage = bool(corruption_);
         const duration repair_timeout = parts_.options.election_timeout_max * (repairs_ ? 10 : 0);
         stop_at_ = keeper_.has_lost_state ? earliest(stop_at_, parts_.now + repair_timeout) : never;
-        if (keeper_.shortage || corruption_ || keeper_.flush_target)
+        if (keeper_.shortage || keeper_.is_reclaiming() || corruption_ || keeper_.flush_target)
             check_at_ = earliest(check_at_, parts_.now + parts_.options.heartbeat_interval * 2);
     }
 

@@ -1,6 +1,8 @@
 #pragma once
 // Reaches the files beside the state_directory() of a state machine.
 
+#include <algorithm>
+#include <cerrno>
 #include <span>
 #include <string>
 #include <utility>
@@ -57,6 +59,14 @@ void locate_owner_file(Machine& machine, owned<owner_file>& into) {
                                           &read_owner_file<Machine>, &write_owner_file<Machine>});
 }
 
+// A file system that does not report its free space counts as empty.
+template <class Machine>
+u64 free_state_bytes(storage_hooks, Machine& machine) {
+    const std::string directory = snapshot_disk::directory_above(detail::state_path_of(machine));
+    return std::min(detail::state_files_of(machine).free_bytes(directory).value_or(~u64{0}),
+                    u64{1} << 60);
+}
+
 // If the file system cannot preallocate, the file stays empty, and all `bytes` must be free.
 template <class Machine>
 error resize_reserve_file(storage_hooks, Machine& machine, u64 bytes) {
@@ -65,10 +75,13 @@ error resize_reserve_file(storage_hooks, Machine& machine, u64 bytes) {
     if (bytes == 0) return files.remove(path).why();
     auto file = files.open(path, {.write = true, .create = true});
     if (!file) return file.why();
-    const result<u64> free = files.free_bytes(snapshot_disk::directory_above(path));
-    if (free && *free + files.size(*file).value_or(0U) < bytes) return {errc::no_space};
-    if constexpr (requires { files.allocate_blocks(*file, bytes); })
-        (void)files.allocate_blocks(*file, bytes);
+    if (free_state_bytes({}, machine) + files.size(*file).value_or(0U) < bytes)
+        return {errc::no_space};
+    if constexpr (requires { files.allocate_blocks(*file, bytes); }) {
+        errno = 0;  // The free space does not reflect a user's quota.
+        if (!files.allocate_blocks(*file, bytes) && errno == EDQUOT)
+            return {errc::no_space, EDQUOT};
+    }
     return {};
 }
 

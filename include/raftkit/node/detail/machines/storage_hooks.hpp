@@ -3,12 +3,25 @@
 // storage engine (docs/reference/concepts.md). The calls bypass the wrappers of the state machine,
 // which have no storage and must not see a commit twice.
 
+#include <concepts>
 #include <optional>
 
 #include <raftkit/concepts/refinements.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
+
+/// The argument of poll_compaction(), which only the RocksDB adapter has.
+enum class compaction_mode : u8 {
+    automatic,
+    paused,  ///< No compaction may start, because it might fill the disk.
+    reclaim  ///< One compaction of the deleted and overwritten data may start.
+};
+struct compaction_status {
+    u64 bytes_needed = 0;     ///< The most that one compaction writes.
+    u64 completed = 0;        ///< Changes whenever a compaction has replaced files.
+    bool is_running = false;  ///< A requested compaction has not ended yet.
+};
 
 /// Each function is null if the state machine lacks the member of that name.
 struct storage_hooks {
@@ -21,6 +34,8 @@ struct storage_hooks {
     u64 (*unflushed_bytes)(void*) = nullptr;
     /// Grows the file <state>.reserve, or deletes it if `bytes` is 0. Set with `unflushed_bytes`.
     error (*resize_reserve)(void*, u64 bytes) = nullptr;
+    u64 (*free_bytes)(void*) = nullptr;  ///< Of the state's disk. Set with `unflushed_bytes`.
+    compaction_status (*poll_compaction)(void*, compaction_mode) = nullptr;
 };
 
 template <class Machine>
@@ -46,6 +61,15 @@ storage_hooks own_storage_hooks(Machine& machine) {
         hooks.resize_reserve = [](void* self, u64 bytes) {
             return resize_reserve_file(storage_hooks{}, of(self), bytes);
         };
+        hooks.free_bytes = [](void* self) { return free_state_bytes(storage_hooks{}, of(self)); };
+        if constexpr (requires {
+                          {
+                              machine.poll_compaction(compaction_mode{})
+                          } -> std::same_as<compaction_status>;
+                      })
+            hooks.poll_compaction = [](void* self, compaction_mode mode) {
+                return of(self).poll_compaction(mode);
+            };
     }
     return hooks;
 }

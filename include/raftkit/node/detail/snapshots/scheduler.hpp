@@ -77,7 +77,11 @@ public:
         if (parts_.space.request_shrink(extent(), shared_.fits())) request_urgent_save(is_repeated);
     }
     /// Removes the older snapshots, because a save or an install has not fitted beside them.
-    void snapshot_lacks_space() { remove_older_snapshots(parts_.core->applied()); }
+    void snapshot_lacks_space() {
+        remove_older_snapshots(parts_.core->applied());
+        // A state machine that receives no entries may have compacted since its last measurement.
+        parts_.queue.ask_storage(storage_keeper::recheck);
+    }
     /// Gives up the fallback snapshot and its log if a client has requested a snapshot, and the
     /// state has shrunk to less than half since. Another save might not replace them for long.
     void on_requested_save() {
@@ -105,7 +109,12 @@ public:
         const bool is_short = parts_.space.must_free_reserve();
         if (std::exchange(was_short_, is_short) != is_short && is_short) reconsider_log();
         if (parts_.space.take_new_rejection()) reconsider_log();
-        if (parts_.space.take_snapshot_removal()) snapshot_lacks_space();
+        if (parts_.space.take_state_compaction()) {
+            shared_.saves.request_renewal();
+            request_urgent_save(false);
+        }
+        if (parts_.space.take_snapshot_removal() || shared_.saves.take_renewal())
+            snapshot_lacks_space();
         pending_.begin_round();
         make_pending_decisions();
     }
@@ -167,7 +176,8 @@ private:
         const bool replaces_entries =
             shared_.saves.newest() < corrupt_upto_ && corrupt_upto_ <= parts_.core->applied();
         shared_.needs_repair_save |= replaces_entries;
-        parts_.space.update_urgency(extent(), replaces_entries);
+        parts_.space.update_urgency(extent(), replaces_entries || shared_.saves.wants_renewal());
+        if (shared_.saves.wants_renewal()) shared_.saves.due_for_space(parts_.now, shared_.actions);
         if (uses_marks()) return mark_if_due();
         if (!shared_.saves.asks_trigger(parts_.now)) return;
         const trigger_verdict verdict = parts_.policies.trigger.due(trigger_input(), parts_.now);
@@ -364,7 +374,8 @@ private:
             const snapshot_meta& meta = each.manifest.meta;
             const kept_snapshot oldest{meta.id, meta.bytes, 1U << 30, each.published_at,
                                        meta.origin};
-            if (each.leaving || meta.id.at.index >= index ||
+            const bool is_renewed = meta.id.at == current->manifest.meta.id.at;
+            if (each.leaving || (meta.id.at.index >= index && !is_renewed) ||
                 !older(meta.id, current->manifest.meta.id) || shared_.pins.pinned(meta.id) ||
                 parts_.policies.retention.keeps(oldest, parts_.now))
                 continue;

@@ -7,6 +7,8 @@
 //   The storage has rejected an append.   Save, and compact beyond the policy's wishes.
 //   The next snapshot needs the space.    Save early, and reject commands until the log shrinks.
 //   The state has outgrown the disk.      Admit only the commands that free space.
+//   The state machine is low on space.    Admit only the commands that free space.
+//   It has then compacted its files.      Save again, and remove the older snapshots.
 //   The state machine lacks space.        Reject commands, save, and compact as for a full log.
 //   It still does after five seconds.     Remove the older snapshots that link its files.
 //   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
@@ -114,12 +116,18 @@ public:
         return now_ < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
     }
 
-    /// Records whether a durable state machine lacks disk space or file descriptors.
-    void set_state_shortage(const error& why) noexcept {
-        has_state_shortage_ = bool(why);
-        remove_at_ =
-            why.code == errc::no_space ? earliest(remove_at_, now_ + removal_delay) : never;
+    /// Records whether a durable state machine lacks disk space or file descriptors. If it only
+    /// `is_low`, it needs the remaining space for deletes and for the compaction after them.
+    void set_state_shortage(const error& why, bool is_low = false) noexcept {
+        has_state_shortage_ = why || is_low;
+        is_state_exhausted_ = bool(why);
+        is_state_low_ = is_low;
+        const bool lacks_disk = why.code == errc::no_space || is_low;
+        remove_at_ = lacks_disk ? earliest(remove_at_, now_ + removal_delay) : never;
     }
+    /// Records that the state machine has replaced files, which only new snapshots can release.
+    void on_state_compacted() noexcept { has_state_compacted_ = true; }
+    bool take_state_compaction() noexcept { return std::exchange(has_state_compacted_, false); }
     /// Returns true once per `removal_delay` for as long as the state machine lacks disk space.
     bool take_snapshot_removal() noexcept {
         if (now_ < remove_at_) return false;
@@ -186,7 +194,9 @@ public:
     bool must_free_reserve() const noexcept { return is_short_ && shares_disk_.value_or(false); }
 
     /// Returns true if only the margin is left, so that the leader must hold back its commands.
-    bool is_outgrown() const noexcept { return is_at_margin() && snapshot_needs_space(); }
+    bool is_outgrown() const noexcept {
+        return is_state_low_ || (is_at_margin() && snapshot_needs_space());
+    }
     /// Records whether this leader lacks a quorum of voters that are not outgrown.
     void set_quorum_full(bool is_full) noexcept { is_quorum_full_ = is_full; }
     bool is_quorum_full() const noexcept { return is_quorum_full_; }
@@ -198,7 +208,7 @@ public:
     /// Returns true if a follower may store `bytes` of entries in the margin. The leader has
     /// admitted them, perhaps because they free space, and the next snapshot still fits.
     bool follower_may_use_margin(u64 bytes, auto fits) const noexcept {
-        return is_at_margin() && !is_reached_ && !has_state_shortage_ &&
+        return (is_at_margin() || is_state_low_) && !is_reached_ && !is_state_exhausted_ &&
                fits(next_snapshot_bytes_ + 2 * bytes);
     }
     /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
@@ -206,7 +216,7 @@ public:
     /// allowance is then its only limit, which the last command may exceed.
     bool take_allowance(bool frees_space, u64 bytes, bool no_save_helps, auto fits) noexcept {
         const bool spares_snapshot = fits(next_snapshot_bytes_ + 2 * bytes);
-        if (has_state_shortage_ || (!spares_snapshot && !no_save_helps)) return false;
+        if (is_state_exhausted_ || (!spares_snapshot && !no_save_helps)) return false;
         if (frees_space && spares_snapshot) return true;
         if (frees_space && freeing_bytes_ < std::max(margin_bytes_, allowance_min)) {
             freeing_bytes_ += bytes + commit_padding_max;
@@ -281,7 +291,9 @@ public:
         const bool can_wait = is_at_margin() && !is_reached_ && age < minutes(1) &&
                               growth < std::min(margin_bytes_ / 4, allowance_min) &&
                               !has_just_rejected() && !is_leader_waiting_;
-        if (can_wait) return shrinking_needs_save(log);
+        // A state machine that is low on space causes a save after each compaction anyway.
+        const bool was_just_saved = is_state_low_ && age < seconds(1);
+        if (can_wait || was_just_saved) return shrinking_needs_save(log);
         if (is_full(fits) &&
             (growth >= std::min<u64>(largest_rejected_, 64U << 10) || age >= minutes(1)))
             return true;
@@ -290,7 +302,8 @@ public:
     bool reserve_needs_save() const noexcept { return is_low_ && shares_disk_.value_or(false); }
     /// Decides whether the next save is urgent, which lets it use nearly all of the disk.
     void update_urgency(const log_extent& log, bool replaces_corrupt_entries) noexcept {
-        is_urgent_ = replaces_corrupt_entries || shrinking_needs_save(log) || is_disk_small();
+        is_urgent_ = replaces_corrupt_entries || shrinking_needs_save(log) || is_disk_small() ||
+                     has_state_shortage_;
     }
     bool is_save_urgent() const noexcept { return is_urgent_; }
     /// Returns the space that a save must leave free. If only the save can free space, that is
@@ -388,7 +401,8 @@ private:
     // smallest rejected proposal does. Both sizes are 0 if there is no such rejection.
     u64 largest_rejected_ = 0, smallest_rejected_ = 0;
     instant rejected_at_ = core::long_ago, drops_until_, remove_at_ = never;
-    bool has_new_rejection_ = false, has_state_shortage_ = false;
+    bool has_new_rejection_ = false, has_state_shortage_ = false, is_state_exhausted_ = false;
+    bool is_state_low_ = false, has_state_compacted_ = false;
 
     snapshot_ledger* host_ = nullptr;
     u64 wanted_bytes_ = 0, margin_bytes_ = 0, next_snapshot_bytes_ = 0;

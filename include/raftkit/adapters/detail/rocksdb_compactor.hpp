@@ -1,0 +1,75 @@
+#pragma once
+// Compacts the whole database on its own thread when the disk is nearly full. RocksDB schedules
+// compactions by the sizes of its levels, so a few tombstones would never free the data they cover.
+
+#include <pthread.h>
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <optional>
+#include <utility>
+
+#include <raftkit/adapters/detail/rocksdb_database.hpp>
+#include <raftkit/io/detail/create_thread.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+/// Use it only on the writing thread, and destroy it before the database is closed.
+class rocksdb_compactor {
+public:
+    explicit rocksdb_compactor(const rocksdb_database& database) noexcept : database_(database) {}
+    ~rocksdb_compactor() {
+        if (is_running_) database_.engine().DisableManualCompaction();
+        if (thread_) ::pthread_join(*thread_, nullptr);
+    }
+
+    bool is_running() const noexcept { return is_running_; }
+    /// Pauses or resumes the compactions that RocksDB schedules itself.
+    void pause_others(bool pauses) {
+        if (std::exchange(pauses_others_, pauses) == pauses) return;
+        // The option takes effect even if RocksDB cannot store it.
+        (void)database_.engine().SetOptions(
+            {{"disable_auto_compactions", pauses ? "true" : "false"}});
+    }
+    /// Returns true if there are new writes, or if `free_bytes` have grown since a failure. A
+    /// compaction that does not fit fills the disk before it fails, so it is not simply repeated.
+    bool is_due(u64 free_bytes) const noexcept {
+        return !is_running_ && (compacted_ < database_.position().index ||
+                                (has_failed_ && free_bytes > free_at_start_ + (1U << 20)));
+    }
+    /// Requires: is_due(), and a flush of all writes has been started.
+    void start(u64 free_bytes) noexcept {
+        if (thread_) ::pthread_join(*thread_, nullptr);
+        compacted_ = database_.position().index;
+        free_at_start_ = free_bytes;
+        is_running_ = true;
+        if (create_thread(thread_.emplace(), nullptr, &run, this) == 0) return;
+        thread_.reset();
+        compacted_ = {};
+        is_running_ = false;
+    }
+
+private:
+    static void* run(void* argument) {
+        auto& self = *static_cast<rocksdb_compactor*>(argument);
+        rocksdb::CompactRangeOptions options;
+        options.allow_write_stall = true;  // Otherwise the call waits for other compactions.
+        options.exclusive_manual_compaction = false;
+        self.has_failed_ = self.database_.wait_for_flush(self.compacted_) ||
+                           !self.database_.engine().CompactRange(options, nullptr, nullptr).ok();
+        self.is_running_ = false;
+        return nullptr;
+    }
+
+    const rocksdb_database& database_;
+    bool pauses_others_ = false;
+    std::optional<pthread_t> thread_;
+    std::atomic<bool> is_running_{false};  // While it is true, the thread owns the members below.
+    index_t compacted_;
+    u64 free_at_start_ = 0;
+    bool has_failed_ = false;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END

@@ -1,0 +1,211 @@
+"""Fills the disks of three members whose state is in RocksDB, restarts them, and shrinks the state again.
+
+  rocksdb_full_disks.py SHELF [TEST...]
+
+The environment variable RAFTCTL names raftctl."""
+
+import errno
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+from mounts import enter_mount_namespace
+from ports import Ports
+
+if not enter_mount_namespace():
+    print("raftkit: not run: this host allows no mounts")
+    sys.exit(77)
+
+PROGRAM = sys.argv[1]
+PORTS = Ports()
+DISK_BYTES, VALUE_BYTES = 48 << 20, 50_000
+OVERHEAD_BYTES = 11 << 20  # The log's segments and the two reserves.
+# The errors of an election or of a busy host. All commands are idempotent.
+TRANSIENT = {"busy", "not_leader", "not_started", "timed_out", "outcome_unknown"}
+
+
+class Member:
+    def __init__(self, kind, disk, number, addresses):
+        self.disk, self.process = disk, None
+        self.command = [PROGRAM, kind, disk / "data", str(number), *addresses]
+
+    def start(self):
+        self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.read()
+
+    def kill(self):
+        if self.process:
+            with self.process:
+                self.process.kill()
+
+    def read(self):
+        line = self.process.stdout.readline()
+        assert line, f"{self.disk} exited with status {self.process.wait()}"
+        code, _, text = line.strip().partition(" ")
+        return code, text
+
+    def request(self, verb, number):
+        print(verb, number, file=self.process.stdin, flush=True)
+        return self.read()
+
+    def used_bytes(self):
+        return shutil.disk_usage(self.disk).used
+
+    def take_free_space(self):
+        """Appends to a foreign file until the disk has no free byte."""
+        with open(self.disk / "foreign", "ab", buffering=0) as file:
+            try:
+                while True:
+                    file.write(bytes(1 << 20))
+            except OSError as error:
+                assert error.errno == errno.ENOSPC, error
+
+
+class FullDisks(unittest.TestCase):
+    def start_cluster(self, kind):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        addresses = [f"127.0.0.1:{PORTS.take()}" for _ in range(3)]
+        self.members = [Member(kind, root / str(number), number, addresses) for number in (1, 2, 3)]
+        self.first = self.end = 0  # The cluster stores the keys in range(first, end).
+        for member in self.members:
+            member.disk.mkdir()
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "shelf", member.disk], check=True)
+            self.addCleanup(subprocess.run, ["umount", member.disk], check=True)
+            self.addCleanup(member.kill)
+            member.start()
+
+    def wait_until(self, holds, what):
+        deadline = time.monotonic() + 60
+        while not (value := holds()):
+            if time.monotonic() > deadline:
+                subprocess.run(["du", "-kd4", *(member.disk for member in self.members)])
+                self.raftctl("--json", "status", check=False)
+                self.fail(f"waited for {what}, with the keys from {self.first} to {self.end}")
+            time.sleep(0.02)
+        return value
+
+    def execute(self, verb, number):
+        """Returns False if the leader rejects the command for lack of space."""
+        code = None
+
+        def is_decided():
+            nonlocal code
+            for member in list(self.members):
+                code, text = member.request(verb, number)
+                if code not in TRANSIENT:
+                    assert code in ("ok", "no_space"), text
+                    self.members.sort(key=lambda each: each is not member)
+                    return True
+                self.in_doubt |= code == "outcome_unknown"
+            return False
+        self.in_doubt = False
+        self.wait_until(is_decided, verb)
+        return code == "ok"
+
+    def add_key(self, verb):
+        is_added = self.execute(verb, self.end)
+        if is_added or self.in_doubt and str(self.end) in self.keys_of(self.members):
+            self.end += 1
+        return is_added
+
+    def keys_of(self, members):
+        """Returns the result of a linearizable read at the first of `members` that answers."""
+        def read():
+            for member in members:
+                code, reply = member.request("list", self.end + 1)
+                if code == "ok":
+                    return [reply.split()]
+                assert code in TRANSIENT, reply
+            return None
+        return self.wait_until(read, "a read")[0]
+
+    def has_keys(self, members):
+        return self.keys_of(members) == [str(key) for key in range(self.first, self.end)]
+
+    def state_bytes(self):
+        return (self.end - self.first) * VALUE_BYTES
+
+    def is_settled(self, member):
+        """Returns whether the disk holds neither deleted data nor files that only a snapshot links."""
+        return member.used_bytes() < self.state_bytes() + OVERHEAD_BYTES
+
+    def fill(self):
+        """Adds keys until the leader rejects them, and then exceeds the threshold of every member."""
+        def is_nearly_full():
+            while self.add_key("put"):
+                self.assertLess(self.state_bytes(), 0.425 * DISK_BYTES, "one compaction must still fit")
+            return self.state_bytes() > 0.35 * DISK_BYTES
+        self.wait_until(is_nearly_full, "35% of the disks")
+        while self.state_bytes() < 0.425 * DISK_BYTES:
+            self.wait_until(lambda: self.add_key("put_late"), "a late command")
+        self.wait_until_full()
+
+    def wait_until_full(self):
+        self.wait_until(lambda: all(self.is_settled(each) and each.request("is_full", 0)[1] == "1"
+                                    for each in self.members), "full disks")
+        self.assertFalse(self.execute("erase_unmarked", self.end))
+
+    def restart(self):
+        """Kills all members, and starts them on disks without a free byte."""
+        for member in self.members:
+            member.kill()
+        for member in self.members:
+            # The node releases this file for a flush, and another program may then take its space.
+            (member.disk / "data/state/db.reserve").unlink(missing_ok=True)
+            member.take_free_space()
+            member.start()
+        self.assertTrue(self.has_keys(self.members))
+        for member in self.members:
+            os.remove(member.disk / "foreign")
+
+    def raftctl(self, *words, check=True):
+        endpoints = ",".join(str(member.disk / "data") for member in self.members)
+        subprocess.run([os.environ["RAFTCTL"], *words], check=check, env={**os.environ, "RAFTCTL_ENDPOINTS": endpoints})
+
+    def shrink(self, verb):
+        """Deletes three quarters of the keys, and waits until a disk shrinks without another command."""
+        if verb == "erase_unmarked":
+            self.raftctl("admit", "4096")
+        self.first += (self.end - self.first) * 3 // 4
+        self.wait_until(lambda: self.execute(verb, self.first), "an accepted delete")
+        if verb == "erase_unmarked":
+            self.raftctl("admit", "0")
+        self.wait_until(lambda: all(self.has_keys([each]) for each in self.members), "the deletes")
+        # A transfer can hold a member's old snapshot, which then stays until that member needs the space.
+        self.wait_until(lambda: any(map(self.is_settled, self.members)), "a compaction")
+
+    def run_rounds(self, kind, verbs):
+        self.start_cluster(kind)
+        for verb in verbs:
+            began = time.monotonic()
+            self.fill()
+            self.restart()
+            self.wait_until_full()
+            full_at = time.monotonic()
+            self.shrink(verb)
+            print(f"{kind}: filled in {full_at - began:.1f} s, "
+                  f"and shrank by {verb} in {time.monotonic() - full_at:.1f} s", flush=True)
+
+    def test_node(self):
+        self.run_rounds("node", ["erase", "erase_unmarked", "erase_by_timer", "erase", "erase"])
+
+    def test_host(self):
+        self.run_rounds("host", ["erase", "erase", "erase_by_timer", "erase", "erase"])
+
+    def test_member_that_was_down_catches_up(self):
+        self.start_cluster("node")
+        self.fill()
+        down = self.members.pop()
+        down.kill()
+        self.shrink("erase")
+        down.start()
+        self.members.append(down)
+        self.assertTrue(self.has_keys([down]))
+
+
+unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
