@@ -29,7 +29,7 @@ set(sample_environment RAFTKIT_CRASH_CALLS=16)
 
 # These tests open real nodes, each with another type. The default tier runs them in precompiled mode,
 # where they share one node, and CI repeats them in header-only mode.
-raftkit_test_patterns(tests_of_both_modes "node/(drive/loop|first_start|fixed_state_machine|open|threaded_log)")
+raftkit_test_patterns(tests_of_both_modes "node/(directory_limit|drive/loop|first_start|fixed_state_machine|open|threaded_log)")
 
 # ThreadSanitizer builds raftkit_threaded_tests and runs the label `threads`. Of threaded_layers, it compiles
 # only the files that start threads: those that include <thread>, and those that threaded_tests lists.

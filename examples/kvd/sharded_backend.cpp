@@ -2,10 +2,10 @@
 // event loop, the log and the peer port.
 
 #include <deque>
-#include <filesystem>
 #include <set>
 
 #include <raftkit/exactly_once.hpp>
+#include <raftkit/io/files.hpp>
 #include <raftkit/node/drive/shared_loop.hpp>
 #include <raftkit/node/hosting/components.hpp>
 #include <raftkit/node/typed.hpp>
@@ -236,6 +236,7 @@ raftkit::host_options sharded_backend::make_host_options(const options& opts) {
     for (const auto& [id, address] : opts.cluster) host.peer(id.value, address);
     host.listen = opts.listen;
     host.storage = &wal_;
+    host.directory_bytes_max = opts.directory_bytes_max;
     host.found = &log_damage_;
     return host.observe(*this);
 }
@@ -377,9 +378,7 @@ monitoring::overview sharded_backend::overview(const serving::channel& asks) {
     monitoring::overview page = empty_overview(asks);
     describe_groups(*server_, asks, page);
     page.status.log_bytes = serving::log_file_bytes(server_->values().log_directory());
-    std::error_code failed;
-    const auto space = std::filesystem::space(options_->data, failed);
-    if (!failed && space.capacity != 0) page.free_bytes = space.available;
+    page.free_bytes = raftkit::posix_files().free_bytes(options_->data).value_or(page.free_bytes);
     guard.describe(link(), page);
     return page;
 }

@@ -114,15 +114,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} cannot write to its log archive"
 
-      # The next snapshot needs as much space as the last one, and the log grows while it is written.
+      # The node makes this forecast after each snapshot, and once a minute.
       - alert: RaftDiskNearlyFull
-        expr: >
-          raftkit_disk_free_bytes < ignoring (form)
-            2 * raftkit_snapshot_bytes{form="raw"} + ignoring (form) raftkit_wal_bytes
+        expr: raftkit_disk_low == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of group {{ $labels.group }} has only {{ $value | humanize1024 }}B of free disk space"
+          summary: "Node {{ $labels.node }}{{ if ne $labels.group `0` }} of group {{ $labels.group }}{{ end }} will reject writes before its state has grown by another third. raftctl disk shows what uses the space"
 
       # A batch that takes this long delays other commands and can cause an election. The node's log output
       # names the entries in the batch. Prometheus 3 stores the bucket label "1" as "1.0".
@@ -266,13 +264,6 @@ groups:
         labels: {severity: warning, scope: host}
         annotations:
           summary: "Host {{ $labels.node }} has snapshot work that has been blocked for {{ $value | humanizeDuration }}. Its log output names the group"
-
-      - alert: RaftDiskNearlyFull
-        expr: raftkit_disk_free_bytes < 2 * raftkit_host_snapshot_bytes + raftkit_wal_bytes
-        for: 5m
-        labels: {severity: warning, scope: host}
-        annotations:
-          summary: "Host {{ $labels.node }} has only {{ $value | humanize1024 }}B of free disk space"
 
       - alert: RaftMemberNeedsOperator
         expr: raftkit_host_operator_needed_groups > 0

@@ -57,7 +57,9 @@ group_view parse_group(const record& line) {
             .rejected = line.number("rejected_commands"),
             .expired = line.number("expired_commands"),
             .table_full = line.number("session_table_rejections"),
-            .install_advice = line.text("install_advice")};
+            .install_advice = line.text("install_advice"),
+            .disk_is_low = line.number("disk_is_low") != 0,
+            .snapshot_needs_bytes = line.number("snapshot_needs_bytes")};
 }
 
 void read_status(connection& server, u64 group, node_view& node) try {

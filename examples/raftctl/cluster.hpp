@@ -43,6 +43,8 @@ struct group_view {
     std::string bottleneck{};  ///< Empty for a closed replica, and for a server before version 0.6.
     u64 delay_ms = 0, rejected = 0, expired = 0, table_full = 0;
     std::string install_advice{};  ///< Empty unless the replica cannot use the leader's snapshot.
+    bool disk_is_low = false;
+    u64 snapshot_needs_bytes = 0;  ///< 0 if it is unknown, as for a server before version 0.6.
 
     const member_view* find(u64 id) const {
         const auto found = std::ranges::find(members, id, &member_view::id);

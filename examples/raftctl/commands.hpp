@@ -43,9 +43,11 @@ exit_status run_level(const arguments& args);
 exit_status run_add_host(const arguments& args);
 exit_status run_drain(const arguments& args);
 exit_status run_allow_deployment(const arguments& args);
+// disks.cpp
+exit_status run_disk(const arguments& args);
+exit_status run_admit(const arguments& args);
 // snapshots.cpp
 exit_status run_snapshot(const arguments& args);
-exit_status run_admit(const arguments& args);
 exit_status run_backup(const arguments& args);
 
 }  // namespace raftctl

@@ -47,6 +47,8 @@ constexpr command_row commands[] = {
      "allow-deployment ID        let the endpoints accept replicas from another deployment"},
     {"snapshot", 0, 0, run_snapshot,
      "snapshot                   save a snapshot on each endpoint"},
+    {"disk", 0, 0, run_disk,
+     "disk                       show what uses the space in each endpoint's data directory"},
     {"admit", 1, 1, run_admit,
      "admit BYTES                let a full cluster accept BYTES of commands, to delete data"},
     {"backup", 1, 1, run_backup,

@@ -1,5 +1,5 @@
-// The commands snapshot, admit and backup. A backup reads the snapshot through the connection, so
-// it works with every snapshot store and shares no files with the node.
+// The commands snapshot and backup. A backup reads the snapshot through the connection, so it
+// works with every snapshot store and shares no files with the node.
 
 #include <algorithm>
 #include <filesystem>
@@ -185,31 +185,6 @@ exit_status run_snapshot(const arguments& args) {
     }
     report(args, format_table(rows), json().set("snapshots", saved).set("errors", errors));
     return errors.empty() ? exit_status::done : exit_status::failed;
-}
-
-// Any endpoint may become the leader, so each one gets the allowance.
-exit_status run_admit(const arguments& args) {
-    const std::optional<u64> bytes = record::to_number(args.words[0]);
-    if (!bytes)
-        throw failure{exit_status::usage, "'" + args.words[0] + "' is not a number of bytes"};
-    selection selected(args);
-    if (selected.covers_hosts)
-        throw failure{exit_status::usage, "a host keeps no reserve from which to admit commands"};
-    std::vector<json> admitting;
-    for (const node_view& node : selected.nodes) {
-        if (node.unreachable) warn(node.unreachable->text);
-        for (const auto& [id, view] : node.groups) {
-            selected.servers.at(node.endpoint)
-                .call(record("admit").set("group", id).set("bytes", *bytes), args.timeout);
-            admitting.push_back(json().set("id", node.id));
-        }
-    }
-    const std::string granted = "during the next hour, a full leader among the endpoints accepts " +
-                                size_text(*bytes) +
-                                " of any commands. Send only commands that delete data\n";
-    report(args, *bytes != 0 ? granted : "the allowance has ended\n",
-           json().set("bytes", *bytes).set("nodes", admitting));
-    return exit_status::done;
 }
 
 exit_status run_backup(const arguments& args) {

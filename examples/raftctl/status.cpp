@@ -32,6 +32,10 @@ json describe_replica(const group_view& view) {
         object.set("expired_commands", view.expired)
             .set("session_table_rejections", view.table_full);
     }
+    if (view.snapshot_needs_bytes != 0) {
+        object.set("disk_is_low", view.disk_is_low);
+        object.set("snapshot_needs_bytes", view.snapshot_needs_bytes);
+    }
     return object.set("snapshot_obstacle", view.snapshot_obstacle);
 }
 
@@ -69,6 +73,17 @@ std::string advice_about_rival(const node_view& node, const group_view& view) {
            " rejoin-group DIR " + hexadecimal(view.rival_cluster) +
            ", which keeps the old data. To undo the recovery instead, see "
            "docs/operations/recovering-a-group.md";
+}
+
+// Returns a line with a leading newline if the node's disk is nearly full, and otherwise "".
+std::string disk_warning(const node_view& node) {
+    for (const auto& [id, view] : node.groups) {
+        if (!view.disk_is_low) continue;
+        return "\n" + node.endpoint + ": the disk is nearly full, and the next snapshot needs " +
+               raftkit::remote::size_text(view.snapshot_needs_bytes) +
+               ". See raftctl disk, and 'Free a full disk' in the runbook";
+    }
+    return "";
 }
 
 // Returns one line, with a leading newline, for each conflict between the identities of `nodes`.
@@ -162,6 +177,7 @@ exit_status run_status(const arguments& args) {
             continue;
         }
         healthy &= !node.unready;
+        errors += disk_warning(node);
         const bool summarize = node.is_host && args.group == 0;
         std::vector<json> groups;
         u64 leading = 0, ready = 0;

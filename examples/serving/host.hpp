@@ -65,7 +65,8 @@ public:
     host(Server& server, const char* program, const options& of, raftkit::u64 command_bytes_max,
          typename Node::machine_type machine, typename Node::policies_type rules)
         : base(server, program, of),
-          numbers_(make_node_options(of, command_bytes_max)),
+          numbers_(raftkit::server_tools::derive_node_options(
+              make_open_options(of, make_node_options(of, command_bytes_max)))),
           node(raftkit::server_tools::make_node<Node>(
               prepare_node(of, numbers_, guard.tls.for_peers()), std::move(machine),
               with_options(std::move(rules)))),
@@ -132,6 +133,7 @@ private:
 
     raftkit::node_options numbers_;
     raftkit::damage first_damage_;
+    raftkit::server_tools::directory_limit limit_;
 
 public:
     Node node;
@@ -161,6 +163,9 @@ typename Node::policies_type host<Node, Server, Session>::with_options(
 template <class Node, class Server, class Session>
 int host<Node, Server, Session>::open() {
     if (const int refused = this->prepare(); refused != 0) return refused;
+    if (const raftkit::error why = limit_.start(options_->data, options_->directory_bytes_max,
+                                                make_wal_options(*options_).segment_bytes))
+        return say_not_opened(program_, *options_, why);
     const auto backup = raftkit::server_tools::import_backup(node, options_->begin_with);
     // If the data directory caused the failure, opening the node reports it again.
     if (backup.failure && backup.backup_opened)

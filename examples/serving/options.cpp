@@ -278,7 +278,14 @@ constexpr option_row storage_rows[] = {
      [](options& o, const std::string& t) {
          return take_number(t, 0, no_limit, o.snapshot_free_min);
      }},
-    {"segment-bytes", "N", "size of each log file in bytes, at least 16384 (default: 67108864)",
+    {"directory-bytes-max", "N",
+     "treat the data directory as a disk of N bytes, at least 2097152 (default: 0, no limit)",
+     [](options& o, const std::string& t) {
+         return take_number(t, 0, no_limit, o.directory_bytes_max);
+     }},
+    {"segment-bytes", "N",
+     "size of each log file in bytes, at least 16384 (default: 67108864, or 1/64 of a "
+     "--directory-bytes-max below 4 GiB)",
      [](options& o, const std::string& t) {
          return take_number(t, 16 * 1024, u64{4} << 30, o.segment_bytes);
      }},

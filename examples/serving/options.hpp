@@ -54,6 +54,7 @@ struct options {
     raftkit::u64 trailing = 10'000;
     bool trailing_given = false;  // else large entries are not all kept
     raftkit::u64 segment_bytes = 64u << 20;
+    raftkit::u64 directory_bytes_max = 0;
     raftkit::duration election_min = raftkit::seconds(1), election_max = raftkit::seconds(2);
     raftkit::duration heartbeat{};  // 0: election_min / 10
     raftkit::duration request = raftkit::seconds(5);

@@ -1,7 +1,8 @@
 #include "database.hpp"
 
-#include <filesystem>
 #include <thread>
+
+#include <raftkit/io/files.hpp>
 
 #include "request_runner.hpp"
 #include "schema_rules.hpp"
@@ -59,9 +60,7 @@ result<void> reload_schema(state_file& file) {
 
 // Returns the largest value if the file system does not report its free space.
 u64 free_bytes_in(const std::string& directory) {
-    std::error_code why;
-    const std::filesystem::space_info space = std::filesystem::space(directory, why);
-    return why || space.capacity == 0 ? ~u64{0} : space.available;
+    return raftkit::posix_files().free_bytes(directory).value_or(~u64{0});
 }
 
 // Pauses between two attempts of an entry. Returns false if the node is shutting down.

@@ -6,6 +6,7 @@
 #include <raftkit/base/detail/load/queue_meter.hpp>
 #include <raftkit/base/detail/typed_lines.hpp>
 #include <raftkit/core/detail/history.hpp>
+#include <raftkit/io/detail/directory_limit.hpp>
 #include <raftkit/io/detail/error_output.hpp>
 #include <raftkit/io/detail/kept_file.hpp>
 #include <raftkit/io/detail/resolver.hpp>
@@ -90,6 +91,13 @@ using detail::node_for;
 /// `make_node<Node>(parts, machine, policies, store)` returns a node that is not open yet. Without
 /// `store`, the node's snapshot store is constructed from the default one.
 using detail::make_node;
+/// Returns the node's options, as open() derives them from an open_options.
+using detail::derive_node_options;
+/// Returns the options of the write-ahead log, as open() derives them from an open_options.
+using detail::derive_wal_options;
+/// `start(directory, bytes, segment_bytes)` implements open_options::directory_bytes_max for a
+/// `node<>` that is not open yet, until the object is destroyed. It blocks, and returns an error.
+using detail::directory_limit;
 /// `import_backup(node, directory)` implements open_options::begin_with for a `node<>` that is not
 /// open yet, and blocks. The result has the members `failure`, `imported` and `backup_opened`. If
 /// `backup_opened` is false, a failure concerns the node instead of the backup.

@@ -1,7 +1,8 @@
 """Rolling upgrades from the kvd of 0.5, and the current tools against its nodes."""
 
-from support import run
-from upgrade_from_0_3 import test_many_groups, test_one_group
+from raftctl import FAILED, raftctl
+from support import KVD, SHORT, Cluster, run
+from upgrade_from_0_3 import start_old, test_many_groups, test_one_group
 from upgrade_from_0_4 import check_tools_and_history, test_old_quorum
 
 
@@ -10,5 +11,20 @@ def test_tools_and_history():
     check_tools_and_history("0.5.0")
 
 
+def test_disk_commands():
+    """raftctl disk and admit serve the upgraded members, and name those that still run 0.5"""
+    with Cluster(3, [], SHORT, start=False) as cluster:
+        start_old(cluster)
+        assert "no endpoint" in raftctl(cluster.nodes, "admit", 1000, status=FAILED)["error"]
+        upgraded = cluster.nodes[1]
+        upgraded.stop()
+        upgraded.program = KVD
+        upgraded.start()
+        granted = raftctl(cluster.nodes, "admit", 1000)
+        assert granted["nodes"] == [{"id": 2, "group": 1}] and granted["too_old"] == [{"id": 1}, {"id": 3}]
+        first, second, _ = raftctl(cluster.nodes, "disk")["nodes"]
+        assert "before 0.6" in first["error"] and second["log_bytes"] > 0 and "limit_bytes" not in second
+
+
 if __name__ == "__main__":
-    run([test_one_group, test_many_groups, test_old_quorum, test_tools_and_history])
+    run([test_one_group, test_many_groups, test_old_quorum, test_tools_and_history, test_disk_commands])

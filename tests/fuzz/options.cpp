@@ -87,6 +87,7 @@ std::vector<std::pair<std::string, std::string>> said_by(const kvd::options& of)
         {"cluster-name", of.cluster_name},
         {"snapshot-entries", std::to_string(of.snapshot_entries)},
         {"trailing", std::to_string(of.trailing)},
+        {"directory-bytes-max", std::to_string(of.directory_bytes_max)},
         {"segment-bytes", std::to_string(of.segment_bytes)},
         {"election-ms", ms(of.election_min) + "-" + ms(of.election_max)},
         {"disk-format", std::to_string(of.disk_format)},

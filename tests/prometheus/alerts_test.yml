@@ -117,25 +117,23 @@ tests:
           - exp_labels: {severity: critical, group: "1", node: "2"}
             exp_annotations: {summary: "The state of node 2 of group 1 differs from the leader's state"}
 
-  # 1 GiB of snapshot and 2 GB free; the other node has 100 GB. Two clusters have a node 2.
-  - name: a disk without room for the next snapshot alerts
+  - name: a low disk alerts on a node and on a host until the forecast ends
     interval: 1m
     input_series:
-      - {series: 'raftkit_disk_free_bytes{group="1",node="1"}', values: '2147483648x20'}
-      - {series: 'raftkit_disk_free_bytes{group="1",node="2"}', values: '100000000000x20'}
-      - {series: 'raftkit_snapshot_bytes{group="1",node="1",form="raw"}', values: '1073741824x20'}
-      - {series: 'raftkit_snapshot_bytes{group="1",node="2",form="raw"}', values: '1073741824x20'}
-      - {series: 'raftkit_wal_bytes{group="1",node="1"}', values: '134217728x20'}
-      - {series: 'raftkit_wal_bytes{group="1",node="2"}', values: '134217728x20'}
-      - {series: 'raftkit_disk_free_bytes{job="b",group="1",node="2"}', values: '100000000000x20'}
-      - {series: 'raftkit_snapshot_bytes{job="b",group="1",node="2",form="raw"}', values: '1073741824x20'}
-      - {series: 'raftkit_wal_bytes{job="b",group="1",node="2"}', values: '134217728x20'}
+      - {series: 'raftkit_disk_low{group="1",node="1"}', values: '0 1x10 0x10'}
+      - {series: 'raftkit_disk_low{group="1",node="2"}', values: '0x7 1x2 0x10'}
+      - {series: 'raftkit_disk_low{group="0",node="3"}', values: '0 1x10 0x10'}
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftDiskNearlyFull
         exp_alerts:
           - exp_labels: {severity: warning, group: "1", node: "1"}
-            exp_annotations: {summary: "Node 1 of group 1 has only 2GiB of free disk space"}
+            exp_annotations: {summary: "Node 1 of group 1 will reject writes before its state has grown by another third. raftctl disk shows what uses the space"}
+          - exp_labels: {severity: warning, group: "0", node: "3"}
+            exp_annotations: {summary: "Node 3 will reject writes before its state has grown by another third. raftctl disk shows what uses the space"}
+      - eval_time: 15m
+        alertname: RaftDiskNearlyFull
+        exp_alerts: []
 
   - name: an archive that stays out of reach alerts, one error does not
     interval: 1m
@@ -335,16 +333,10 @@ tests:
       - {series: 'raftkit_host_snapshot_age_seconds{group="0",node="2"}', values: '3600x39 14400'}
       - {series: 'raftkit_host_snapshot_step_seconds{group="0",node="1"}', values: '600x40'}
       - {series: 'raftkit_host_snapshot_step_seconds{group="0",node="2"}', values: '20x40'}
-      - {series: 'raftkit_disk_free_bytes{group="0",node="1"}', values: '3221225472x40'}
-      - {series: 'raftkit_disk_free_bytes{group="0",node="2"}', values: '5000000000x39 3221225472'}
       - {series: 'raftkit_host_operator_needed_groups{group="0",node="1"}', values: '2x40'}
       - {series: 'raftkit_host_operator_needed_groups{group="0",node="2"}', values: '0x39 2'}
       - {series: 'raftkit_host_pending_voter_groups{group="0",node="1"}', values: '2x40'}
       - {series: 'raftkit_host_pending_voter_groups{group="0",node="2"}', values: '0x39 2'}
-      - {series: 'raftkit_host_snapshot_bytes{group="0",node="1"}', values: '1000000000x40'}
-      - {series: 'raftkit_host_snapshot_bytes{group="0",node="2"}', values: '1000000000x40'}
-      - {series: 'raftkit_wal_bytes{group="0",node="1"}', values: '2000000000x40'}
-      - {series: 'raftkit_wal_bytes{group="0",node="2"}', values: '2000000000x40'}
       - {series: 'raftkit_damage_found_total{group="0",node="1",part="log"}', values: '1x40'}
     alert_rule_test:
       - eval_time: 40m
@@ -387,11 +379,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
             exp_annotations: {summary: "Host 1 has snapshot work that has been blocked for 10m 0s. Its log output names the group"}
-      - eval_time: 40m
-        alertname: RaftDiskNearlyFull
-        exp_alerts:
-          - exp_labels: {severity: warning, scope: host, group: "0", node: "1"}
-            exp_annotations: {summary: "Host 1 has only 3GiB of free disk space"}
       - eval_time: 40m
         alertname: RaftMemberNeedsOperator
         exp_alerts:

@@ -69,8 +69,8 @@ TEST_CASE("a healthy leader reports each member's progress and how many voters m
     CHECK(
         has(json,
             R"({"id":3,"role":"follower","voter":true,"silent":false,"match_index":83,"lag":7,)"));
-    CHECK(has(json,
-              R"("disk":{"directory":"/srv/kvd","free_bytes":20000000000,"log_bytes":3145728})"));
+    CHECK(has(json, R"("disk":{"directory":"/srv/kvd","free_bytes":20000000000,"is_low":false,)"
+                    R"("snapshot_needs_bytes":0,"log_bytes":3145728})"));
     CHECK(has(overview_page(now, "n"), "<title>OK: kvd node 1</title>"));
 }
 
@@ -121,9 +121,10 @@ TEST_CASE("the summary reports the most severe condition and its consequence") {
           "Node 3 is not responding. Check that it is running. If one more voter fails, writes "
           "will stop.");
     now.free_bytes = 300 << 20;
-    CHECK_FALSE(has(assess_health(now).text, "nearly full"));
     now.status.snapshot_bytes = 150 << 20;
-    CHECK(has(assess_health(now).text, "The disk is nearly full: 300.0 MiB free"));
+    CHECK_FALSE(has(assess_health(now).text, "nearly full"));
+    now.status.disk_is_low = true;
+    CHECK(has(assess_health(now).text, "The disk is nearly full. Before the state has grown"));
     now.status.leader = {};
     now.status.role = raftkit::role_kind::candidate;
     now.since_leader_changed = raftkit::seconds(12);

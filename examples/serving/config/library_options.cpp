@@ -4,6 +4,7 @@
 
 #include <raftkit/base/bytes.hpp>
 #include <raftkit/io/files.hpp>
+#include <raftkit/server_tools.hpp>
 #include <raftkit/storage/identity.hpp>
 
 namespace serving {
@@ -67,16 +68,19 @@ raftkit::node_options make_node_options(const options& opts, raftkit::u64 comman
 
 raftkit::wal_options make_wal_options(const options& opts) {
     raftkit::wal_options out;
-    out.directory = opts.data;
     out.segment_bytes = raftkit::round_up(opts.segment_bytes, 4096);
     out.background_rotation = opts.disk_format >= 2;
-    return out;
+    raftkit::open_options node;
+    node.data_in(opts.data).storage = &out;
+    node.directory_bytes_max = opts.directory_bytes_max;
+    return raftkit::server_tools::derive_wal_options(node);
 }
 
 raftkit::open_options make_open_options(const options& opts, const raftkit::node_options& node) {
     raftkit::open_options out;
     out.node = node;
     out.directory = opts.data;
+    out.directory_bytes_max = opts.directory_bytes_max;
     out.listen = opts.listen.empty() ? opts.cluster.at(opts.id) : opts.listen;
     for (const auto& [id, address] : opts.cluster) out.addresses.emplace_back(id, address);
     return out;

@@ -13,6 +13,7 @@
 #include <raftkit/base/detail/owned.hpp>
 #include <raftkit/io/detail/anchored_path.hpp>
 #include <raftkit/io/detail/create_thread.hpp>
+#include <raftkit/io/detail/directory_limit.hpp>
 #include <raftkit/io/detail/job_scope.hpp>
 #include <raftkit/node/detail/driver/limitations.hpp>
 #include <raftkit/node/detail/handle/admin_calls.hpp>
@@ -75,6 +76,9 @@ public:
     // null. `warning` is the result of store_warning().
     result<void> start(const open_options& options, presets::log_lines* log, const char* warning) {
         if (const error why = recovery::check_recovery_finished(options.directory)) return why;
+        if (const error why = limit_.start(options.directory, options.directory_bytes_max,
+                                           derive_wal_options(options).segment_bytes))
+            return why;
         const import_outcome backup = detail::import_backup(node_, options.begin_with);
         begin_with_ignored = !options.begin_with.empty() && !backup.imported;
         if (const error why = backup.failure ? backup.failure : loop_.open().why()) {
@@ -158,6 +162,7 @@ private:
     std::atomic<duration> stop_timeout_;
     std::string directory_;
     posix_file lock_;
+    directory_limit limit_;
     first_start_log first_start_;
     bool is_starting_ = false;
     Node node_;

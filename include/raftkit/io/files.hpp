@@ -16,6 +16,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <concepts>
 #include <string>
 #include <utility>
@@ -119,7 +120,8 @@ public:
     /// Excludes lock() without write access. If the file is missing, no process holds the lock, and
     /// the result is a closed handle.
     result<handle> lock_read_only(const std::string& path) noexcept;
-    /// Returns the largest u64 if the file system reports no size.
+    /// Returns the largest u64 if the file system reports no size. A data directory's
+    /// `directory_bytes_max` lowers the result for every path in it.
     result<u64> free_bytes(const std::string& directory) noexcept;
     bool copies_on_write(const std::string& directory) noexcept {
         return detail::copies_on_write(directory.c_str());
@@ -220,6 +222,10 @@ static_assert(files<posix_files>);
 
 namespace detail {
 
+// The first directory_limit sets the function. From then on, posix_files counts its writes.
+inline std::atomic<u64 (*)(const std::string& directory, u64 free) noexcept> clamp_free_bytes{};
+inline std::atomic<u64> bytes_written{0};
+
 // No descriptor was free, in this process or in the system: the call did nothing, and the same one
 // may succeed a moment later.
 inline bool lacks_descriptor(const error& why) noexcept {
@@ -299,6 +305,8 @@ inline result<void> posix_files::write_at(handle& file, u64 offset,
         if (taken == 0)
             return detail::handle_error(detail::io_errors.write, EIO, file.fd(),
                                         offset);  // no progress, no reason
+        if (detail::clamp_free_bytes.load(std::memory_order_relaxed) != nullptr)
+            detail::bytes_written += static_cast<u64>(taken);
         offset += static_cast<u64>(taken);
         cursor.advance(static_cast<u64>(taken));
     }
@@ -503,13 +511,17 @@ constexpr u64 available_bytes(u64 blocks, u64 available, u64 unit_bytes) noexcep
 }  // namespace detail
 
 inline result<u64> posix_files::free_bytes(const std::string& directory) noexcept {
+    const auto limited = [&](u64 free) {
+        const auto clamp = detail::clamp_free_bytes.load();
+        return clamp != nullptr ? clamp(directory, free) : free;
+    };
 #if defined(__APPLE__)
     // statvfs counts blocks in 32 bits on macOS, which overflows at 16 TiB.
     if (struct statfs seen{}; ::statfs(directory.c_str(), &seen) == 0)
-        return detail::available_bytes(seen.f_blocks, seen.f_bavail, seen.f_bsize);
+        return limited(detail::available_bytes(seen.f_blocks, seen.f_bavail, seen.f_bsize));
 #else
     if (struct statvfs seen{}; ::statvfs(directory.c_str(), &seen) == 0)
-        return detail::available_bytes(seen.f_blocks, seen.f_bavail, seen.f_frsize);
+        return limited(detail::available_bytes(seen.f_blocks, seen.f_bavail, seen.f_frsize));
 #endif
     return detail::path_error(detail::io_errors.free_bytes, errno, directory);
 }

@@ -59,6 +59,10 @@ struct open_options {
     bool joins = false;
     /// The custom network that replaces TCP, if with() was given a byte_stream::adapter().
     tcp_streams::network_handle network{};
+    /// The most that the data directory may use, or 0 for no limit. The node treats the directory
+    /// as a disk of this size. A small limit lowers the defaults of `segment_bytes` and
+    /// `snapshot_free_min`.
+    u64 directory_bytes_max = 0;
 
     /// Sets the id of this node, which must not be 0.
     open_options& self(u64 id) noexcept;

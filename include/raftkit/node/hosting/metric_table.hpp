@@ -145,6 +145,8 @@ inline constexpr std::string_view summed_metrics[] = {"role_changes_total",
                                                       "snapshot_receipts_total",
                                                       "snapshot_installs_total",
                                                       "disk_free_bytes",
+                                                      "disk_low",
+                                                      "snapshot_needs_bytes",
                                                       "damage_found_total",
                                                       "divergences_total"};
 
@@ -160,10 +162,13 @@ inline std::size_t write_host_metrics(std::span<char> into, node_id self, const 
     }
     const core::status unused{};
     const node_load::report& load = readings.totals.load;
-    const exposition::node_condition slowest{.known = true,
-                                             .overloaded = load.overloaded,
-                                             .predicted_delay = load.predicted_delay,
-                                             .limited_by = load.limited_by};
+    const exposition::node_condition slowest{
+        .known = true,
+        .overloaded = load.overloaded,
+        .predicted_delay = load.predicted_delay,
+        .limited_by = load.limited_by,
+        .disk_is_low = readings.totals.disk_is_low,
+        .snapshot_needs_bytes = readings.totals.snapshot_needs_bytes};
     for (const exposition::metric& each : exposition::metrics) {
         if (std::count(std::begin(summed_metrics), std::end(summed_metrics), each.name) == 0)
             continue;

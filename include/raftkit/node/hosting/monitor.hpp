@@ -86,6 +86,12 @@ public:
         lines_.on(event);
         lines_.group = 0;
     }
+    /// Logs the forecast as a line of the host, which the groups' limit on lines never omits.
+    void on_disk_forecast(const node_space::disk_forecast& event) noexcept {
+        const std::lock_guard hold(mutex_);
+        lines_.on(event);
+        feed_.publish(event);
+    }
     /// Logs a problem of the host.
     void log(const std::string& text) noexcept {
         const std::lock_guard hold(mutex_);

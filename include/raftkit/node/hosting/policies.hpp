@@ -66,6 +66,7 @@ public:
     void on(const node_load::overload_changed& event) noexcept;
     void on(const node_load::commands_failed& event) noexcept;
     void on(const node_components::limitation_found& event) noexcept;
+    void on(const node_space::disk_forecast& event) noexcept;
     void on(const stopped& event) noexcept;
     /// Writes `text` to the host's log as a problem of this group. Thread-safe.
     void warn(const char* text) noexcept;

@@ -14,6 +14,7 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/error_output.hpp>
+#include <raftkit/policy/detail/disk_advice.hpp>
 #include <raftkit/policy/detail/overload_advice.hpp>
 #include <raftkit/policy/observe/log_lines.hpp>
 
@@ -261,6 +262,12 @@ RAFTKIT_INLINE void log_lines::on(const node_load::commands_failed& now) noexcep
              "sessions expire. Reuse clients and their sessions instead of creating one for each "
              "command",
              log_text::n(now.table_full));
+}
+RAFTKIT_INLINE void log_lines::on(const node_space::disk_forecast& now) noexcept {
+    log_line(level::problems, 0, "disk %s free_bytes=%llu snapshot_needs_bytes=%llu%s%s",
+             now.is_low ? "is low" : "is no longer low", log_text::n(now.free_bytes),
+             log_text::n(now.needed_bytes), now.is_low ? ". " : "",
+             now.is_low ? raftkit::detail::low_disk_advice : "");
 }
 RAFTKIT_INLINE void log_lines::on(const stopped& now) noexcept {
     if (now.why) {

@@ -73,6 +73,7 @@ public:
     void on(const node_components::limitation_found& now) noexcept;
     void on(const node_load::overload_changed& now) noexcept;
     void on(const node_load::commands_failed& now) noexcept;
+    void on(const node_space::disk_forecast& now) noexcept;
     void on(const stopped& now) noexcept;
 
     /// Logs a message of the application, formatted as by printf().

@@ -19,6 +19,8 @@ struct node_condition {
     bool overloaded = false;
     duration predicted_delay{};
     node_load::bottleneck limited_by{};
+    bool disk_is_low = false;
+    u64 snapshot_needs_bytes = 0;
 };
 
 struct reading {
@@ -277,6 +279,12 @@ inline constexpr metric metrics[] = {
      gauge, unit::number,
      RAFTKIT_SAMPLES(if (of.counted.free_bytes.value() != unmeasured)
                          out.add(of.counted.free_bytes.value()))},
+    {"disk_low",
+     "1 if the next snapshot will not fit once the state has grown by a third, otherwise 0.", gauge,
+     unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(u64{of.node.disk_is_low}))},
+    {"snapshot_needs_bytes",
+     "Free disk space that the next snapshot is forecast to need, or 0 if that is unknown.", gauge,
+     unit::number, RAFTKIT_SAMPLES(if (of.node.known) out.add(of.node.snapshot_needs_bytes))},
     {"damage_found_total",
      "Cases of corruption found on this node's disk, by the type of data affected.", counter,
      unit::number, RAFTKIT_SAMPLES(write_kinds<damaged_part>(of.counted.damages, "part", out))},

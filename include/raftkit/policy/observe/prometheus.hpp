@@ -67,7 +67,9 @@ private:
                     now.snapshot_obstacle == none,
                     now.load.overloaded,
                     now.load.predicted_delay,
-                    now.load.limited_by};
+                    now.load.limited_by,
+                    now.disk_is_low,
+                    now.snapshot_needs_bytes};
         }
         return {};
     }

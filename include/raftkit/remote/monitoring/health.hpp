@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <raftkit/base/error_text.hpp>
+#include <raftkit/policy/detail/disk_advice.hpp>
 #include <raftkit/policy/detail/overload_advice.hpp>
 #include <raftkit/remote/monitoring/overview.hpp>
 #include <raftkit/remote/monitoring/readiness.hpp>
@@ -56,13 +57,6 @@ inline std::string unresponsive_text(const std::vector<u64>& ids) {
     return node_list_text(ids) + (ids.size() == 1
                                       ? " is not responding. Check that it is running. "
                                       : " are not responding. Check that they are running. ");
-}
-
-// Uses the same threshold as the Prometheus alert in alerts.yml: the disk must have free space for
-// two snapshots and the log.
-inline bool disk_is_nearly_full(const overview& view) {
-    return view.free_bytes != unmeasured &&
-           view.free_bytes < 2 * view.status.snapshot_bytes + view.status.log_bytes;
 }
 
 inline std::string startup_text(const node_status& now) {
@@ -190,9 +184,9 @@ inline void add_host_warnings(const overview& view, health_report& report) {
                    "This node lacks disk space or file descriptors for writes, but still serves "
                    "reads. Free some space. If the state has outgrown the disk, delete data as the "
                    "runbook describes. ");
-    } else if (disk_is_nearly_full(view)) {
-        report.add(health::warning, "The disk is nearly full: " + size_text(view.free_bytes) +
-                                        " free, which may not be enough for the next snapshots. ");
+    } else if (view.status.disk_is_low) {
+        report.add(health::warning, std::string("The disk is nearly full. ") +
+                                        raftkit::detail::low_disk_advice + ". ");
     }
     for (const std::string& each : view.protection.urgent_warnings)
         report.add(health::warning, "Security: " + each + ". ");

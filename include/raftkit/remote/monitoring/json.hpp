@@ -148,6 +148,8 @@ inline std::string overview_json(const overview& view) {
     detail::write_snapshots(out, view);
     out.open("disk").add_string("directory", view.directory);
     out.add("free_bytes", detail::json_number_or_null(view.free_bytes));
+    out.add("is_low", detail::json_bool(now.disk_is_low));
+    out.add("snapshot_needs_bytes", detail::json_number(now.snapshot_needs_bytes));
     out.add("log_bytes", detail::json_number_or_null(log_bytes_of(view))).close();
     if (!view.protection.peers.empty()) detail::write_protection(out, view.protection);
     out.open("warnings", '[');

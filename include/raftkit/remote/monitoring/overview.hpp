@@ -167,6 +167,8 @@ inline void overview::add_progress(const snapshot_sends& sends) {
 
 inline overview::group& overview::add_group(const node_status& now, const snapshot_sends& sends) {
     const u64 bytes = status.snapshot_bytes + now.snapshot_bytes;
+    const u64 needed = std::max(status.snapshot_needs_bytes, now.snapshot_needs_bytes);
+    const bool is_low = status.disk_is_low || now.disk_is_low;
     const u64 kept = status.snapshots_kept + now.snapshots_kept;
     const u64 limitations = status.limitations.bits | now.limitations.bits;
     node_load::report load = status.load;
@@ -174,6 +176,8 @@ inline overview::group& overview::add_group(const node_status& now, const snapsh
     const bool is_worse = !now.ready() || now.health == node_health::state::no_space;
     if (groups.empty() || (status.ready() && is_worse)) status = now;
     status.snapshot_bytes = bytes;
+    status.snapshot_needs_bytes = needed;
+    status.disk_is_low = is_low;
     status.snapshots_kept = kept;
     status.limitations.bits = limitations;
     status.load = load;

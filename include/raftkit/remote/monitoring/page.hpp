@@ -263,7 +263,9 @@ inline std::string disk_section(const overview& view) {
                                         newest == 0 ? "none" : size_text(now.snapshot_bytes)) +
                             definition_item("Snapshot index", newest == 0 ? "–" : number(newest))
                       : definition_item("Newest snapshots", size_text(now.snapshot_bytes));
+    const u64 needed = now.snapshot_needs_bytes != 0 ? now.snapshot_needs_bytes : unmeasured;
     return "<h2>Disk</h2>\n<dl>\n" + definition_item("Free space", measured(view.free_bytes)) +
+           definition_item("Next snapshot needs", measured(needed)) +
            definition_item("Log size", measured(log_bytes_of(view))) + snapshots +
            definition_item("Snapshots kept", number(now.snapshots_kept)) +
            definition_item("Data directory", escape_html(view.directory), " class=\"whole\"") +

@@ -111,6 +111,11 @@ inline constexpr struct option_error_group : error_group {
         "relative_bytes.ratio% or relative_bytes.bytes_min% must be above 0"};
     cause retrying{"retrying: at least 1 attempt, and no delay below 0",
         "a retrying store requires at least 1 attempt% and a delay% that is not negative"};
+    cause directory_bytes_max{"directory_bytes_max: at least 8 segments",
+        "directory_bytes_max% must be at least 8 times segment_bytes%"};
+    cause directory_has_large_segment{"directory_bytes_max: twice the existing segments",
+        "directory_bytes_max% is too small for the size of an existing log segment%, and should be "
+        "at least twice that size"};
     cause segment_bytes{"segment_bytes: 16 KiB to 1 TiB",
         "segment_bytes% must be between 16 KiB and 1 TiB"};
     cause segment_alignment{"segment_bytes: a multiple of 4 KiB",

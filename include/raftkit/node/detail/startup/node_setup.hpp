@@ -36,7 +36,7 @@ struct single_node_parts {
 
 template <class Storage, class Network>
 auto prepare_node(const open_options& options, Storage log, Network network) {
-    node_options own = options.node;
+    node_options own = derive_node_options(options);
     if (own.replay_marker.empty() && !options.directory.empty())
         own.replay_marker = anchored_path<posix_files>(options.directory + "/raftkit.replay");
     return single_node_parts<decltype(detail::select_storage(log, options)),

@@ -20,6 +20,20 @@ template <class Options>
 wal_options derive_wal_options(const Options& options) {
     wal_options merged = options.storage != nullptr ? *options.storage : wal_options{};
     merged.directory = options.directory;
+    if (options.directory_bytes_max != 0 && merged.segment_bytes == wal_options{}.segment_bytes) {
+        const u64 share = options.directory_bytes_max / 64 / 4096 * 4096;
+        merged.segment_bytes = std::clamp<u64>(share, 256 << 10, merged.segment_bytes);
+    }
+    return merged;
+}
+
+// `Options` is open_options or host_options. A minimum that the application has set is kept.
+template <class Options>
+node_options derive_node_options(const Options& options) {
+    node_options merged = options.node;
+    const u64 share = options.directory_bytes_max / 32;
+    if (share != 0 && merged.snapshot_free_min == snapshot_options{}.snapshot_free_min)
+        merged.snapshot_free_min = std::min(merged.snapshot_free_min, share);
     return merged;
 }
 

@@ -12,6 +12,7 @@
 #include <raftkit/base/error_text.hpp>
 #include <raftkit/io/clock.hpp>
 #include <raftkit/io/detail/anchored_path.hpp>
+#include <raftkit/io/detail/directory_limit.hpp>
 #include <raftkit/io/poller.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/node/detail/handle/node_ref.hpp>
@@ -41,8 +42,9 @@ public:
           network_(network ? std::move(network)
                            : hosting::make_router(options,
                                                   tcp_transport(hosting::tcp_options_of(options)))),
-          scheduler_(host_options(options).observe(monitor_), *log_, *network_, scheduler_limits()),
-          quota_(options.quota) {
+          scheduler_(scheduler_options(options), *log_, *network_, scheduler_limits()),
+          quota_(options.quota),
+          segment_bytes_(hosting::wal_options_of(options).segment_bytes) {
         scheduler_.resources().apply_pool = apply_pool_.get();
     }
     // A removal that is still deleting files uses the other members.
@@ -53,6 +55,8 @@ public:
         if (const error why = hosting::check_host_options(scheduler_.options())) return why;
         if (directory.empty())
             return error{errc::invalid_option, 0, detail::host_errors.no_directory};
+        const u64 bytes_max = scheduler_.options().directory_bytes_max;
+        if (const error why = limit_.start(directory, bytes_max, segment_bytes_)) return why;
         if (const error why = open_poller()) return why;
         if (const error why = has_custom_log_ ? claim_directory() : error{}) return why;
         const error failure =
@@ -89,6 +93,11 @@ public:
 
 private:
     friend class shared_loop;
+
+    host_options scheduler_options(host_options options) {
+        options.node = detail::derive_node_options(options);
+        return options.observe(monitor_);
+    }
 
     // The write-ahead log creates and locks the data directory, but a custom Storage does not.
     error claim_directory() {
@@ -257,6 +266,8 @@ private:
     detail::owned<hosting::router> network_;
     hosting::scheduler scheduler_;
     snapshot_quota quota_;
+    const u64 segment_bytes_;
+    detail::directory_limit limit_;
     std::string listening_at_;
     bool is_open_ = false;
     hook turn_end_ = nullptr;

@@ -19,6 +19,8 @@ struct group_totals {
     u64 snapshot_bytes = 0, snapshot_age_seconds = 0;
     u64 unfit_to_lead = 0, overloaded = 0;
     node_load::report load{};
+    u64 snapshot_needs_bytes = 0;
+    bool disk_is_low = false;
 };
 
 // Keeps the facts about each group that its status lacks. Not thread-safe.
@@ -73,6 +75,9 @@ public:
         if (status.voters_away != 0) ++totals.with_pending_voters;
         if (status.foreign_peer) ++totals.with_foreign_peer;
         totals.snapshot_bytes += status.snapshot_bytes;
+        totals.snapshot_needs_bytes =
+            std::max(totals.snapshot_needs_bytes, status.snapshot_needs_bytes);
+        totals.disk_is_low |= status.disk_is_low;
         if (status.load.overloaded) ++totals.overloaded;
         node_load::accumulate(totals.load, status.load);
 

@@ -191,6 +191,9 @@ RAFTKIT_INLINE void group_observer::on(const node_load::commands_failed& event) 
 RAFTKIT_INLINE void group_observer::on(const node_components::limitation_found& event) noexcept {
     host_->on_group_event(group_, event);
 }
+RAFTKIT_INLINE void group_observer::on(const node_space::disk_forecast& event) noexcept {
+    host_->on_disk_forecast(event);
+}
 RAFTKIT_INLINE void group_observer::on(const stopped& event) noexcept {
     host_->on_group_event(group_, event);
 }

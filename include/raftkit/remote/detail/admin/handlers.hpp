@@ -41,6 +41,8 @@ inline void describe_replica(const node_status& now, const configuration* member
     group.set("rejected_commands", now.load.rejected_commands);
     group.set("expired_commands", now.load.expired_commands);
     group.set("session_table_rejections", now.load.session_table_rejections);
+    group.set("disk_is_low", u64{now.disk_is_low});
+    group.set("snapshot_needs_bytes", now.snapshot_needs_bytes);
     if (members == nullptr) return void(body += group.encode());
     group.set("configuration", members->index.value);
     body += group.set("changing", u64{members->joint || members->index > now.commit}).encode();

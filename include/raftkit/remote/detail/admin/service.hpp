@@ -10,6 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include <raftkit/io/detail/anchored_path.hpp>
+#include <raftkit/io/detail/directory_limit.hpp>
+#include <raftkit/io/detail/directory_usage.hpp>
+#include <raftkit/io/files.hpp>
 #include <raftkit/remote/detail/admin/handlers.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -35,6 +39,7 @@ public:
     error listen(const std::string& directory, const std::string& address,
                  const remote::tls_option& tls) {
         if (const error why = connections_.open().why()) return why;
+        directory_ = anchored_path<posix_files>(directory);
         if (!address.empty()) {
             if (!tls) return {errc::invalid_option, 0, admin_errors.needs_tls};
             result<std::string> bound = connections_.listen(address, tls, false);
@@ -86,12 +91,26 @@ private:
         const admin_record fields = admin_record::parse(line).value_or(admin_record(""));
         client.consume(std::min(line.size() + 1, client.input().size()));
         if (fields.name == "hello") return send(client, admin_success(""));
+        if (fields.name == "disk") return send(client, describe_disk());
         if (fields.name == "read" && pins_.contains(client.id()))
             return send(client, read_chunk(*pins_[client.id()], fields));
         if (const admin_handler handler = find_admin_handler(fields))
             return start_request(client, fields, handler);
         refuse(client,
                "unknown request, or a malformed one. Use the raftctl of the node's version");
+    }
+
+    // Reads the whole data directory, so it must not run on the event loop.
+    std::string describe_disk() const {
+        const result<u64> free = posix_files{}.free_bytes(directory_);
+        const directory_usage usage(directory_);
+        if (const error why = free ? usage.failure : free.why())
+            return admin_failure(why.code, text_of_error(why));
+        admin_record body("disk");
+        for (std::size_t at = 0; at < usage.bytes.size(); ++at)
+            body.set(directory_usage::names[at], usage.bytes[at]);
+        body.set("free", *free).set("limit", directory_limit::of(directory_));
+        return admin_success(body.encode());
     }
 
     void start_request(connection& client, const admin_record& fields, admin_handler handler) {
@@ -133,6 +152,7 @@ private:
     erased_ptr target_;
     void (*dispatch_)(void*, admin_request, admin_handler);
     std::vector<std::string> administrators_;
+    std::string directory_;
     duration default_timeout_;
     connection_set connections_{
         {.connections_max = connections_max, .input_bytes_max = line_bytes_max}};
