@@ -14,7 +14,7 @@ from disk_advice import SMALL_SEGMENTS, failed_start, inspect, segments
 from group_recovery import Hosts, wait_for_value
 from mounts import enter_mount_namespace
 from raftctl import attempt, raftctl, restored_keys
-from readiness import page
+from readiness import get, page, wait_until_ready
 from sharding import KEY, Sharded
 from support import DEADLINE, FAULTS, Cluster, NotRun, retry, run, tests_of, wait_until
 
@@ -409,6 +409,26 @@ def test_unreadable_only_snapshot():
         os.rename(path, path + suffix)
         node.start(env=environment)
         check_data(cluster)
+
+
+def test_unusable_snapshot():
+    """a member whose disk fails during an install says so on /readyz and in raftctl status, until the disk works"""
+    with Cluster(options=["--trailing", "1"], election=ELECTION) as cluster:
+        node = cluster.followers()[0]
+        node.kill()
+        for prefix in "abc":
+            cluster.write(20, prefix)
+            raftctl(cluster.alive(), "snapshot")
+        switch, environment = faulty_environment(cluster, "write 5 staging-")
+        node.start(env=environment)
+        remedy = "installs the leader's snapshot; check that disk"
+        wait_until(lambda: remedy in get(node, "/readyz")[1], "the advice on /readyz")
+        status, report = attempt([node], "status")
+        assert status != 0 and remedy in str(report), report
+        logged(node, "snapshot failed.*The disk may be failing")
+        assert "ree some" not in node.log_text()
+        os.remove(switch)
+        wait_until_ready(node)
 
 
 def test_read_only_disk():
