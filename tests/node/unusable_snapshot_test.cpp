@@ -67,8 +67,7 @@ struct quarantining_trio : shelf_trio {
     }
     // Returns the path of a new directory that looks like a quarantined snapshot.
     std::string plant(u64 index, const char* suffix = ".corrupt") {
-        const std::string path =
-            "snap/snap-" + snapshot_disk::name_of({{{index}, {1}}, 7}) + suffix;
+        std::string path = "snap/snap-" + snapshot_disk::name_of({{{index}, {1}}, 7}) + suffix;
         at(led).shelf.plant(path + "/section-000.snap", std::vector<std::byte>(64U << 10));
         return path;
     }
