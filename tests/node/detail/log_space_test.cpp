@@ -34,7 +34,11 @@ struct modelled_log {
         now = now + seconds(30);
     }
 
-    node_options options;
+    node_options options = [] {
+        node_options made;
+        made.snapshot_free_min = 0;  // The modelled saves need no free space.
+        return made;
+    }();
     instant now;
     detail::log_space space{options, now};
     log_bounds bounds;
@@ -80,7 +84,6 @@ TEST_CASE("every combination of shortages ends without a new entry, whatever hol
 TEST_CASE("a state that has outgrown its disk admits only commands with an allowance") {
     constexpr u64 stored = 16U << 20, margin = stored / 16;
     modelled_log log;
-    log.options.snapshot_free_min = 0;
     u64 free = stored + 2 * margin;
     const auto fits = [&](u64 bytes) { return bytes <= free; };
     const auto rejects_at = [&](u64 growth) {
@@ -131,9 +134,10 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
 
 TEST_CASE("the comparison of one group applies at once to the other groups of its host") {
     constexpr u64 large = 16U << 20, small = 1U << 20, margin = (large + small) / 16;
-    constexpr u64 kept_for_votes = 256U << 10;
+    constexpr u64 kept_for_votes = 1000;
     detail::snapshot_ledger host;
     modelled_log idle, busy;
+    idle.options.snapshot_free_min = busy.options.snapshot_free_min = kept_for_votes;
     detail::disk_share idle_share, busy_share;
     const auto compare = [&](modelled_log& log, detail::disk_share& held, detail::disk_share next) {
         host.replace(held, next);
