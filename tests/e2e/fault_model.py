@@ -777,8 +777,7 @@ def deleted_spare_segments(cell):
 @case(DELETED_FILE, "rocksdb_node", **MANUAL_SNAPSHOTS)
 def deleted_log(cell):
     """a running member whose log is deleted stops, does not start on what is left, and can be replaced"""
-    def has_stopped():  # A member checks only its current segment, and may have moved on to a spare one.
-        faults.delete(cell.victim, cell.log_files)
+    def has_stopped():
         return re.search("stopped.*wal-", cell.victim.recent_log())
     assert faults.delete(cell.victim, cell.log_files)
     if not cell.is_custom:  # SQLite keeps writing to a deleted file.

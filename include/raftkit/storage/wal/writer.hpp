@@ -90,11 +90,12 @@ public:
         return {};
     }
     /// Fails if the current segment has been deleted, which no write or sync would report. Looks at
-    /// the file at most four times a second.
-    error check_not_deleted([[maybe_unused]] const auto& clock) noexcept {
+    /// the file at most four times a second, unless the log `is_leaving` the segment.
+    error check_not_deleted([[maybe_unused]] const auto& clock,
+                            [[maybe_unused]] bool is_leaving = false) noexcept {
         if constexpr (requires { files_.is_deleted(file_.handle, path_); }) {
             const instant now = clock.now();
-            if (now < next_deletion_check_) return {};
+            if (now < next_deletion_check_ && !is_leaving) return {};
             next_deletion_check_ = now + milliseconds(250);
             name_file(path_, options_->directory, {file_kind::segment, header_.seq});
             if (files_.is_deleted(file_.handle, path_))

@@ -2,6 +2,7 @@
 // The state machine of a simulated node: registers with idempotent requests and a replicated timer.
 // Its features are chosen at run time, so that all runs of a simulator share one node type.
 
+#include <raftkit/base/checksum.hpp>
 #include <raftkit/concepts/refinements.hpp>
 #include <raftkit/node/detail/machines/timer_adapter.hpp>
 #include <raftkit/testing/sim/detail/typed_registers.hpp>
@@ -65,6 +66,10 @@ public:
         : base(std::move(registers), watch) {
         capabilities_.keeps_clock = has_timers;
         capabilities_.keeps_no_state = is_witness;
+        // The mark is arbitrary, so that such commands also compete with saves for the reserve.
+        capabilities_.frees_space = [](byte_span command) noexcept {
+            return crc32c(command) % 4 == 0;
+        };
         if (!machine().is_typed()) return;
         capabilities_.commands = detail::typed_registers::commands;
         if (!is_witness) capabilities_.check_command = &detail::typed_registers::check;
