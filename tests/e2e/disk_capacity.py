@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import transient
-from support import Cluster, is_accepted, retry, run, wait_until
+from support import Cluster, Node, is_accepted, retry, run, wait_until
 
 DISK_BYTES = int(os.environ.get("DISK_MIB", 4096)) << 20
 VALUE_BYTES = int(os.environ.get("VALUE_BYTES", 100_000))
@@ -17,9 +17,15 @@ KEYS_PER_COMMAND = max(1, 100_000 // VALUE_BYTES)
 WHILE_FULL = transient.IDEMPOTENT + transient.NO_SPACE
 
 
+class DefaultNode(Node):
+    default_options = {}
+
+
 class Ext4Disks(Cluster):
+    node_type = DefaultNode
+
     def __init__(self):
-        super().__init__(3, election=None, start=False)
+        super().__init__(3, election="1000-2000", start=False)
         for node in self.nodes:
             os.mkdir(node.data)
             subprocess.run(["mkfs.ext4", "-q", "-m", "0", node.data + ".img", "%dk" % (DISK_BYTES >> 10)], check=True)
