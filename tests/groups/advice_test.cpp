@@ -240,7 +240,8 @@ TEST_CASE_FIXTURE(growing_group, "advice: a member serves what a replica with a 
     site.wipe(1);
     auto wiped = must(site.start(1).open<words>(group_options(7).members({1})));
     REQUIRE(eventually([&] { return bool(wiped.status().rival); }));
-    check_advice(wiped.read_local(text_of, hang_timeout).why(), "Use another member");
+    const auto read = [&] { return wiped.read_local(text_of, milliseconds(100)); };
+    check_advice(retry_on({errc::timed_out}, read).why(), "Use another member");
     CHECK(group.applies(2, "second"));
 }
 
@@ -408,6 +409,22 @@ TEST_CASE("advice: the admin socket is created once no other file has its name")
     check_advice(remote::serve_admin(node).why(), "that no other file has this name");
     fs::remove_all(site.directory(1) + "/node.sock");
     must(remote::serve_admin(node));
+}
+
+struct newer_words : words {
+    static constexpr u32 schema = 1;
+    static bool reads(u32 stored) noexcept { return stored <= schema; }
+};
+
+TEST_CASE("advice: a state is replaced by an application that reads its schema") {
+    hosts site(3);
+    auto source = add_word(open<newer_words>(node_options_of(site, 1)), "first");
+    const auto replace_in = [&](auto target) {
+        return target.replace_state(must(source.open_snapshot(hang_timeout)), hang_timeout).why();
+    };
+    check_advice(replace_in(add_word(open<words>(node_options_of(site, 2)), "old")),
+                 "Use an application version that reads this schema");
+    CHECK_FALSE(replace_in(add_word(open<newer_words>(node_options_of(site, 2)), "old")));
 }
 
 // ---- corruption that a node cannot repair ----
