@@ -463,6 +463,26 @@ def test_no_access():
         check_data(cluster)
 
 
+def test_quarantined_snapshot():
+    """a node whose disk is filled by a quarantined snapshot names it, and writes again once it has been moved"""
+    options = SMALL_SEGMENTS + ["--snapshot-free-min", 0]
+    with Cluster(1, options, start=False) as cluster, small_disk(cluster, 4) as disk:
+        node = cluster.nodes[0]
+        node.data = disk + "/data"
+        cluster.start()
+        cluster.write(20)
+        quarantined = Path(node.data, "snap", "snap-%020d-%010d-%016x.corrupt" % (10**9, 1, 1))
+        quarantined.mkdir()
+        fill(quarantined)
+
+        def named():
+            retry(transient.ELECTION, node.ask, "SET", "k", "x" * 2000, final=transient.NO_SPACE)
+            return re.search(r"quarantined snapshot (\S+) may be .* Move that directory to another", node.log_text())
+        shutil.move(wait_until(named, "the advice")[1], cluster.folder)
+        retry(transient.NO_SPACE + transient.ELECTION, node.ask, "SET", "k", "v")
+        check_data(cluster)
+
+
 def test_full_leader():
     """a leader with a full disk says so in its log and on its page, and writes again once space is free"""
     options = SMALL_SEGMENTS + ["--snapshot-free-min", 0]
