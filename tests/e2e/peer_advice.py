@@ -182,6 +182,7 @@ def test_waiting_for_the_command():
 def test_restart_leader_with_heal():
     """a wiped member returns once the leader has been restarted with the option that the status page names"""
     with Cluster(3, election="300-600") as cluster:  # The leader waits 30 election timeouts for the old directory.
+        cluster.wait_for_agreement()
         cluster.write(20)
         leader, (wiped, other) = cluster.leader(), cluster.followers()
         wiped.options = ["--heal", "yes"]
@@ -215,6 +216,7 @@ def test_unmounted_directory_with_heal():
 def test_standby():
     """a learner with the option that the status page names replaces a dead voter, and another one the next"""
     with Cluster(3, ["--replace-after", 1], SHORT) as cluster:
+        cluster.wait_for_agreement()
         cluster.write(20)
         for _ in range(2):
             dead = cluster.followers()[0]
