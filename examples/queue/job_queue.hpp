@@ -59,6 +59,7 @@ struct job_queue {
         db.erase(key("deadline/", taken->deadline.ns, taken->receipt));
         return true;
     }
+    static bool frees_space(const finish&) noexcept { return true; }
 
     static u64 answer(const transaction& db, const length&) {
         return load(db).tail - load(db).head;

@@ -71,10 +71,12 @@ if(TARGET raftkit_rocksdb AND faults)
 
     add_executable(rocksdb_shelf rocksdb_shelf.cpp)
     target_link_libraries(rocksdb_shelf PRIVATE raftkit::compiled_groups raftkit_rocksdb)
-    add_test(NAME e2e/rocksdb_full_disks COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_full_disks.py"
-        "$<TARGET_FILE:rocksdb_shelf>")
-    set_tests_properties(e2e/rocksdb_full_disks PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77 COST 60
-        ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
+    foreach(case IN ITEMS node host member_that_was_down_catches_up)
+        add_test(NAME e2e/rocksdb_full_disks/${case} COMMAND python3 -B
+            "${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_full_disks.py" "$<TARGET_FILE:rocksdb_shelf>" FullDisks.test_${case})
+        set_tests_properties(e2e/rocksdb_full_disks/${case} PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77
+            COST 40 ENVIRONMENT "RAFTCTL=$<TARGET_FILE:raftctl>")
+    endforeach()
 endif()
 if(TARGET raftkit_rocksdb AND TARGET PkgConfig::RAFTKIT_GRPC AND TARGET SQLite::SQLite3 AND faults)
     # CI runs each case of the fault model in one or two configurations, and tests/run.sh --long runs all five.

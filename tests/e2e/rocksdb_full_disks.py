@@ -135,23 +135,27 @@ class FullDisks(unittest.TestCase):
         return member.used_bytes() < self.state_bytes() + OVERHEAD_BYTES
 
     def fill(self):
-        """Adds keys until the leader rejects them, and then exceeds the threshold of every member."""
+        """Adds keys until the leader rejects them."""
         def is_nearly_full():
             while self.add_key("put"):
                 self.assertLess(self.state_bytes(), 0.425 * DISK_BYTES, "one compaction must still fit")
             return self.state_bytes() > 0.35 * DISK_BYTES
         self.wait_until(is_nearly_full, "35% of the disks")
+
+    def overfill(self):
+        """Exceeds the threshold of every member, so that no ordinary command can be accepted."""
+        self.fill()
         while self.state_bytes() < 0.425 * DISK_BYTES:
             self.wait_until(lambda: self.add_key("put_late"), "a late command")
-        self.wait_until_full()
-
-    def wait_until_full(self):
         self.wait_until(lambda: all(self.is_settled(each) and each.request("is_full", 0)[1] == "1"
                                     for each in self.members), "full disks")
         self.assertFalse(self.execute("erase_unmarked", self.end))
 
     def restart(self):
         """Kills all members, and starts them on disks without a free byte."""
+        self.assertTrue(self.has_keys(self.members))
+        for member in self.members:
+            self.wait_until(lambda: member.request("snapshot", 0)[0] == "ok", "a flush")
         for member in self.members:
             member.kill()
         for member in self.members:
@@ -185,7 +189,7 @@ class FullDisks(unittest.TestCase):
             began = time.monotonic()
             self.fill()
             self.restart()
-            self.wait_until_full()
+            self.overfill()
             full_at = time.monotonic()
             self.shrink(verb)
             print(f"{kind}: filled in {full_at - began:.1f} s, "
@@ -199,7 +203,7 @@ class FullDisks(unittest.TestCase):
 
     def test_member_that_was_down_catches_up(self):
         self.start_cluster("node")
-        self.fill()
+        self.overfill()
         down = self.members.pop()
         down.kill()
         self.shrink("erase")

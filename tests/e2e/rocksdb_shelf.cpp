@@ -100,14 +100,11 @@ result<std::string> serve(replicated<stored_shelf>& node, const std::string& ver
     if (verb == "erase") return execute(erase{number});
     if (verb == "erase_unmarked") return execute(erase_unmarked{number});
     if (verb == "erase_by_timer") return execute(erase_by_timer{number});
-    if (verb == "is_full") {  // A restart would also have nearly nothing to replay.
-        const auto is_full = [status = node.status()](const stored_shelf& state) {
-            const u64 unflushed =
-                state.unflushed_bytes() / 50'000 + status.commit.value - status.applied.value;
-            return std::string(
-                status.health == node_health::state::no_space && unflushed < 10 ? "1" : "0");
-        };
-        return node.read_local(is_full, timeout);
+    if (verb == "is_full")
+        return std::to_string(int{node.status().health == node_health::state::no_space});
+    if (verb == "snapshot") {
+        if (const error why = node.snapshot(timeout).why()) return why;
+        return std::string();
     }
     RAFTKIT_ASSERT(verb == "list");
     const auto list = [number](const stored_shelf& state) {

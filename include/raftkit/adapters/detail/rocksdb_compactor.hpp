@@ -2,7 +2,6 @@
 // Compacts the whole database on its own thread when the disk is nearly full. RocksDB schedules
 // compactions by the sizes of its levels, so a few tombstones would never free the data they cover.
 
-#include <pthread.h>
 #include <rocksdb/db.h>
 
 #include <atomic>
@@ -21,7 +20,7 @@ public:
     explicit rocksdb_compactor(const rocksdb_database& database) noexcept : database_(database) {}
     ~rocksdb_compactor() {
         if (is_running_) database_.engine().DisableManualCompaction();
-        if (thread_) ::pthread_join(*thread_, nullptr);
+        if (thread_) join_thread(*thread_);
     }
 
     bool is_running() const noexcept { return is_running_; }
@@ -40,7 +39,7 @@ public:
     }
     /// Requires: is_due(), and a flush of all writes has been started.
     void start(u64 free_bytes) noexcept {
-        if (thread_) ::pthread_join(*thread_, nullptr);
+        if (thread_) join_thread(*thread_);
         compacted_ = database_.position().index;
         free_at_start_ = free_bytes;
         is_running_ = true;

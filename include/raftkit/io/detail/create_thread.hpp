@@ -26,6 +26,9 @@ inline int create_thread(pthread_t& id, const pthread_attr_t* attributes, void* 
     return failure;
 }
 
+/// Waits until the thread `id` has ended.
+inline void join_thread(pthread_t id) noexcept { ::pthread_join(id, nullptr); }
+
 /// Runs `body(argument)` on a detached thread. Returns 0, or the errno of the failure.
 inline int run_detached(void* (*body)(void*), void* argument) noexcept {
     pthread_attr_t attributes;
