@@ -199,7 +199,7 @@ class FullDisks(unittest.TestCase):
         self.run_rounds("node", ["erase", "erase_unmarked", "erase_by_timer", "erase", "erase"])
 
     def test_host(self):
-        self.run_rounds("host", ["erase", "erase", "erase_by_timer", "erase", "erase"])
+        self.run_rounds("host", ["erase", "erase_unmarked", "erase_by_timer", "erase", "erase"])
 
     def test_member_that_was_down_catches_up(self):
         self.start_cluster("node")
