@@ -175,13 +175,14 @@ class FullDisks(unittest.TestCase):
         """Deletes three quarters of the keys, and waits until a disk shrinks without another command."""
         if verb == "erase_unmarked":
             self.raftctl("admit", "4096")
+        full_bytes = self.state_bytes()
         self.first += (self.end - self.first) * 3 // 4
         self.wait_until(lambda: self.execute(verb, self.first), "an accepted delete")
         if verb == "erase_unmarked":
             self.raftctl("admit", "0")
         self.wait_until(lambda: all(self.has_keys([each]) for each in self.members), "the deletes")
         # A transfer can hold a member's old snapshot, which then stays until that member needs the space.
-        self.wait_until(lambda: any(map(self.is_settled, self.members)), "a compaction")
+        self.wait_until(lambda: any(each.used_bytes() < full_bytes for each in self.members), "a compaction")
 
     def run_rounds(self, kind, verbs):
         self.start_cluster(kind)
