@@ -248,6 +248,7 @@ def test_corrupt_survivor():
     """a sole surviving host with a lost sector at the end of its log follows the advice, and keeps its snapshots"""
     with Hosts() as hosts:
         one = hosts.nodes[0]
+        assert raftctl("snapshot", at=hosts.nodes).returncode == 0  # The lost sector can hold any of the last entries.
         one.stop()
         hosts.kill()
         segment = min(Path(one.data, "log").glob("wal-*.log"))
