@@ -57,6 +57,7 @@ def fill(cluster):
         if is_accepted(cluster.ask_leader("MSET", *words), WHILE_FULL):
             commands, progress_at = commands + 1, time.monotonic()
         else:
+            assert not any("snapshot failed" in node.log_text() for node in cluster.nodes)
             time.sleep(0.1)
             progress_at = progress_at if cluster.is_saturated() else time.monotonic()
     return commands

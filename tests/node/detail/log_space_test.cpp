@@ -94,6 +94,9 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     CHECK_FALSE(rejects_at(margin));
     CHECK(log.space.must_compact(log.extent(), fits));
     CHECK(rejects_at(margin + 1));
+    log.space.compare_reserve({.own = {stored, margin + 1, stored / 2}}, fits);
+    CHECK(log.space.snapshot_needs_space());  // The free space does not show the save yet.
+    CHECK(rejects_at(margin + 1));
     CHECK(log.space.follower_may_use_margin(1000, fits));
     CHECK_FALSE(log.space.follower_may_use_margin(margin / 2, fits));
     const auto admits = [&](bool frees_space, u64 bytes, bool no_save_helps = true) {
@@ -159,6 +162,7 @@ TEST_CASE("the early warning starts a third before the limit, and does not vary 
     constexpr u64 disk = 8000;
     detail::snapshot_ledger ledger;
     detail::disk_share held;
+    instant now;
     const auto is_low_at = [&](u64 state) {
         u32 changes = 0;
         for (const detail::disk_share moment : {detail::disk_share{state},
@@ -167,13 +171,15 @@ TEST_CASE("the early warning starts a third before the limit, and does not vary 
                                                 {state, 0, 0, state + 300}}) {
             ledger.replace(held, moment);
             const u64 used = state + moment.growth + moment.written + moment.releasable;
-            changes += ledger.on_measured(disk - used);
+            changes += ledger.on_measured(disk - used, now = now + seconds(1));
         }
         CHECK(changes <= 1);
         return ledger.is_low();
     };
     CHECK_FALSE(is_low_at(2990));  // Two copies of 4/3 of the state fit.
     CHECK(is_low_at(3010));
+    CHECK(is_low_at(2700));
+    CHECK_FALSE(ledger.on_measured(disk, now));  // One good measurement is not enough.
     CHECK(is_low_at(2700));
     CHECK_FALSE(is_low_at(2600));
     ledger.replace(held, {});

@@ -311,4 +311,11 @@ TEST_CASE("the space for snapshots falls evenly, and is really free once it is w
     CHECK(node.wal().snapshot_space(0) == space);
     work(node, seconds(10));
     CHECK(disk.used_bytes() == used);
+
+    // A large save has taken all but one segment. Only a small state may count on that one.
+    disk.set_capacity(used);
+    CHECK(node.wal().snapshot_space(segment) < segment);  // This releases a spare.
+    work(node, seconds(10));
+    CHECK(node.wal().snapshot_space(segment) == segment);
+    CHECK(node.wal().snapshot_space(segment + 1) < segment);
 }

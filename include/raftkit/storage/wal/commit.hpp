@@ -97,7 +97,7 @@ bool wal_engine<Files, Clock>::ready_for(u64 bytes) const noexcept {
 }
 
 // Two segments belong to the log: the spare for votes, and the segment that holds the oldest entry,
-// whose start may be dead. The log never takes the last segment's worth of free space.
+// whose start may be dead. The log never takes the last segment's worth of free space, which is enough for a small state. A larger state must not count on it at the end of a save.
 template <files Files, class Clock>
 u64 wal_engine<Files, Clock>::snapshot_space(u64 wanted) noexcept {
     Files files = files_;
@@ -109,7 +109,7 @@ u64 wal_engine<Files, Clock>::snapshot_space(u64 wanted) noexcept {
     const u64 kept = (copies_on_write_ ? 1 : 2) * segment + queue_.unwritten_bytes();
     const u64 space = total - std::min(total, kept);
     spares_.keep_only_reserve(space < wanted + (options_->spare_segments - 1) * segment);
-    return std::max(space, std::min(free, segment));
+    return wanted <= segment ? std::max(space, std::min(free, segment)) : space;
 }
 
 template <files Files, class Clock>

@@ -81,7 +81,7 @@ public:
             return true;
         (void)forecast_save();  // An older snapshot may have been removed since the last one.
         snapshot_ledger& disk = shared_.ledger();
-        if (disk.on_measured(*free))
+        if (disk.on_measured(*free, parts_.now))
             parts_.notify(node_space::disk_forecast{disk.is_low(), *free, disk.needed_bytes()});
         return true;
     }

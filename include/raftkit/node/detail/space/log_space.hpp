@@ -1,7 +1,7 @@
 #pragma once
 // Decides what a node does when its log is short of space: which entries still fit, whether the
-// node must save a snapshot, how far it must compact, and whether it may lead. log_admission
-// reports the rejections, and snapshot_reserve the measurements.
+// node must save a snapshot, and how far it must compact. Its base class decides whether the node
+// may lead. log_admission reports the rejections, and snapshot_reserve the measurements.
 //
 //   Shortage                              Way out
 //   The storage has rejected an append.   Save, and compact beyond the policy's wishes.
@@ -33,8 +33,8 @@
 #include <optional>
 #include <utility>
 
-#include <raftkit/core/progress.hpp>
 #include <raftkit/node/detail/space/snapshot_ledger.hpp>
+#include <raftkit/node/detail/space/space_rejections.hpp>
 #include <raftkit/node/options.hpp>
 #include <raftkit/node/readiness.hpp>
 #include <raftkit/snapshot/bounds.hpp>
@@ -73,11 +73,9 @@ struct snapshot_forecast {
     snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
 };
 
-class log_space {
+class log_space : public space_rejections {
 public:
-    /// Borrows the node's options and its current time.
-    log_space(const node_options& options, const instant& now) noexcept
-        : options_(options), now_(now) {}
+    using space_rejections::space_rejections;
 
     // ---- Rejections ----
 
@@ -88,32 +86,11 @@ public:
     }
     /// Returns true once after each call of on_append_rejected().
     bool take_new_rejection() noexcept { return std::exchange(has_new_rejection_, false); }
-    /// Records that this leader has failed a proposal of `bytes`.
-    void on_proposal_rejected(u64 bytes) noexcept {
-        RAFTKIT_ASSERT(bytes != 0);
-        if (smallest_rejected_ == 0) recheck_at_ = now_ + seconds(1);
-        smallest_rejected_ = smallest_rejected_ == 0 ? bytes : std::min(smallest_rejected_, bytes);
-        if (bytes <= options_.command_bytes_max) rejected_at_ = now_;
-    }
-    /// Records that this follower has dropped the entries of an AppendEntries.
-    void on_entries_dropped() noexcept {
-        drops_until_ = now_ + options_.heartbeat_interval;
-        rejected_at_ = now_;
-    }
-    void forget_rejections() noexcept {
-        smallest_rejected_ = 0;
-        rejected_at_ = core::long_ago;
-    }
-    /// Returns the size of the smallest proposal that has failed for lack of space, or 0.
-    u64 missing_bytes() const noexcept { return smallest_rejected_; }
-    /// Returns true if this follower has dropped entries in the last heartbeat interval.
-    bool drops_entries() const noexcept { return now_ < drops_until_; }
-    bool has_just_rejected() const noexcept { return now_ < rejected_at_ + seconds(1); }
     /// Records whether this follower's leader has just rejected a command.
     void set_leader_waiting(bool is_waiting) noexcept { is_leader_waiting_ = is_waiting; }
     /// Returns true if the node reports the health `no_space`.
     bool lacks_space() const noexcept {
-        return now_ < rejected_at_ + node_readiness::lag_max || snapshot_needs_space();
+        return has_rejected_within(node_readiness::lag_max) || snapshot_needs_space();
     }
 
     /// Records whether a durable state machine lacks disk space or file descriptors. If it only
@@ -154,9 +131,11 @@ public:
         next_snapshot_bytes_ = unwritten(needed + next.largest / 128);
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
-        is_at_margin_ = is_short_ && next.largest != 0 &&
-                        (is_at_margin() || grown > next.own.stored / 64) &&
-                        !fits(unwritten(needed + next.all.stored / 16));
+        const bool lacks_margin = is_short_ && next.largest != 0 &&
+                                  (is_at_margin() || grown > next.own.stored / 64) &&
+                                  !fits(unwritten(needed + next.all.stored / 16));
+        // During a save, the measurement may not include all that has been written.
+        is_at_margin_ = lacks_margin || (is_short_ && is_at_margin() && next.all.written != 0);
         const bool has_grown = is_short_ && next.may_shrink && grown > next.own.stored / 8 &&
                                next.all.growth + next.padding > next.all.stored / 8;
         is_low_ = has_grown || is_at_margin_;
@@ -333,50 +312,6 @@ public:
         return highest();
     }
 
-    // ---- May the node lead? ----
-
-    /// Returns true if this leader has had no space for its smallest rejected proposal for a
-    /// second. It calls `fits` at most once per heartbeat interval.
-    bool must_step_down(auto fits) noexcept {
-        if (smallest_rejected_ == 0 || now_ < recheck_at_) return blocks_leader_;
-        recheck_at_ = now_ + options_.heartbeat_interval;
-        blocks_leader_ = !fits(smallest_rejected_);
-        if (blocks_leader_) return true;
-        forget_rejections();
-        transfer_pause_ = {};
-        return false;
-    }
-    /// Returns true if leadership may move to a voter whose log may be full too. That must be rare,
-    /// because each election uses up some of the space that the logs reserve for votes.
-    bool may_risk_transfer() const noexcept { return now_ >= transferred_at_ + transfer_pause_; }
-    /// Records a transfer of leadership for lack of space.
-    void on_transfer() noexcept {
-        if (!may_risk_transfer()) return;
-        transferred_at_ = now_;
-        transfer_pause_ = std::clamp(transfer_pause_ * 2, minutes(10), minutes(24 * 60));
-    }
-    void on_role_change(bool stepped_down_for_space) noexcept {
-        if (stepped_down_for_space) {
-            const u64 command = std::min<u64>(smallest_rejected_, options_.command_bytes_max);
-            needed_to_lead_ = std::max<u64>(command, options_.message_bytes_max);
-            may_lead_ = false;
-            next_lead_check_ = now_ + options_.election_timeout_min;
-        }
-        forget_rejections();
-        blocks_leader_ = false;
-    }
-    /// Returns false from stepping down for lack of space until the rejected command would fit.
-    bool may_lead(auto fits) noexcept {
-        if (needed_to_lead_ == 0 || now_ < next_lead_check_) return may_lead_;
-        next_lead_check_ = now_ + options_.election_timeout_min;
-        may_lead_ = fits(needed_to_lead_);
-        // Space that returns only briefly must not allow another risky transfer.
-        if (!may_lead_ || now_ < transferred_at_ + minutes(1)) return may_lead_;
-        needed_to_lead_ = 0;
-        transfer_pause_ = {};
-        return true;
-    }
-
 private:
     static constexpr duration removal_delay = seconds(5);
     static constexpr u64 allowance_min = 64U << 10;
@@ -394,13 +329,8 @@ private:
     // `snapshot_free_min`. Failing them would only postpone them until the next shortage.
     bool is_disk_small() const noexcept { return is_disk_small_ || reserve_needs_save(); }
 
-    const node_options& options_;
-    const instant& now_;
-
-    // Compaction continues until the largest rejected append fits. A leader stays as long as the
-    // smallest rejected proposal does. Both sizes are 0 if there is no such rejection.
-    u64 largest_rejected_ = 0, smallest_rejected_ = 0;
-    instant rejected_at_ = core::long_ago, drops_until_, remove_at_ = never;
+    u64 largest_rejected_ = 0;  // Compaction continues until an append of this size fits.
+    instant remove_at_ = never;
     bool has_new_rejection_ = false, has_state_shortage_ = false, is_state_exhausted_ = false;
     bool is_state_low_ = false, has_state_compacted_ = false;
 
@@ -419,11 +349,6 @@ private:
     index_t shrink_upto_;  // The last entry that a shared log has asked to discard, or 0.
     instant next_shrink_at_;
     bool shrink_is_deferred_ = false;
-
-    bool blocks_leader_ = false, may_lead_ = true;
-    u64 needed_to_lead_ = 0;
-    instant recheck_at_, next_lead_check_, transferred_at_;
-    duration transfer_pause_;
 };
 
 }  // namespace detail

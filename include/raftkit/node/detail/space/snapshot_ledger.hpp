@@ -50,13 +50,18 @@ public:
 
     /// Records the free space of the store. Returns true if is_low() has changed. The verdict
     /// counts the space that the groups could release, so it does not vary between two saves.
-    bool on_measured(u64 free_bytes) noexcept {
+    bool on_measured(u64 free_bytes, instant now) noexcept {
         const u64 available =
             std::min(free_bytes, u64{1} << 60) + total_.growth + total_.written + total_.releasable;
         const u64 headroom = (total_.stored + largest_) / (is_low_ ? 2 : 3);
-        const bool was_low = is_low_;
-        is_low_ = available < largest_ + headroom;
-        return is_low_ != was_low;
+        const bool seems_low = available < largest_ + headroom;
+        // The shares of a host's other groups may be a second old, so good news is checked twice.
+        clears_at_ = is_low_ && !seems_low ? earliest(clears_at_, now + seconds(2)) : never;
+        if (now < clears_at_) measure_at = earliest(measure_at, clears_at_);
+        if (seems_low == is_low_ || (!seems_low && now < clears_at_)) return false;
+        is_low_ = seems_low;
+        clears_at_ = never;
+        return true;
     }
     /// Returns true if the next snapshot will not fit once the states have grown by a third. That
     /// lasts until they could grow by half.
@@ -72,6 +77,7 @@ private:
     lean_vector<u64> sizes_;  // The `stored` of each group that has a snapshot.
     u64 largest_ = 0;
     bool is_low_ = false;
+    instant clears_at_ = never;
 };
 
 }  // namespace detail
