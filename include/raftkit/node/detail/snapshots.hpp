@@ -1,12 +1,13 @@
 #pragma once
 // Owns the objects in snapshots/, and handles the events that concern more than one of them. The
 // rest of the node calls `shipper`, `installer` and `scheduler` directly for all other events. The
-// manager also queues short calls to the store, and executes the orders (snapshot/actions.hpp) that
-// the coordinator, the sender and the receiver issue.
+// manager also executes the orders (snapshot/actions.hpp) that the coordinator, the sender and the
+// receiver issue.
 //
 //   snapshot_manager --+-- snapshot_scheduler   consults the policies
 //                      +-- snapshot_saver       captures and writes snapshots
 //                      +-- snapshot_shipper     sends snapshots; owns the sender
+//                      +-- store_keeper         queues calls to the store; verifies its contents
 //                      +-- snapshot_installer   receives and restores snapshots; owns the receiver
 //
 // These objects share a snapshot_context and never call the manager. Only the event loop may call
@@ -22,17 +23,14 @@
 
 #include <raftkit/base/detail/dispatch.hpp>
 #include <raftkit/base/detail/errors/checkpoint.hpp>
-#include <raftkit/base/detail/errors/store.hpp>
-#include <raftkit/base/detail/fault_class.hpp>
 #include <raftkit/node/detail/snapshots/corrupt_state.hpp>
 #include <raftkit/node/detail/snapshots/install.hpp>
 #include <raftkit/node/detail/snapshots/none.hpp>
 #include <raftkit/node/detail/snapshots/save.hpp>
 #include <raftkit/node/detail/snapshots/scheduler.hpp>
+#include <raftkit/node/detail/snapshots/store_keeper.hpp>
 #include <raftkit/node/status.hpp>
 #include <raftkit/snapshot/jobs/store_queue.hpp>
-#include <raftkit/snapshot/scrubber.hpp>
-#include <raftkit/snapshot/store/frames.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
 
@@ -48,8 +46,7 @@ public:
           shipper(parts, shared_),
           installer(parts, shared_),
           scheduler(parts, shared_, shipper),
-          store_calls_(parts.snapshots, parts.port()),
-          scrubber_(parts.snapshots, parts.port()) {}
+          store_(parts, shared_, scheduler) {}
 
     // ---- Startup ----
 
@@ -78,7 +75,7 @@ public:
     void set_serving(bool on) {
         if (scheduler.serving() == on) return;
         scheduler.set_serving(on);
-        if (on) scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
+        store_.schedule_scrubs();
     }
 
     // ---- Shutdown ----
@@ -86,11 +83,11 @@ public:
     /// Stops sending snapshots to peers and verifying stored snapshots. A final snapshot may still
     /// be saved until `deadline`.
     void close(instant deadline) {
-        look_for_deleted_files();  // The final snapshot then replaces them.
+        store_.look_for_deleted_files();  // The final snapshot then replaces them.
         shared_.close_at = deadline;
         shared_.saves.close(deadline, shared_.actions);
         shipper.cancel_all();
-        scrubber_.stop(shared_.actions);
+        store_.stop_scrubbing();
         scheduler.on_close();
         execute_actions();
     }
@@ -105,8 +102,8 @@ public:
     }
     /// Whether no job is running or waiting to run.
     bool idle() const noexcept {
-        return saver_.idle() && shipper.idle() && installer.idle() && store_calls_.idle() &&
-               scrubber_.idle() && shared_.idle();
+        return saver_.idle() && shipper.idle() && installer.idle() && store_.idle() &&
+               shared_.idle();
     }
     /// Releases this node's share of the process-wide quota of concurrent snapshot work, for which
     /// other Raft groups may be waiting, and its share of their disk. The node has stopped.
@@ -118,14 +115,8 @@ public:
 
     // ---- Client requests ----
 
-    void request_snapshot(snapshot_ticket& request) {
-        // The newest snapshot may answer the request, but only if it still exists.
-        if (!may_lose_files() || shared_.saves.newest() < parts_.core->applied())
-            return shared_.saves.request(request, parts_.now, shared_.actions);
-        store_calls_.add({store_call::list, {}, {}, &request});
-        start_store_call();
-    }
-    void scrub_now() noexcept { scrubber_.restart(); }
+    void request_snapshot(snapshot_ticket& request) { store_.request_snapshot(request); }
+    void scrub_now() noexcept { store_.scrub_now(); }
     /// Completes the requests that their clients have cancelled.
     void finish_cancelled_requests() { shared_.saves.advance(parts_.now, shared_.actions); }
     /// Fails the snapshot requests for which the state machine has not been captured yet.
@@ -136,8 +127,7 @@ public:
         shared_.pins.set_idle(parts_.options.snapshot_lease);
         shipper.reconfigure();
         installer.reconfigure();
-        if (scheduler.serving())
-            scrubber_.every(parts_.options.snapshot_scrub_interval, parts_.now);
+        store_.schedule_scrubs();
     }
 
     // ---- The core and the peers ----
@@ -166,10 +156,8 @@ public:
         --shared_.running_steps;
         stalls_at_ = never;
         if (saver_.try_continue(step.job) || installer.try_continue(step.job) ||
-            shipper.try_continue(step.job))
+            shipper.try_continue(step.job) || store_.try_continue(step.job))
             return;
-        if (store_calls_.owns(step.job)) return store_call_finished();
-        if (scrubber_.owns(step.job)) return scrubber_stepped();
         shared_.release_destroy_job(step.job);
     }
     /// Takes the results of a step of the applier, before the driver clears them.
@@ -194,30 +182,16 @@ public:
     /// Runs the timers and executes all pending actions. The driver calls it in every iteration.
     void advance() {
         while (work_job* job = shared_.throttled.take_due(parts_.now)) shared_.run_now(*job);
-        prune_quarantine();
+        store_.prune_quarantine();
         saver_.advance();
         shared_.saves.advance(parts_.now, shared_.actions);
         shipper.advance();
         installer.advance();
         corrupt_state_.advance();
         if (shared_.saves.kept().holds_some()) scheduler.remove_old_snapshots(true);
-        if (measures_disk() && parts_.now >= measure_at_) {
-            measure_at_ = parts_.now + measure_interval;
-            call_store(store_call::measure);
-        }
-        if (parts_.now >= look_at_) {
-            look_at_ = parts_.now + measure_interval;
-            look_for_deleted_files();
-        }
-        if (std::exchange(shared_.needs_scrub, false) &&
-            !detail::store_capabilities_of(parts_.snapshots).verifies_chunks)
-            scrubber_.restart();
-        if (scheduler.serving()) {
-            scrubber_.advance(parts_.now, shared_.saves.kept(), parts_.options.snapshot_chunk_bytes,
-                              shared_.actions);
-        }
+        store_.advance();
         scheduler.advance();
-        if (scheduler.reserve().take_measurement_request()) call_store(store_call::measure);
+        if (scheduler.reserve().take_measurement_request()) store_.call(store_call::measure);
         execute_actions();
         if (parts_.options.resources != nullptr) release_quota_if_stalled();
     }
@@ -226,10 +200,8 @@ public:
         instant next = earliest(shared_.throttled.deadline(), shared_.saves.deadline());
         next = std::min({next, saver_.deadline(), shipper.deadline(), installer.deadline()});
         if (stalls_at_ > parts_.now) next = earliest(next, stalls_at_);
-        if (measures_disk()) next = earliest(next, measure_at_);
-        if (may_lose_files()) next = earliest(next, look_at_);
-        if (!scheduler.serving()) return next;
-        return earliest(next, earliest(scrubber_.deadline(), scheduler.deadline()));
+        next = earliest(next, store_.deadline());
+        return scheduler.serving() ? earliest(next, scheduler.deadline()) : next;
     }
 
     // ---- Status ----
@@ -261,9 +233,7 @@ public:
     }
 
 private:
-    using store = typename Parts::store_type;
     using store_call = store_request::kind;
-    static constexpr duration measure_interval = seconds(60);
 
     // Keeps a hosted group whose state machine or store hangs from blocking the host's other
     // groups. Its work continues without the quota. Waiting for a peer does not count as a stall,
@@ -304,10 +274,10 @@ private:
             [this](order::expedite_job& it) { shared_.throttled.expedite(it.job); },
             [this](order::capture&) { saver_.capture(); },
             [this](order::cancel_save&) { saver_.cancel_save(); },
-            [this](order::remove_snapshot& it) { remove_snapshot(it.id); },
-            [this](order::settle_snapshot& it) { call_store(store_call::settle, it.id); },
+            [this](order::remove_snapshot& it) { store_.remove(it.id); },
+            [this](order::settle_snapshot& it) { store_.call(store_call::settle, it.id); },
             [this](order::quarantine_snapshot& it) { quarantine_snapshot(it); },
-            [this](order::forget_staged&) { call_store(store_call::forget); },
+            [this](order::forget_staged&) { store_.call(store_call::forget); },
             [this](order::report_accept_failed& it) { report_failed_install(it); },
             [this](order::report_ship_ended& it) { report_failed_transfer(it); },
             [this](order::finish_ticket& it) { finish_request(*it.ticket, it.status); },
@@ -335,8 +305,7 @@ private:
         if (status || !opens) return parts_.complete(request, status);
         // Store calls run in order, so the requested snapshot is opened before the retention policy
         // can remove it.
-        store_calls_.add({store_call::open, request.id, {}, &request});
-        start_store_call();
+        store_.call({store_call::open, request.id, {}, &request});
     }
 
     // The leader's snapshot may be larger than this node's reserve, and fit only in the space of
@@ -348,9 +317,14 @@ private:
             scheduler.log_over_budget();
     }
 
+    void quarantine_snapshot(order::quarantine_snapshot& what) {
+        if (what.found) installer.on_quarantine(*what.found);
+        store_.call({store_call::quarantine, what.id, {}, nullptr, std::move(what.found)});
+    }
+
     void report_failed_transfer(const order::report_ship_ended& ended) {
         shipper.transfer_failed(ended.to, ended.id, ended.why);
-        if (ended.why == errc::not_found) look_for_deleted_files();
+        if (ended.why == errc::not_found) store_.look_for_deleted_files();
     }
 
     void report_failed_save(error why, const char* cause) {
@@ -358,129 +332,6 @@ private:
         if (why.code == errc::no_space) scheduler.snapshot_lacks_space();
         saver_.report_failure(why, cause);
         if (is_corrupt_state_file(why)) corrupt_state_.on_found(why);
-    }
-
-    // ---- The store ----
-
-    void remove_snapshot(snapshot_id id) {
-        shared_.saves.leaves(id);
-        call_store(store_call::remove, id);
-    }
-    void quarantine_snapshot(order::quarantine_snapshot& what) {
-        if (what.found) installer.on_quarantine(*what.found);
-        store_calls_.add({store_call::quarantine, what.id, {}, nullptr, std::move(what.found)});
-        start_store_call();
-    }
-    void call_store(store_call what, snapshot_id id = {}) {
-        store_calls_.add({what, id, {}});
-        start_store_call();
-    }
-    void start_store_call() {
-        if (work_job* next = store_calls_.start()) shared_.run_throttled(*next);
-    }
-
-    void store_call_finished() {
-        store_outcome& outcome = store_calls_.finished();
-        if (outcome.asked.found) report_corruption(outcome);
-        if (outcome.asked.what == store_call::measure) {
-            const auto free = outcome.status ? std::nullopt : std::optional(outcome.free_bytes);
-            if (!scheduler.reserve().measured(free) && free) parts_.notify(disk_measured{*free});
-        } else if (outcome.asked.what == store_call::open) {
-            parts_.complete(*outcome.asked.ticket, outcome.status);
-        } else if (outcome.asked.what == store_call::remove) {
-            parts_.notify(snapshot_removed{outcome.asked.id, outcome.status});
-            shared_.saves.removed(outcome.asked.id, outcome.status, shared_.actions);
-        } else if (outcome.asked.what == store_call::prune) {
-            if (outcome.status) parts_.notify(snapshot_failed{bulk_use::scrub, {}, outcome.status});
-        } else if (outcome.listing) {
-            adopt_listing(outcome);
-        }
-        if (outcome.asked.what == store_call::list && outcome.asked.ticket != nullptr)
-            shared_.saves.request(*outcome.asked.ticket, parts_.now, shared_.actions);
-        start_store_call();
-    }
-
-    // Keeps two superseded snapshots in quarantine, or none while space is short. The newest
-    // snapshot supersedes nothing until its save has been verified, or its install has completed.
-    void prune_quarantine() {
-        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
-        const snapshot_id before = verified_;
-        const bool is_saving = shared_.saves.phase() != save_phase::idle;
-        if (newest != nullptr && !newest->manifest.meta.installing && !is_saving)
-            verified_ = newest->manifest.meta.id;
-        const bool is_short = shared_.needs_pruning || parts_.space.lacks_space();
-        if (shared_.closing() || (verified_ == before && (!is_short || parts_.now < prune_at_)))
-            return;
-        if (is_short) prune_at_ = parts_.now + seconds(10);
-        shared_.needs_pruning = false;
-        store_calls_.add(
-            {.what = store_call::prune, .id = verified_, .who = {}, .kept = is_short ? 0U : 2U});
-        start_store_call();
-    }
-
-    // A store answers from its catalog, and notices a deleted directory only when it lists.
-    // A listing during a save or an install could show a snapshot that is not verified yet.
-    bool may_lose_files() const noexcept {
-        return detail::store_capabilities_of(parts_.snapshots).quarantines && scheduler.serving() &&
-               !shared_.saves.kept().empty() && !shared_.closing() && shared_.saves.quiet() &&
-               !installing();
-    }
-    void look_for_deleted_files() {
-        if (may_lose_files()) call_store(store_call::list);
-    }
-    // Replaces the newest snapshot if it has disappeared without being quarantined.
-    void adopt_listing(const store_outcome& outcome) {
-        // A routine look that finds nothing missing must not cause a compaction.
-        if (outcome.asked.what == store_call::list &&
-            outcome.listing->size() >= shared_.saves.kept().size())
-            return;
-        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
-        const snapshot_id before = newest != nullptr ? newest->manifest.meta.id : snapshot_id{};
-        shared_.saves.relisted(*outcome.listing, parts_.now, shared_.actions);
-        const bool was_quarantined =
-            outcome.asked.what == store_call::quarantine && !outcome.status;
-        if (!was_quarantined && shared_.saves.newest() < before.at.index) {
-            const error why{errc::corrupt, 0, store_errors.snapshot_deleted};
-            parts_.notify(
-                damage_found{damage_in(before, why, "snap-" + snapshot_disk::name_of(before)),
-                             damage_verdict::repair});
-            shared_.needs_repair_save = true;
-        }
-        shared_.actions.next.trigger |= shared_.needs_repair_save;
-    }
-
-    // Reports a corrupt snapshot that has been quarantined. The state machine still holds the
-    // state, so the node saves a new snapshot in its place. If the corrupt snapshot belonged to an
-    // unfinished install, the leader offers it again instead.
-    void report_corruption(const store_outcome& outcome) {
-        if (outcome.status.code == errc::not_found) return;  // Another reader found it first.
-        parts_.notify(damage_found{*outcome.asked.found, damage_verdict::repair});
-        const kept_snapshots::entry* corrupt = shared_.saves.kept().find(outcome.asked.id);
-        shared_.needs_repair_save |= corrupt == nullptr || !corrupt->manifest.meta.installing;
-    }
-
-    // Handles a step of the scrubber, which periodically verifies stored snapshots. A read error
-    // that the store has not confirmed as corruption quarantines nothing. If it repeats in the
-    // newest snapshot, the node saves another one as soon as it has applied an entry.
-    void scrubber_stepped() {
-        scrubber_.stepped(shared_.actions);
-        const error why = scrubber_.ended_by();
-        const snapshot_id id = scrubber_.looked_at();
-        if (!why || is_corrupt(why) || why.code == errc::cancelled) return;
-        if (fault_of(why) == fault_class::missing) return look_for_deleted_files();
-        parts_.notify(snapshot_failed{bulk_use::scrub, id.at, why});
-        const kept_snapshots::entry* newest = shared_.saves.kept().newest();
-        if (!is_unreadable(why) || newest == nullptr || newest->manifest.meta.id != id) return;
-        if (std::exchange(unreadable_, id) != id) return scrubber_.restart();
-        shared_.needs_repair_save = shared_.actions.next.trigger = true;
-    }
-
-    // The periodic measurement runs only if the observer or a subscriber wants its result.
-    bool measures_disk() const noexcept {
-        return detail::store_capabilities_of(parts_.snapshots).measures_space &&
-               (observes_event<disk_measured>(parts_.policies.observer) ||
-                parts_.feed.has_subscribers()) &&
-               !shared_.closing();
     }
 
     Parts& parts_;
@@ -495,11 +346,7 @@ public:
     snapshot_scheduler<Parts> scheduler;
 
 private:
-    store_queue<store> store_calls_;
-    scrubber<store> scrubber_;
-    snapshot_id unreadable_;  // The last snapshot that the scrubber could not read.
-    snapshot_id verified_;    // The snapshot that supersedes quarantined ones.
-    instant measure_at_{}, look_at_{}, prune_at_{};
+    store_keeper<Parts> store_;
 };
 
 /// The snapshot manager for a node with these components.
