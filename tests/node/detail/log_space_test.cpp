@@ -129,7 +129,9 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     log.space.grant_allowance(100);
     log.now = log.now + minutes(60);
     CHECK_FALSE(admits(false, 1));
+    CHECK_FALSE(log.space.follower_may_use_margin(1, fits));
     log.space.set_state_shortage({}, true);
+    CHECK(log.space.follower_may_use_margin(1, fits));
     CHECK(admits(true, 1));
     log.space.set_state_shortage({errc::no_space}, true);
     CHECK_FALSE(admits(true, 1));

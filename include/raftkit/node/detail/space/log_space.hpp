@@ -187,7 +187,9 @@ public:
     /// Returns true if a follower may store `bytes` of entries in the margin. The leader has
     /// admitted them, perhaps because they free space, and the next snapshot still fits.
     bool follower_may_use_margin(u64 bytes, auto fits) const noexcept {
-        return (is_at_margin() || is_state_low_) && !is_reached_ && !is_state_exhausted_ &&
+        // After a compaction, the forecast counts the new files although a save only links them.
+        if (is_state_low_ && !is_state_exhausted_) return fits(2 * bytes);
+        return is_at_margin() && !is_reached_ && !is_state_exhausted_ &&
                fits(next_snapshot_bytes_ + 2 * bytes);
     }
     /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
