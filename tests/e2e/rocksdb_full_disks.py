@@ -24,7 +24,7 @@ if not enter_mount_namespace():
 PROGRAM = sys.argv[1]
 PORTS = Ports()
 DISK_BYTES, VALUE_BYTES = 48 << 20, 50_000
-OVERHEAD_BYTES = 11 << 20  # The log's segments and the two reserves.
+OVERHEAD_BYTES = 17 << 20  # The log and the two reserves, which are less than a second copy of the state.
 # The errors of an election or of a busy host. All commands are idempotent.
 TRANSIENT = {"busy", "not_leader", "not_started", "timed_out", "outcome_unknown"}
 
