@@ -317,7 +317,7 @@ def test_corrupt_entry_of_the_only_host():
 
 
 def test_last_sector_of_the_only_host():
-    """a sole host whose last 4 KiB sector is lost has no survivor to recover, and its backup is restored"""
+    """a sole host whose last 4 KiB sector is lost advises a backup too, and that backup is restored"""
     with Hosts(1) as hosts:
         node = hosts.nodes[0]
         assert node.stop() == 0

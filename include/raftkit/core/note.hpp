@@ -60,9 +60,10 @@ struct about {
     /// The node announces priority 0 because it has recently given up leadership, and has no
     /// problem now, except perhaps a backlog.
     bool on_probation = false;
-    /// A follower has disk space only for commands that free space. A leader has just rejected a
-    /// command for lack of space.
+    /// The node has disk space only for commands that free space, or a leader admits no others.
     bool is_full = false;
+    /// The node leads, and has just rejected a command for lack of space.
+    bool awaits_space = false;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -161,7 +162,8 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.command_bits, as_record{14}}, encoded{m.digest_at, as_record{15}},
              encoded{m.digest, as_record{16}}, encoded{m.digest_kind, as_record{17}},
              encoded{m.accepts_request_ranges, as_record{18}},
-             encoded{m.on_probation, as_record{19}}, encoded{m.is_full, as_record{20}});
+             encoded{m.on_probation, as_record{19}}, encoded{m.is_full, as_record{20}},
+             encoded{m.awaits_space, as_record{21}});
     }
 };
 

@@ -109,18 +109,26 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
 
     CHECK_FALSE(log.space.must_save(log.extent(), 100, seconds(1), fits));
     CHECK(log.space.must_save(log.extent(), 100, minutes(1), fits));
-    log.space.set_leader_waiting(true);
+    log.space.set_leader({.awaits_space = true});
     CHECK(log.space.must_save(log.extent(), 100, seconds(1), fits));
-    log.space.set_leader_waiting(false);
+    log.space.set_leader({});
     log.space.on_proposal_rejected(1);
     CHECK(log.space.must_save(log.extent(), 100, seconds(1), fits));
 
     CHECK_FALSE(admits(false, 1));
     u64 small_deletes = 0;
-    while (admits(true, 1)) ++small_deletes;
+    // The first delete gives the node something to save, which must not hold up the others.
+    while (admits(true, 1, small_deletes == 0)) ++small_deletes;
     CHECK(small_deletes == margin / 513 + 1);  // Each one may take a sector of the log.
     log.space.renew_allowance();
+    CHECK_FALSE(admits(true, 1, false));
     CHECK(admits(true, 1));
+
+    CHECK_FALSE(log.space.follower_may_use_margin(1, fits));
+    log.space.set_leader({.is_full = true});
+    CHECK(log.space.follower_may_use_margin(margin, fits));
+    CHECK_FALSE(log.space.follower_may_use_margin(1, fits));
+    log.space.renew_allowance();
 
     log.space.grant_allowance(100);
     CHECK_FALSE(admits(false, 100, false));

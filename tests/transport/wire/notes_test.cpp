@@ -79,7 +79,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .digest = ~u64{0},
                                             .digest_kind = u64{1} << 32,
                                             .on_probation = true,
-                                            .is_full = true}};
+                                            .is_full = true,
+                                            .awaits_space = true}};
 
 }  // namespace
 

@@ -1,7 +1,7 @@
 #pragma once
 // Makes a leader reject ordinary commands while too few voters have space for them. A leader with a
 // larger disk would otherwise fill the margin that its followers keep for commands that free space.
-// A leader that rejects commands announces that too, so that its followers save without delay.
+// The followers of a full leader trust it to send only those, and save without delay if it waits.
 //
 // Invariant: only voters that are connected and announce a full disk can cause a rejection.
 
@@ -19,14 +19,15 @@ public:
         if (!may_have_full_peer_) return;
         state_.space.set_quorum_full(state_.leads() && !has_quorum(false) && has_quorum(true));
         const core::about* const leader = state_.core->announcement_of(state_.core->leader());
-        state_.space.set_leader_waiting(leader != nullptr && leader->is_full);
+        state_.space.set_leader(
+            {leader != nullptr && leader->is_full, leader != nullptr && leader->awaits_space});
     }
     void announce(core::about& own) const noexcept {
-        own.is_full =
-            state_.leads() ? state_.space.has_just_rejected() : state_.space.is_outgrown();
+        own.is_full = state_.space.is_outgrown() || state_.space.is_quorum_full();
+        own.awaits_space = state_.leads() && state_.space.has_just_rejected();
     }
     void on_announcement(node_id /*peer*/, const core::about& announced) noexcept {
-        may_have_full_peer_ |= announced.is_full;
+        may_have_full_peer_ |= announced.is_full || announced.awaits_space;
     }
 
 private:

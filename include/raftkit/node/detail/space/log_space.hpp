@@ -86,8 +86,11 @@ public:
     }
     /// Returns true once after each call of on_append_rejected().
     bool take_new_rejection() noexcept { return std::exchange(has_new_rejection_, false); }
-    /// Records whether this follower's leader has just rejected a command.
-    void set_leader_waiting(bool is_waiting) noexcept { is_leader_waiting_ = is_waiting; }
+    /// The announcement of this follower's leader, as in core::about.
+    struct leader_report {
+        bool is_full = false, awaits_space = false;
+    };
+    void set_leader(leader_report announced) noexcept { leader_ = announced; }
     /// Returns true if the node reports the health `no_space`.
     bool lacks_space() const noexcept {
         return has_rejected_within(node_readiness::lag_max) || snapshot_needs_space();
@@ -185,30 +188,30 @@ public:
     // ---- Commands that may use the reserve ----
 
     /// Returns true if a follower may store `bytes` of entries in the margin. The leader has
-    /// admitted them, perhaps because they free space, and the next snapshot still fits.
-    bool follower_may_use_margin(u64 bytes, auto fits) const noexcept {
-        // After a compaction, the forecast counts the new files although a save only links them.
-        if (is_state_low_ && !is_state_exhausted_) return fits(2 * bytes);
-        return is_at_margin() && !is_reached_ && !is_state_exhausted_ &&
-               fits(next_snapshot_bytes_ + 2 * bytes);
+    /// admitted them, perhaps because they free space. If the next snapshot would no longer fit,
+    /// they need a leader that admits nothing else, and use the allowance.
+    bool follower_may_use_margin(u64 bytes, auto fits) noexcept {
+        if ((!is_at_margin() && !is_state_low_) || is_state_exhausted_) return false;
+        if (!is_reached_ && fits(next_snapshot_bytes_ + 2 * bytes)) return true;
+        return leader_.is_full && charge_allowance(bytes);
     }
     /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
-    /// reserve. It must leave space for the next snapshot, unless `no_save_helps`. The grant or an
-    /// allowance is then its only limit, which the last command may exceed.
+    /// reserve. It must leave space for the next snapshot, unless `no_save_helps` now or did for an
+    /// earlier command since the last save. The grant or an allowance is then its only limit.
     bool take_allowance(bool frees_space, u64 bytes, bool no_save_helps, auto fits) noexcept {
         const bool spares_snapshot = fits(next_snapshot_bytes_ + 2 * bytes);
-        if (is_state_exhausted_ || (!spares_snapshot && !no_save_helps)) return false;
-        if (frees_space && spares_snapshot) return true;
-        if (frees_space && freeing_bytes_ < std::max(margin_bytes_, allowance_min)) {
-            freeing_bytes_ += bytes + commit_padding_max;
-            return true;
-        }
+        is_allowance_open_ |= no_save_helps && !spares_snapshot;
+        if (is_state_exhausted_ || (!spares_snapshot && !is_allowance_open_)) return false;
+        if (frees_space && (spares_snapshot || charge_allowance(bytes))) return true;
         if (granted_bytes_ == 0 || now_ >= granted_until_) return false;
         granted_bytes_ -= std::min(granted_bytes_, bytes);
         return true;
     }
     /// Renews the allowance for the commands that free space, after a new snapshot.
-    void renew_allowance() noexcept { freeing_bytes_ = 0; }
+    void renew_allowance() noexcept {
+        freeing_bytes_ = 0;
+        is_allowance_open_ = false;
+    }
     /// Lets any commands use `bytes` of the reserve during the next hour, as an operator has asked.
     void grant_allowance(u64 bytes) noexcept {
         granted_bytes_ = bytes;
@@ -271,7 +274,7 @@ public:
         // A trickle of timers must not cause one save each, while no command waits for space.
         const bool can_wait = is_at_margin() && !is_reached_ && age < minutes(1) &&
                               growth < std::min(margin_bytes_ / 4, allowance_min) &&
-                              !has_just_rejected() && !is_leader_waiting_;
+                              !has_just_rejected() && !leader_.awaits_space;
         // A state machine that is low on space causes a save after each compaction anyway.
         const bool was_just_saved = is_state_low_ && age < seconds(1);
         if (can_wait || was_just_saved) return shrinking_needs_save(log);
@@ -321,6 +324,12 @@ private:
     // The latest comparison of any group applies to its whole host. Otherwise each idle group could
     // accept one more batch.
     bool is_at_margin() const noexcept { return host_ ? host_->is_at_margin : is_at_margin_; }
+    // The last command may exceed the allowance.
+    bool charge_allowance(u64 bytes) noexcept {
+        if (freeing_bytes_ >= std::max(margin_bytes_, allowance_min)) return false;
+        freeing_bytes_ += bytes + commit_padding_max;
+        return true;
+    }
     u64 urgent_free_bytes() const noexcept {
         return std::min<u64>(options_.snapshot_free_min, 256U << 10);
     }
@@ -343,8 +352,9 @@ private:
     bool is_at_margin_ = false, is_disk_small_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
-    bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false,
-         is_leader_waiting_ = false;
+    bool is_allowance_open_ = false;
+    bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false;
+    leader_report leader_;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> shares_disk_;
 
