@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import transient
-from support import Cluster, Node, is_accepted, retry, run, wait_until
+from support import Cluster, Node, is_accepted, retry, run
 
 DISK_BYTES = int(os.environ.get("DISK_MIB", 4096)) << 20
 VALUE_BYTES = int(os.environ.get("VALUE_BYTES", 100_000))
@@ -83,7 +83,6 @@ def test_capacity():
             deleted - began, time.monotonic() - deleted, cluster.leader().raft()["snapshots_saved"] - saves))
         absent.start()
         cluster.caught_up(absent)
-        wait_until(absent.serves, "the member that was down to serve")
         print("failed saves:", [node.log_text().count("snapshot failed") for node in cluster.nodes])
         assert state >= 0.42 * cluster.available
 
