@@ -64,3 +64,21 @@ TEST_CASE("the log waits without losing data while another process fills the dis
         CHECK(seen->same(wanted));
     }
 }
+
+TEST_CASE("the log opens on a copy-on-write disk that another process has filled") {
+    sim_disk disk(1);
+    disk.copy_on_write(true);
+    {
+        process node(disk);
+        REQUIRE(node.open());
+        node.settle();
+        REQUIRE_FALSE(node.run(append(1, 1, 1, 3000)).status);
+        disk.power_cut({0, 0});
+    }
+    disk.set_capacity(disk.used_bytes());
+    process again(disk);
+    const auto found = again.open();
+    REQUIRE(found);
+    CHECK(found->last.index.value == 1);
+    CHECK(again.run(vote(2, 1)).upto.value == again.next_ticket);
+}

@@ -134,6 +134,7 @@ private:
                                 typename Files::handle& newest) noexcept;
     result<void> write_header(const wal_verdict& verdict, typename Files::handle& newest) noexcept;
     result<void> write_seal(const wal_verdict& verdict) noexcept;
+    void delete_spares_if_full(std::vector<u64>& spares) noexcept;
     [[gnu::cold]] result<void> drop_stale(const wal_verdict& verdict) noexcept;
     void report_room() noexcept;
 

@@ -46,6 +46,7 @@ result<recovered_log> wal_engine<Files, Clock>::open(const identity& who, comple
         if (!verdict) return verdict.why();
     }
     if (verdict->found) return damaged_log(owner, std::move(*verdict));
+    if (copies_on_write_) delete_spares_if_full(verdict->spares);
     spares_.adopt(verdict->spares, verdict->unfinished);
     if (!verdict->fresh) return open_found(std::move(*verdict), std::move(**stored));
     if (who.cluster == 0 || who.group == 0 || !who.self) {
@@ -53,6 +54,19 @@ result<recovered_log> wal_engine<Files, Clock>::open(const identity& who, comple
     }
     if (auto done = drop_stale(*verdict); !done) return done.why();
     return open_new(who);
+}
+
+// Opening overwrites a sector of the log, which needs a new block on a copy-on-write disk.
+template <files Files, class Clock>
+void wal_engine<Files, Clock>::delete_spares_if_full(std::vector<u64>& spares) noexcept {
+    const std::string& directory = options_->directory;
+    const result<u64> free = files_.free_bytes(directory);
+    if (!free || *free >= options_->segment_bytes) return;
+    std::erase_if(spares, [&](u64 number) {
+        return bool(
+            files_.remove(wal_disk::path_of(directory, {wal_disk::file_kind::spare, number})));
+    });
+    (void)files_.sync_directory(directory);  // The file system frees the blocks at a commit.
 }
 
 // Evaluates the recovery table. A sector that stays unreadable counts as corruption if the log

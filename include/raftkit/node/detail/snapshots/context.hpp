@@ -124,7 +124,7 @@ public:
     instant close_at = never;
     u32 running_steps = 0;  ///< The job steps that the work executor has not completed yet.
     u64 newest_bytes = 0;   ///< The size of the snapshot that was last saved, restored or listed.
-    u64 shared_bytes = 0;   ///< The bytes that the last save shared with earlier snapshots.
+    u64 shared_bytes = 0;   ///< The bytes of the files that the next save is expected to link.
     bool copies_files = false;  ///< The last save shared nothing, so links may be impossible.
     /// Stored data is corrupt but the state machine is intact, so a full snapshot must be saved.
     bool needs_repair_save = false;

@@ -18,6 +18,7 @@
 #include <raftkit/node/delta_states.hpp>
 #include <raftkit/node/detail/snapshots/capture_transfer.hpp>
 #include <raftkit/node/detail/snapshots/context.hpp>
+#include <raftkit/port/detail/file_sections.hpp>
 #include <raftkit/snapshot/jobs/consolidate_job.hpp>
 #include <raftkit/snapshot/jobs/save_job.hpp>
 
@@ -202,8 +203,12 @@ private:
             shared_.needs_repair_save = false;
             has_merged_ = false;
             shared_.cost.saved();
-            shared_.shared_bytes = job_->shared_bytes();
-            shared_.copies_files = shared_.shared_bytes == 0;
+            shared_.copies_files = job_->shared_bytes() == 0;
+            // A save after a compaction shares no file with its predecessor, but links them all.
+            has_linked_files_ |= !shared_.copies_files;
+            shared_.shared_bytes = 0;
+            for (const section_meta& each : published->sections)
+                shared_.shared_bytes += has_linked_files_ && is_shared_file(each) ? each.bytes : 0;
             const u64 bytes = published->meta.bytes, warn = parts_.options.snapshot_bytes_warn;
             const u64 before = std::exchange(shared_.newest_bytes, bytes);
             const duration write = shared_.progress.complete(bulk_use::save, job_->saved_bytes());
@@ -320,7 +325,7 @@ private:
     snapshot_context<Parts>& shared_;
     typename context::quota_slot quota_slot_;
     std::optional<capture_transfer> transfer_;  // The capture waits for this transfer.
-    bool is_queued_ = false;
+    bool is_queued_ = false, has_linked_files_ = false;
     duration last_capture_took_;
     std::optional<image> image_;  // The captured state, until it is passed to the job.
     owned<job_t> job_;

@@ -191,7 +191,9 @@ public:
     /// admitted them, perhaps because they free space. If the next snapshot would no longer fit,
     /// they need a leader that admits nothing else, and use the allowance.
     bool follower_may_use_margin(u64 bytes, auto fits) noexcept {
-        if ((!is_at_margin() && !is_state_low_) || is_state_exhausted_) return false;
+        if (is_state_exhausted_) return false;
+        if (is_state_low_) return fits(2 * bytes);  // A save only links the state machine's files.
+        if (!is_at_margin()) return false;
         if (!is_reached_ && fits(next_snapshot_bytes_ + 2 * bytes)) return true;
         return leader_.is_full && charge_allowance(bytes);
     }
