@@ -164,6 +164,13 @@ TEST_CASE("the comparison of one group applies at once to the other groups of it
     compare(busy, busy_share, {small, margin - kept_for_votes + 1});
     CHECK(idle.space.snapshot_needs_space());
     CHECK(busy.space.snapshot_needs_space());
+
+    // A few deletes in one group are saved as soon as another group has rejected a command.
+    compare(idle, idle_share, {large, 100});
+    CHECK_FALSE(idle.space.must_save(idle.extent(), 100, seconds(1), idle.fits()));
+    busy.space.on_proposal_rejected(1);
+    compare(busy, busy_share, busy_share);
+    CHECK(idle.space.must_save(idle.extent(), 100, seconds(1), idle.fits()));
     compare(idle, idle_share, {large / 2});
     CHECK_FALSE(busy.space.snapshot_needs_space());
 }

@@ -149,6 +149,7 @@ public:
         host_ = next.host;
         if (host_ == nullptr) return;
         host_->is_at_margin = is_at_margin_;
+        if (is_awaited()) host_->awaited_until = now_ + seconds(3);  // Idle groups poll rarely.
         shares_disk_ = true;  // A group whose store is on another disk has no share.
     }
     /// Gives up the reserve, because no snapshot can shrink the log now.
@@ -276,7 +277,7 @@ public:
         // A trickle of timers must not cause one save each, while no command waits for space.
         const bool can_wait = is_at_margin() && !is_reached_ && age < minutes(1) &&
                               growth < std::min(margin_bytes_ / 4, allowance_min) &&
-                              !has_just_rejected() && !leader_.awaits_space;
+                              !is_awaited() && (host_ == nullptr || now_ >= host_->awaited_until);
         // A state machine that is low on space causes a save after each compaction anyway.
         const bool was_just_saved = is_state_low_ && age < seconds(1);
         if (can_wait || was_just_saved) return shrinking_needs_save(log);
@@ -326,6 +327,7 @@ private:
     // The latest comparison of any group applies to its whole host. Otherwise each idle group could
     // accept one more batch.
     bool is_at_margin() const noexcept { return host_ ? host_->is_at_margin : is_at_margin_; }
+    bool is_awaited() const noexcept { return has_just_rejected() || leader_.awaits_space; }
     // The last command may exceed the allowance.
     bool charge_allowance(u64 bytes) noexcept {
         if (freeing_bytes_ >= std::max(margin_bytes_, allowance_min)) return false;

@@ -71,6 +71,8 @@ public:
     instant measure_at{};
     /// The latest verdict of any group of a host: only commands that free space still fit.
     bool is_at_margin = false;
+    /// Until then, a command of some group waits for the space that any save may free.
+    instant awaited_until{};
 
 private:
     disk_share total_;
