@@ -377,7 +377,7 @@ def commit_lacks_space(cell):
         cell.check_unready(cell.victim)
 
 
-@case(GROWING_STATE, "memory_node", small_disks=True, disk_megabytes=12)
+@case(GROWING_STATE, "memory_node", small_disks=True, disk_megabytes=24)
 def state_outgrows_disks(cell):
     """a cluster whose state fills its disks serves reads, restarts, and accepts writes again after deletes"""
     if not cell.disks[cell.victim.id].mount:
