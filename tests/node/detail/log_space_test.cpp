@@ -199,6 +199,9 @@ TEST_CASE("the early warning starts a third before the limit, and does not vary 
     CHECK_FALSE(ledger.on_measured(disk, now));  // One good measurement is not enough.
     CHECK(is_low_at(2700));
     CHECK_FALSE(is_low_at(2600));
+    ledger.replace(held, {.stored = 10, .linked = 3000});
+    CHECK(ledger.on_measured(disk - 3010, now));
+    CHECK(ledger.needed_bytes() == 10);
     ledger.replace(held, {});
     CHECK(ledger.needed_bytes() == 0);
 }

@@ -150,7 +150,7 @@ private:
             saved -= std::min(saved, shared_.shared_bytes);
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
-        hold({stored, growth, saved, releasable_bytes(covered, growth)});
+        hold({stored, growth, saved, releasable_bytes(covered, growth), shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
         return {held_,   disk.total(), disk.largest(),
                 padding, may_shrink,   is_hosted ? &disk : nullptr};

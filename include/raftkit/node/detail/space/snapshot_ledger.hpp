@@ -22,6 +22,7 @@ struct disk_share {
     u64 growth = 0;      ///< The entries after it. A follower counts only committed ones.
     u64 written = 0;     ///< The part of the next snapshot that a running save has written.
     u64 releasable = 0;  ///< The older snapshots, and the entries that the newest one covers.
+    u64 linked = 0;      ///< The files of the state machine that a save would link.
     friend bool operator==(const disk_share&, const disk_share&) = default;
 };
 
@@ -40,6 +41,7 @@ public:
         total_.growth += next.growth - held.growth;
         total_.written += next.written - held.written;
         total_.releasable += next.releasable - held.releasable;
+        total_.linked += next.linked - held.linked;
         held = next;
     }
     const disk_share& total() const noexcept { return total_; }
@@ -53,8 +55,10 @@ public:
     bool on_measured(u64 free_bytes, instant now) noexcept {
         const u64 available =
             std::min(free_bytes, u64{1} << 60) + total_.growth + total_.written + total_.releasable;
-        const u64 headroom = (total_.stored + largest_) / (is_low_ ? 2 : 3);
-        const bool seems_low = available < largest_ + headroom;
+        // A state in linked files needs space for a compaction instead, which engines limit.
+        const u64 copy = largest_ + std::min(total_.linked, u64{2} << 30);
+        const u64 headroom = (total_.stored + total_.linked + copy) / (is_low_ ? 2 : 3);
+        const bool seems_low = available < copy + headroom;
         // The shares of a host's other groups may be a second old, so good news is checked twice.
         clears_at_ = is_low_ && !seems_low ? earliest(clears_at_, now + seconds(2)) : never;
         if (now < clears_at_) measure_at = earliest(measure_at, clears_at_);
