@@ -20,6 +20,16 @@ static std::unique_ptr<host_log> intact_prefix_of(const std::string& directory) 
     return log;
 }
 
+static void report_lost_groups(const host_log& log, const std::string& directory) {
+    posix_files files;
+    const auto replicas = detail::replicas_with_snapshots(files, directory + "/snap");
+    for (const identity& each : replicas ? *replicas : std::vector<identity>()) {
+        if (log.log_of(each.group)) continue;
+        std::printf("LOST: group %llu, whose only remaining data is in %s\n", n(each.group),
+                    snapshots_of(directory, each).c_str());
+    }
+}
+
 result<survivor> open_survivor(const std::string& directory, bool discard_corrupt_tail) {
     if (kind_of_directory(directory) != directory_kind::host) {
         return refuse(directory +
@@ -39,6 +49,7 @@ result<survivor> open_survivor(const std::string& directory, bool discard_corrup
             "LOST: in each group, any entries after the last one below, even acknowledged ones,\n"
             "  and any group that is not listed\n",
             directory.c_str());
+        report_lost_groups(*log, directory);
     } else {
         log = read_host_log(directory);
     }

@@ -130,6 +130,18 @@ def test_leader_has_larger_disk():
         cluster.check_data()
 
 
+def test_follower_has_smaller_disk():
+    """a follower for which the state was too large catches up once the state has shrunk"""
+    with SmallDisks((DISK_BYTES, DISK_BYTES, DISK_BYTES // 3), HELD) as cluster:
+        cluster.make_leader(cluster.nodes[0])
+        cluster.fill()
+        cluster.nodes[2].wait_for_log("snapshot failed")
+        for _ in range(4):
+            cluster.shrink("DEL")
+        raftctl(cluster.nodes[:1], "snapshot")
+        cluster.caught_up(cluster.nodes[2])
+
+
 def test_request_frees_space():
     """a requested snapshot frees the space of a state that has been deleted"""
     with Cluster(1, SMALL_SEGMENTS + ["--trailing", 0]) as cluster:

@@ -373,7 +373,8 @@ TEST_CASE("the status reply has the load as further fields of the line `group`")
     raftkit::detail::describe_replica(now, nullptr, body);
     CHECK(
         body.ends_with(" overloaded=1 bottleneck=apply predicted_delay_ms=130 "
-                       "rejected_commands=1200 expired_commands=7 session_table_rejections=3\n"));
+                       "rejected_commands=1200 expired_commands=7 session_table_rejections=3 "
+                       "disk_is_low=0 snapshot_needs_bytes=0\n"));
     body.pop_back();
     CHECK(request::parse(body).value().name == "group");
 }

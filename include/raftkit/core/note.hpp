@@ -61,9 +61,10 @@ struct about {
     /// problem now, except perhaps a backlog.
     bool on_probation = false;
     /// The node has disk space only for commands that free space, or a leader admits no others.
-    bool is_full = false;
+    static constexpr u8 is_full = 1;
     /// The node leads, and has just rejected a command for lack of space.
-    bool awaits_space = false;
+    static constexpr u8 awaits_space = 2;
+    u8 disk = 0;  ///< The bits `is_full` and `awaits_space`.
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -162,8 +163,7 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.command_bits, as_record{14}}, encoded{m.digest_at, as_record{15}},
              encoded{m.digest, as_record{16}}, encoded{m.digest_kind, as_record{17}},
              encoded{m.accepts_request_ranges, as_record{18}},
-             encoded{m.on_probation, as_record{19}}, encoded{m.is_full, as_record{20}},
-             encoded{m.awaits_space, as_record{21}});
+             encoded{m.on_probation, as_record{19}}, encoded{m.disk, as_record{20}});
     }
 };
 

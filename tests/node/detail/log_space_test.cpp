@@ -129,6 +129,7 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     CHECK(log.space.follower_may_use_margin(margin, fits));
     CHECK_FALSE(log.space.follower_may_use_margin(1, fits));
     log.space.renew_allowance();
+    log.space.set_leader({});
 
     log.space.grant_allowance(100);
     CHECK_FALSE(admits(false, 100, false));

@@ -97,7 +97,8 @@ bool wal_engine<Files, Clock>::ready_for(u64 bytes) const noexcept {
 }
 
 // Two segments belong to the log: the spare for votes, and the segment that holds the oldest entry,
-// whose start may be dead. The log never takes the last segment's worth of free space, which is enough for a small state. A larger state must not count on it at the end of a save.
+// whose start may be dead. The log never takes the last segment's worth of free space, which is
+// enough for a small state. A larger state must not count on it at the end of a save.
 template <files Files, class Clock>
 u64 wal_engine<Files, Clock>::snapshot_space(u64 wanted) noexcept {
     Files files = files_;

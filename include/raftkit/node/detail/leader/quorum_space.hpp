@@ -18,24 +18,28 @@ public:
     void advance() noexcept {
         if (!may_have_full_peer_) return;
         state_.space.set_quorum_full(state_.leads() && !has_quorum(false) && has_quorum(true));
-        const core::about* const leader = state_.core->announcement_of(state_.core->leader());
-        state_.space.set_leader(
-            {leader != nullptr && leader->is_full, leader != nullptr && leader->awaits_space});
+        const node_id leader = state_.core->leader();
+        state_.space.set_leader({has_announced(leader, core::about::is_full),
+                                 has_announced(leader, core::about::awaits_space)});
     }
     void announce(core::about& own) const noexcept {
-        own.is_full = state_.space.is_outgrown() || state_.space.is_quorum_full();
-        own.awaits_space = state_.leads() && state_.space.has_just_rejected();
+        const log_space& space = state_.space;
+        own.disk = space.is_outgrown() || space.is_quorum_full() ? core::about::is_full : u8{0};
+        if (state_.leads() && space.has_just_rejected()) own.disk |= core::about::awaits_space;
     }
     void on_announcement(node_id /*peer*/, const core::about& announced) noexcept {
-        may_have_full_peer_ |= announced.is_full || announced.awaits_space;
+        may_have_full_peer_ |= announced.disk != 0;
     }
 
 private:
+    bool has_announced(node_id peer, u8 bit) const noexcept {
+        const core::about* const announced = state_.core->announcement_of(peer);
+        return announced != nullptr && (announced->disk & bit) != 0;
+    }
     bool has_quorum(bool counts_full_voters) const noexcept {
         const core::status& now = state_.core->status();
         const auto ballot_of = [&](node_id voter) {
-            const core::about* const announced = state_.core->announcement_of(voter);
-            bool stores = counts_full_voters || announced == nullptr || !announced->is_full;
+            bool stores = counts_full_voters || !has_announced(voter, core::about::is_full);
             for (u32 i = 0; i < now.peer_count; ++i)
                 stores &= now.peers[i].id != voter || now.peers[i].reachable;
             return stores ? core::ballot::granted : core::ballot::refused;

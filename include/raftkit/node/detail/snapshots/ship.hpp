@@ -84,6 +84,11 @@ public:
         const snapshot_move* sent = progress.find(bulk_use::send, from);
         const bool current = sent != nullptr && sent->id == done.id;
         if (done.status == install_status::busy && current) {
+            // The peer may lack the space for this snapshot, but not for that of a shrunken state.
+            const kept_snapshots::entry* newest = kept().newest();
+            if (newest != nullptr && newest->manifest.meta.id.at.index > done.id.at.index &&
+                newest->manifest.meta.bytes < sent->bytes_total / 8 * 7)
+                return restart_transfer(from, done.id);
             progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
                              {errc::busy, 0, snapshot_errors.receiver_busy});
             sender_.note_busy(from, parts_.now);
@@ -175,10 +180,14 @@ private:
             if (sent == nullptr || sent->at.index >= shared_.saves.newest() ||
                 sent->at.index.next() >= now.first)
                 continue;
-            parts_.core->ship_ended(to, *sent, errc::busy);
-            shared_.progress.end(bulk_use::send, to);
-            cancel_transfer(to);
+            restart_transfer(to, *sent);
         }
+    }
+    // The core asks for the newest snapshot at its next heartbeat.
+    void restart_transfer(node_id to, snapshot_id sent) {
+        parts_.core->ship_ended(to, sent, errc::busy);
+        shared_.progress.end(bulk_use::send, to);
+        cancel_transfer(to);
     }
 
     void start_transfer(const ship_snapshot& what) {
