@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include <raftkit/io/socket.hpp>
+#include <raftkit/node/hosting/snapshot_files.hpp>
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/server_tools.hpp>
 
