@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 
 #include <raftkit/io/socket.hpp>
-#include <raftkit/node/hosting/snapshot_files.hpp>
 #include <raftkit/node/startup/recovered.hpp>
 #include <raftkit/server_tools.hpp>
 
@@ -22,12 +22,12 @@ static std::unique_ptr<host_log> intact_prefix_of(const std::string& directory) 
 }
 
 static void report_lost_groups(const host_log& log, const std::string& directory) {
-    posix_files files;
-    const auto replicas = detail::replicas_with_snapshots(files, directory + "/snap");
-    for (const identity& each : replicas ? *replicas : std::vector<identity>()) {
-        if (log.log_of(each.group)) continue;
-        std::printf("LOST: group %llu, whose only remaining data is in %s\n", n(each.group),
-                    snapshots_of(directory, each).c_str());
+    const auto names = posix_files().list(directory + "/snap");
+    for (const std::string& name : names ? *names : std::vector<std::string>()) {
+        const u64 group = std::strtoull(name.c_str(), nullptr, 10);
+        if (group == 0 || log.log_of(group)) continue;
+        std::printf("LOST: group %llu, whose only remaining data is in %s/snap/%s\n", n(group),
+                    directory.c_str(), name.c_str());
     }
 }
 
