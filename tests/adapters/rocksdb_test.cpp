@@ -369,7 +369,12 @@ TEST_CASE_FIXTURE(disk, "a checkpoint fails if a memory limit has flushed later 
     for (u64 index = 1; index < 8; ++index)
         REQUIRE(write(state, index, {std::to_string(index), std::string(500'000, 'y')}));
     REQUIRE(testing_support::eventually([&] { return bool(state.durable_index().index); }));
-    CHECK(save(job, "copy").why().code == errc::busy);
+    const error why = save(job, "copy").why();
+    CHECK(why.code == errc::busy);
+    CHECK(to_string(why).find("Retry the snapshot") != std::string::npos);
+    auto retried = state.begin_checkpoint().value();
+    REQUIRE(save(retried, "retried"));
+    CHECK(open("retried").durable_index() == position(7));
 }
 
 TEST_CASE_FIXTURE(disk, "a failed flush fails the checkpoint and the next commit") {
@@ -770,7 +775,12 @@ TEST_CASE_FIXTURE(disk, "open rejects a directory in use, a foreign database and
     CHECK(stored_notebook::open(root).why().code == errc::busy);
     REQUIRE(store->database().engine().Put({}, "written without the adapter", "").ok());
     store.reset();
-    CHECK(stored_notebook::open(root).why().code == errc::foreign);
+    const error foreign = stored_notebook::open(root).why();
+    CHECK(foreign.code == errc::foreign);
+    CHECK(to_string(foreign).find("Give the state machine a new directory") != std::string::npos);
+    stored_notebook imported = open("new");
+    REQUIRE(write(imported, 1, {"written without the adapter", "x"}));
+    CHECK(rows_of(imported) == rows{{"written without the adapter", "x"}});
     options.compaction_style = rocksdb::kCompactionStyleFIFO;
     const error why = stored_notebook::open(root, options).why();
     CHECK(to_string(why).find("compaction_style") != std::string::npos);

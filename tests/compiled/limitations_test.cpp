@@ -32,11 +32,12 @@ TEST_CASE("a node with minimal components logs its limitations, and blames no pe
     const group members(2);
     inproc_hub hub;
     std::array<std::map<u64, std::string>, 2> rows;
+    std::array<custom::cabinet, 2> cabinets;
     const auto open_node = [&](u64 id) {
         open_options options = members.options(id);
         options.log = id == 1;
         return raftkit::open<command_count>(options.with(custom::byte_storage({&rows.at(id - 1)}),
-                                                         custom::cabinet(),
+                                                         cabinets.at(id - 1),
                                                          inproc_posting_transport(hub)));
     };
     auto first = open_node(1), second = open_node(2);
@@ -58,4 +59,17 @@ TEST_CASE("a node with minimal components logs its limitations, and blames no pe
         CHECK_MESSAGE(log.find(line) != std::string::npos, line);
         CHECK(log.find(line) == log.rfind(line));
     });
+
+    // The default transport has both of the functions that the error asks for.
+    second->stop();
+    const auto open_with_tcp = [&](u64 id) {
+        return raftkit::open<command_count>(members.options(id).with(
+            custom::byte_storage({&rows.at(id - 1)}), cabinets.at(id - 1)));
+    };
+    auto leader = open_with_tcp(1), follower = open_with_tcp(2);
+    REQUIRE((leader && follower));
+    keep_leadership(*leader, members.options(1));
+    REQUIRE(leader->execute("add", hang_timeout));
+    CHECK(testing_support::retry_on(testing_support::change_errors,
+                                    [&] { return leader->raise_level(hang_timeout); }));
 }

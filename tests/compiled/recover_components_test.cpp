@@ -45,10 +45,20 @@ struct custom_database {
     u64 commits_left = ~u64{0};
 };
 
+// Opens without an error, but answers every load with no entries.
+struct log_without_entries : custom::byte_storage {
+    using adapter::adapter;
+    result<recovered_log> open(const identity& who, completion_port given) {
+        port = given;
+        return adapter::open(who, given);
+    }
+    void load(load_request request) noexcept { port.post(loaded{request.id, {}, {}}); }
+    completion_port port;
+};
+
 // A cluster of two has applied "abc", of which a snapshot holds "ab". Node 2 is lost.
 struct lost_quorum {
     lost_quorum() {
-        custom_database lost;
         auto first = survivor.open(members.options(1)), second = lost.open(members.options(2));
         REQUIRE((first && second));
         keep_leadership(*first, members.options(1));
@@ -68,6 +78,15 @@ struct lost_quorum {
         return recover_offline(survivor.log(), survivor.snapshots, empty.log(), empty.snapshots,
                                asked);
     }
+    // Node 2 turns out to have survived as well.
+    void check_recovery_of_other_member() {
+        asked.directory = members.options(2).directory;
+        asked.into = asked.directory + "-recovered";
+        asked.dry_run = false;
+        custom_database copy;
+        REQUIRE(recover_offline(lost.log(), lost.snapshots, copy.log(), copy.snapshots, asked));
+        check_recovered(copy.open(members.options(2).data_in(asked.into)));
+    }
     open_options new_options() const { return members.options(1).data_in(asked.into); }
     void check_recovered(result<replicated<joined_words>> node) const {
         REQUIRE_MESSAGE(node, to_string(node.why()));
@@ -79,7 +98,7 @@ struct lost_quorum {
     }
 
     group members{2};
-    custom_database survivor;
+    custom_database survivor, lost;
     offline_recovery asked;
     u64 old_cluster = 0;
 };
@@ -175,4 +194,15 @@ TEST_CASE_FIXTURE(lost_quorum, "the recovery says why it cannot discard a Storag
     const error why = recover_into(copy).why();
     CHECK(why.code == errc::corrupt);
     CHECK(to_string(why).find("discard_corrupt_tail does not apply") != std::string::npos);
+    CHECK(to_string(why).find("Recover from another member") != std::string::npos);
+    check_recovery_of_other_member();
+}
+
+TEST_CASE_FIXTURE(lost_quorum, "another member is recovered if a Storage has lost its entries") {
+    custom_database copy;
+    const error why = recover_offline(log_without_entries({&survivor.rows}), survivor.snapshots,
+                                      copy.log(), copy.snapshots, asked)
+                          .why();
+    CHECK(to_string(why).find("Recover another member") != std::string::npos);
+    check_recovery_of_other_member();
 }

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <string>
 
+#include <raftkit/admin.hpp>
 #include <raftkit/exactly_once.hpp>
 #include <raftkit/node/recover_offline.hpp>
 #include <raftkit/node/restore_to.hpp>
@@ -240,6 +241,27 @@ TEST_CASE("a new cluster begins with a compressed chain, before and after its me
     CHECK((wrappers(merged.machine()) == node.read(wrappers, hang_timeout).value()));
 }
 
+TEST_CASE("an incremental snapshot replaces a state once its store is opened through chained") {
+    const site source, target;
+    replicated<wrapped_map> node = open_stacked(source).value();
+    (void)add_and_save(node, long_note);
+    const snapshot_id delta = add_and_save(node, "a");
+    node.stop();
+    replicated<wrapped_map> other = open_stacked(target).value();
+    (void)add_and_save(other, "replaced");
+
+    const std::string copy = source.store + "-copy";
+    fs::copy(source.store, copy, fs::copy_options::recursive);
+    compressed_store store{file_snapshots(copy)};
+    const error unopened = store.recover({}).why();
+    REQUIRE_MESSAGE(!unopened, to_string(unopened));
+    const error why = other.replace_state(store.open(delta).value(), hang_timeout).why();
+    CHECK(to_string(why).find("Open the store through chained<>") != std::string::npos);
+    chained<compressed_store> chain(std::move(store));
+    REQUIRE(other.replace_state(chain.open(delta).value(), hang_timeout));
+    CHECK(text_of<wrapped_map>(std::move(other)) == long_note + "a");
+}
+
 TEST_CASE("a new schema starts a new chain") {
     const site source;
     (void)save_note<exactly_once<with_alarm<map_notes>>>(source);
@@ -291,8 +313,13 @@ TEST_CASE("restore_to and merge_log reject a schema that the state machine does 
     file_snapshots archive(source.store);
     REQUIRE(archive.recover({}));
     simple_adapter<simple_notes> state;
-    CHECK(restore_to(state, archive, {.index = saved.manifest().meta.id.at.index}).why().code ==
-          errc::incompatible);
+    const restore_target target{.index = saved.manifest().meta.id.at.index};
+    const error why = restore_to(state, archive, target).why();
+    CHECK(why.code == errc::incompatible);
+    CHECK(to_string(why).find("Use an application version that reads") != std::string::npos);
+    simple_adapter<newer_notes> newer;
+    REQUIRE(restore_to(newer, archive, target));
+    CHECK(newer.machine().text() == long_note);
     CHECK(merge_log<simple_adapter<simple_notes>>().restore(saved).why().code ==
           errc::incompatible);
 }

@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
 from advice import ELECTION, check_data, cluster_id_of, recover
 from group_recovery import LOST, Hosts, change, wait_for_value
@@ -12,7 +13,7 @@ from identity import grow, wait_for_refusal
 from raftctl import RAFTCTL, address, join_node, raftctl, restored_keys, roles
 from readiness import wait_until_ready
 from sharding import KEY, Sharded, groups_of
-from support import DEADLINE, Cluster, NotRun, free_port, run, tests_of, wait_until
+from support import DEADLINE, FAULTS, Cluster, NotRun, free_port, run, tests_of, wait_until
 
 
 def advice(pattern, *words, at=()):
@@ -124,6 +125,31 @@ def test_add_host():
         change("transfer", 4, at=hosts.nodes)
         for group in KEY:
             wait_for_value(new, b"latest", group)
+
+
+def test_add_slow_host():
+    """add-host completes with a longer timeout if the new host is still copying the state"""
+    if not FAULTS:
+        raise NotRun("no library of faults in this build")
+    with Hosts(1, ["--trailing", 0]) as hosts:
+        old, switch = hosts.nodes[0], Path(hosts.folder, "faults")
+
+        def is_compacted():
+            hosts.put(KEY[LOST], "latest")
+            raftctl([old], "snapshot")
+            return b"first_log_index:1\r" not in old.ask("RAFT", LOST, "STATUS")
+        wait_until(is_compacted, "a compacted log")
+        new = join_node(hosts)
+        new.kill()
+        switch.write_text("hang 0 staging-")
+        new.start("--join", cluster_id_of(old), env=dict(os.environ, LD_PRELOAD=FAULTS, KVD_FAULTS=str(switch)))
+        add_host, pattern = ("add-host", 2, address(new)), r"is still copying the state; raise (--\w+)"
+        option = wait_until(lambda: re.search(pattern, run_raftctl("--timeout", 1, *add_host, at=hosts.nodes).stderr),
+                            "the advice")[1]
+        switch.unlink()
+        raftctl(hosts.nodes, option, int(DEADLINE), *add_host)
+        assert roles(hosts.nodes, "--group", LOST)[2] == "voter"
+        wait_for_value(new, b"latest")
 
 
 def test_drain():
@@ -246,6 +272,26 @@ def test_command_from_status():
         option = advice(r"Nothing was done: add (\S+)", *command, at=[two])[1]
         advice("Start the host, and add it to the group", *command, option, at=[two])
         add_to_group(hosts, one)
+        hosts.put(KEY[LOST], "newer")
+        wait_for_value(one, b"newer")
+
+
+def test_add_host_with_outdated_replica():
+    """add-host completes once rejoin-group has set aside the host's replica from before a restore"""
+    with Hosts(2) as hosts:
+        one, two = hosts.nodes
+        hosts.kill()
+        for node in one, two:
+            cluster_id = change("restore-group", node.data, hosts.backup, "--yes")["cluster"]
+        for node in one, two:
+            node.start()
+        add_host, pattern = ("add-host", 1, address(one)), r"once recovered, the host may need ([-\w]+)"
+        command = wait_until(lambda: re.search(pattern, run_raftctl("--timeout", 1, *add_host, at=hosts.nodes).stderr),
+                             "the advice")[1]
+        one.stop()
+        change(command, one.data, cluster_id, "--yes", at=[two])
+        one.start()
+        raftctl(hosts.nodes, "--timeout", int(DEADLINE), *add_host)
         hosts.put(KEY[LOST], "newer")
         wait_for_value(one, b"newer")
 

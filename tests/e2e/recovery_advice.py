@@ -15,8 +15,8 @@ from group_recovery import Hosts, wait_for_value
 from mounts import enter_mount_namespace
 from raftctl import attempt, raftctl, restored_keys
 from readiness import get, page, wait_until_ready
-from sharding import KEY, Sharded
-from support import DEADLINE, FAULTS, Cluster, NotRun, retry, run, tests_of, wait_until
+from sharding import KEY, Sharded, groups_of
+from support import DEADLINE, FAULTS, SHORT, Cluster, NotRun, alone, retry, run, tests_of, wait_until
 
 
 def advice(pattern, *words):
@@ -240,6 +240,41 @@ def test_recover_hosts():
         for group in KEY:
             wait_for_value(one, b"newer" if group == 1 else b"latest", group)
         assert two.process.wait(DEADLINE) == 3 and "outdated" in two.log_text()
+
+
+def test_recovery_onto_a_full_disk():
+    """inspect recover and unpack succeed with the same arguments once their target's disk has space"""
+    with Hosts(1) as hosts, small_disk(hosts, 16) as disk:
+        node = hosts.nodes[0]
+        for number in range(80):
+            hosts.put("{%s}%d" % (KEY[1], number), "x" * 30_000)
+        node.kill()
+        for words in ("unpack", node.data, "1", disk + "/group"), ("recover", node.data, disk + "/new", "--yes"):
+            ballast = fill(disk)
+            os.truncate(ballast, ballast.stat().st_size - (3 << 19))  # Only the log's first segment fits.
+            advice("is full. Free some space, and repeat the command", *words)
+            ballast.unlink()
+            succeeds(*words)
+        node.data = disk + "/new"
+        wait_for_value(node.start(), b"latest")
+        assert hosts.ask("GET", "{%s}79" % KEY[1]) == b"x" * 30_000
+
+
+@alone
+def test_old_address_of_a_large_host():
+    """a recovered host with more than 256 groups stops a returning host if it starts at its old address"""
+    with Cluster(2, ["--groups", 257], SHORT, start=False) as hosts:
+        one, two = hosts.nodes
+        for node in hosts.nodes:
+            node.start()
+        for node in hosts.nodes:
+            wait_until(lambda: all(int(each["applied"]) for each in groups_of(node).values()), "a commit in each group")
+        for node in hosts.nodes:
+            node.kill()
+        advice("start this host at its old address", "recover", one.data, one.data + "-new", "--yes")
+        one.data += "-new"
+        one.start()
+        assert two.start(wait=False).process.wait(DEADLINE) == 3 and "outdated" in two.log_text()
 
 
 def test_survivor_without_usable_state():

@@ -1,6 +1,6 @@
 """Rolling upgrades from the kvd of 0.5, and the current tools against its nodes."""
 
-from raftctl import FAILED, raftctl
+from raftctl import FAILED, execute, raftctl
 from support import KVD, SHORT, Cluster, run
 from upgrade_from_0_3 import start_old, test_many_groups, test_one_group
 from upgrade_from_0_4 import check_tools_and_history, test_old_quorum
@@ -24,6 +24,12 @@ def test_disk_commands():
         assert granted["nodes"] == [{"id": 2, "group": 1}] and granted["too_old"] == [{"id": 1}, {"id": 3}]
         first, second, _ = raftctl(cluster.nodes, "disk")["nodes"]
         assert "before 0.6" in first["error"] and second["log_bytes"] > 0 and "limit_bytes" not in second
+        warning = execute("-e", cluster.nodes[0].data, "admit", 1000).stderr
+        assert "admits nothing while its disk is full. Upgrade it" in warning, warning
+        cluster.nodes[0].stop()
+        cluster.nodes[0].program = KVD
+        cluster.nodes[0].start()
+        assert raftctl(cluster.nodes, "admit", 1000)["too_old"] == [{"id": 3}]
 
 
 if __name__ == "__main__":

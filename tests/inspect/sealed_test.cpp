@@ -96,6 +96,22 @@ TEST_CASE("recovering a host avoids an encrypted snapshot whose base may be corr
     CHECK(here.run("inspect list new/snap/*/ | awk '{ print $1 }'") == "index\n3\n");
 }
 
+TEST_CASE("another host is recovered if the only encrypted snapshot may lack its base") {
+    shell here;
+    const identity group = create_host(here, 6);
+    (void)here.run("mkdir -p host/snap/" + hosting::snapshot_directory_name(group));
+    for (const u64 index : {3U, 6U}) save(here, index, 40 + index, false);
+    (void)here.run(
+        "mv store/snap-* host/snap/*/ && cp -r host other && "
+        "rm host/snap/*/snap-*3/section-000.snap");
+    const std::string advice = "If the recovered group does not open, use another host or a backup";
+    CHECK(has(here.run("inspect recover host doubtful --yes"), advice));
+    CHECK_FALSE(has(here.run("inspect recover other new --yes"), advice));
+    CHECK(here.status == 0);
+    CHECK(here.run("inspect list new/snap/*/ | awk '{ print $1 }'") == "index\n6\n3\n");
+    CHECK(has(here.run("inspect export new/snap/*/ - --key-file keys"), "the state at 6"));
+}
+
 TEST_CASE("recovering a host needs the base of a compressed delta, and copies both") {
     shell here;
     const std::string name = hosting::snapshot_directory_name(create_host(here, 6));
@@ -200,6 +216,22 @@ TEST_CASE("an export is decrypted with the key file and stays encrypted without 
     CHECK(!has(here.run("cat shut"), "the state"));
     CHECK(has(here.run("inspect import shut back && inspect verify back --key-file keys"),
               ": intact, 14 bytes"));
+}
+
+TEST_CASE("another snapshot is exported if the transfer of an encrypted one was interrupted") {
+    shell here;
+    save(here, 3, 41, false);
+    const tampering_codec seal(codec::sodium_cipher::from_file(here.place / "keys").value());
+    using both = codec::chain<codec::zero_runs, tampering_codec>;
+    coded<file_snapshots, both> store(file_snapshots(here.place / "store"), both({}, seal));
+    REQUIRE(store.recover({}));
+    const conform::contents all{std::vector<std::byte>(128)};
+    auto writer = store.create(conform::described_manifest(6, 1, 6, 64, all)).value();
+    REQUIRE(writer.write(conform::piece_of(all, 0, 0, 64)));
+    REQUIRE(writer.suspend());
+    CHECK(has(here.run("inspect export store/snap-*6 - --key-file keys"),
+              "its transfer was interrupted: name another one"));
+    CHECK(has(here.run("inspect export store/snap-*3 - --key-file keys"), "the state at 3"));
 }
 
 TEST_CASE("a tampered chunk with valid checksums is reported as corrupt if the key is given") {

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/node/restore_to.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 
@@ -282,6 +283,28 @@ TEST_CASE("who gives up in the middle gets a certain answer, and saves go on") {
     CHECK(!c.set(1, 6));
 }
 
+TEST_CASE("a node that is removed during a replacement refers its snapshot request to a member") {
+    backup other(100'000);
+    cluster c(3, small_pieces);
+    c.start_all();
+    const u64 leader = c.elect(), removed = c.follower();
+    const index_t at = c.status(leader).applied;
+    asked<operation> replacement;
+    c.node(leader).replace_state(*other.reader, replacement);
+    REQUIRE(c.run_until([&] { return c.status(removed).applied.value > at.value + 3; }));
+    asked<snapshot_ticket> save;
+    c.node(removed).snapshot_now(save);
+    asked<membership_change> removal;
+    removal.next = *c.node(leader).members();
+    std::erase_if(removal.next.members, [&](const member& one) { return one.id.value == removed; });
+    c.node(leader).change_members(removal);
+    REQUIRE(c.run_until([&] { return save.done() && removal.done() && replacement.done(); }));
+    const std::string advice = to_string(save.how);
+    CHECK_MESSAGE(advice.find("Send the request to a member, or add the node") != std::string::npos,
+                  advice);
+    CHECK(c.save(leader).at.index > at);
+}
+
 TEST_CASE("a replacement that is too late says so, in the trial as in the log") {
     backup other(20'000);
     for (const bool in_the_log : {false, true}) {
@@ -385,4 +408,28 @@ TEST_CASE("a leader keeps the space for its next snapshot while a replacement is
     CHECK(replacement.how.code == errc::busy);
     CHECK(replacement.how.detail == u64(errc::no_space));
     CHECK(c.values(leader).at(1) == 5);
+}
+
+TEST_CASE("a replacement that finds the leader's disk full succeeds once space has been freed") {
+    backup other(20'000);
+    cluster c(3, small_pieces);
+    c.start_all();
+    const u64 leader = c.elect();
+    REQUIRE(!c.set(1, 5));
+    asked<operation> rejected, repeated;
+    c.node(leader).replace_state(*other.reader, rejected);
+    REQUIRE(c.run_until([&] { return c.status(leader).applied.value > 10; }));
+    c.at(leader).disk.room = 2000;
+    REQUIRE(c.run_until([&] { return rejected.done(); }));
+    const std::string advice = to_string(rejected.how);
+    CHECK_MESSAGE(advice.find("Free some disk space. No acknowledged") != std::string::npos,
+                  advice);
+    CHECK(c.values(leader).at(1) == 5);
+
+    c.at(leader).disk.room = ~u64{0};
+    REQUIRE(c.run_until([&] { return c.status(leader).health == node_health::state::ok; }));
+    c.node(c.elect()).replace_state(*other.reader, repeated);
+    REQUIRE(c.run_until([&] { return repeated.done(); }));
+    CHECK(repeated.ok());
+    CHECK(all_have(c, other.digest));
 }

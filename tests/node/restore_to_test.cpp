@@ -1,6 +1,8 @@
 // The state as it was at any index or time, from an archive.
 #include <doctest/doctest.h>
 
+#include <raftkit/base/error_text.hpp>
+#include <raftkit/exactly_once.hpp>
 #include <raftkit/node/restore_to.hpp>
 #include <raftkit/snapshot/chunk_pump.hpp>
 #include <raftkit/snapshot/store/memory.hpp>
@@ -260,20 +262,47 @@ TEST_CASE("what was not sealed is not there, and can be written again") {
     CHECK(contents_of(*store.list()).logs.size() == 1);
 }
 
-TEST_CASE("a machine that knows fewer commands than the log's cluster replays no further") {
+namespace {
+
+struct registers_of_version_3 : register_map {
+    static constexpr u32 commands = 3;
+};
+
+// Returns an archive whose second entry is a configuration with `commands` and `traits`.
+memory_snapshots archive_agreeing_on(u32 commands, u32 traits) {
     memory_snapshots archive;
     block_pool pool;
     run_builder log(pool);
     archive_writer<memory_snapshots> writer(archive);
-    configuration raised{{2}, false, {{{1}, member_role::voter, {}, 0, {}}}, 2, 3};
+    configuration raised{{2}, false, {{{1}, member_role::voter, {}, 0, {}}}, 2, commands};
+    raised.traits = traits;
     std::vector<std::byte> list;
     encode(raised, list);
     REQUIRE(writer.append(log.append({{1}, {1}}, entry_kind::barrier, {}, 0)));
     REQUIRE(writer.append(log.append({{2}, {1}}, entry_kind::membership, list, 0)));
     REQUIRE(writer.seal());
+    return archive;
+}
+
+}  // namespace
+
+TEST_CASE("a machine that knows fewer commands than the log's cluster replays no further") {
+    memory_snapshots archive = archive_agreeing_on(3, 0);
     register_map before, after;
     CHECK(restore_to(before, archive, {.index = {1}}));
     const error why = restore_to(after, archive, {.index = {2}}).why();
     CHECK(why.code == errc::incompatible);
     CHECK(why.detail == 3);
+    CHECK(to_string(why).find("Use the application version of the cluster") != std::string::npos);
+    registers_of_version_3 newer;
+    CHECK(restore_to(newer, archive, {.index = {2}}));
+}
+
+TEST_CASE("a log with idempotent requests is replayed only into exactly_once") {
+    memory_snapshots archive = archive_agreeing_on(0, core::traits_of_exactly_once);
+    register_map plain;
+    const error why = restore_to(plain, archive, {.index = {2}}).why();
+    CHECK(to_string(why).find("Wrap the state machine in exactly_once") != std::string::npos);
+    exactly_once<register_map> wrapped;
+    CHECK(restore_to(wrapped, archive, {.index = {2}}));
 }

@@ -225,6 +225,7 @@ TEST_CASE("a postponed commit is hidden and retried, and its commands are applie
         CHECK(to_string(rejected).find("state machine lacks") != std::string::npos);
         CHECK(one.outcome_of(one.read(1, seconds(1))).code == errc::timed_out);
         CHECK(one.outcome_of(late).code == errc::outcome_unknown);
+        CHECK(to_string(late.how).find("Free some. The node then resumes") != std::string::npos);
         CHECK_FALSE(patient.done());
         CHECK_FALSE(read.done());
 
@@ -393,6 +394,29 @@ TEST_CASE("an engine that is low on space gets only deletes, and its snapshot is
     CHECK_FALSE(three.write("c"));
 }
 
+TEST_CASE("a leader with full followers accepts deletes, and all commands once their disks grow") {
+    engines<false, true> three(3);
+    const std::array<u64, 2> followers{three.follower(), 6 - three.first - three.follower()};
+    for (const u64 id : followers) {
+        three.at(id).files.set_capacity(100 << 20);
+        three.switches(id).unflushed = 1 << 20;
+        three.switches(id).compaction.bytes_needed = 100 << 20;
+    }
+    REQUIRE_FALSE(three.write("a"));
+    for (const u64 id : followers) REQUIRE(three.reaches(id, health::no_space));
+    three.run(seconds(1));
+    const std::string advice = to_string(three.write("b"));
+    CHECK_MESSAGE(advice.find("Delete data from the state, or enlarge the disks of the members "
+                              "that report no_space") != std::string::npos,
+                  advice);
+    CHECK_FALSE(three.write("-"));
+
+    for (const u64 id : followers) three.at(id).files.set_capacity(400 << 20);
+    three.run(seconds(20));
+    CHECK_FALSE(three.write("c"));
+    for (const u64 id : followers) CHECK(three.comes_to_hold(id, "a-c"));
+}
+
 TEST_CASE("a node resumes with a smaller reserve if the peak of a burst never fits") {
     engines one(1);
     testing::sim_disk& disk = one.at(1).files;
@@ -500,6 +524,34 @@ TEST_CASE("an empty durable state is rebuilt from the whole log if its snapshot 
     REQUIRE(snapshot_disk::remove_tree(files, "db"));
     REQUIRE(one.start(1));
     CHECK(one.comes_to_hold(1, "abc"));
+}
+
+TEST_CASE("a manifest is reported as too large for a message until command_bytes_max is raised") {
+    engines three(3);
+    const auto restart_with = [&](u64 id, u32 command_bytes) {
+        three.at(id).options.message_bytes_max = 4096;
+        three.at(id).options.command_bytes_max = command_bytes;
+        three.at(id).options.snapshot_chunk_bytes = 4096;
+        three.at(id).heard.last_failed = {};
+        const error why = three.start(id).why();
+        REQUIRE_MESSAGE(!why, to_string(why));
+    };
+    three.crash(3);
+    for (const u64 id : {1U, 2U}) restart_with(id, 4096);
+    const u64 leader = three.elect();
+    const std::string tables_written(120, 'a');
+    for (const char letter : tables_written) REQUIRE_FALSE(three.write({letter}));
+    for (const u64 id : {1U, 2U}) three.save(id);
+    REQUIRE(three.run_until([&] { return three.status(leader).first.value > 100; }));
+    restart_with(3, 4096);
+    const error& reported = three.at(leader).heard.last_failed.why;
+    REQUIRE(three.run_until([&] { return reported.code == errc::too_large; }));
+    CHECK(to_string(reported).find("Raise command_bytes_max to at least") != std::string::npos);
+
+    const auto manifest_bytes = static_cast<u32>(reported.detail);
+    for (const u64 id : {1U, 2U, 3U}) restart_with(id, manifest_bytes);
+    CHECK(three.comes_to_hold(3, tables_written));
+    for (const u64 id : {1U, 2U}) CHECK_FALSE(three.at(id).heard.last_failed.why);
 }
 
 TEST_CASE("the trigger's snapshot size leaves out the files that a save links") {

@@ -8,11 +8,13 @@
 
 #include <raftkit/admin.hpp>
 #include <raftkit/groups_custom.hpp>
+#include <raftkit/incremental_snapshots.hpp>
 #include <raftkit/node/recover_custom_host.hpp>
 #include <raftkit/open.hpp>
 #include <raftkit/remote/admin.hpp>
 #include <raftkit/replica_set.hpp>
 
+#include <compiled/support/numbered_notes.hpp>
 #include <custom_policies/byte_store.hpp>
 #include <custom_policies/unix_network.hpp>
 #include <groups/support/hosts.hpp>
@@ -184,6 +186,31 @@ TEST_CASE_FIXTURE(operated_hosts,
     auto recovered = open_on(directory(1) + "-new-state");
     const auto contents = [](const tables& state) { return state.contents(); };
     CHECK(must(recovered.read(contents, hang_timeout)) == expected);
+}
+
+TEST_CASE_FIXTURE(operated_hosts, "advice: a typed state is exported for level 1 without deltas") {
+    using namespace note_machines::numbered;
+    open_options node;
+    node.node = common.node;
+    node.self(1).data_in(directory(1)).member(1, address(1));
+    node.node.snapshot_fallback = false;  // Otherwise the second snapshot is not a delta.
+    node.storage = &disk;
+    node.log = false;
+    const std::string store = directory(1) + "/snap";
+    const auto start_node = [&] {
+        return must(open<cow_service>(node.with(incremental_snapshots{})));
+    };
+    {
+        auto chaining = start_node();
+        REQUIRE_FALSE(saves_delta(chaining, store, first_note));
+        REQUIRE(saves_delta(chaining, store, "a"));
+    }
+    advises("inspect export 1/snap old --level 1", "Run the node with snapshot_chain_max = 1");
+    node.node.snapshot_chain_max = 1;
+    auto restarted = start_node();
+    CHECK_FALSE(saves_delta(restarted, store, "b"));
+    restarted.stop();
+    succeeds("inspect export 1/snap old --level 1");
 }
 
 }  // namespace raftctl_advice_tests

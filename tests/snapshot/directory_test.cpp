@@ -107,6 +107,17 @@ struct linking_tables : tables {
     std::string source;
 };
 
+// A state machine that copies a file into its checkpoint.
+struct copying_tables : tables {
+    result<void> checkpoint(const std::string& into) {
+        return snapshot_disk::write_file(files, into + "/renamed", disk->content(source),
+                                         {.write = true, .create = true});
+    }
+    sim_disk* disk;
+    std::string source;
+    testing::sim_files files = disk->files();
+};
+
 // A later version of the state machine, which changes its tables in place.
 struct mutable_tables : tables {
     static bool is_immutable(std::string_view) { return false; }
@@ -310,8 +321,17 @@ TEST_CASE_FIXTURE(two_replicas, "an undeclared link is saved as a copy, unless t
         while (step && !step->end) step = image.next(bytes);
         CHECK(detail::is_caused_by(step.why(), detail::checkpoint_errors.file_changed));
         CHECK(to_string(step.why()).find("renamed") != std::string::npos);
+        CHECK(to_string(step.why()).find("Copy such files") != std::string::npos);
     }
     CHECK_FALSE(leader.verify(meta.id));
+
+    copying_tables copying{leader.state, &leader_disk, state.source};
+    auto image = checkpoints::capture(copying).value();
+    REQUIRE(leader_disk.flip_bits(state.source, 0));
+    std::vector<std::byte> bytes(chunk_size);
+    result<image_step> step = image.next(bytes);
+    while (step && !step->end) step = image.next(bytes);
+    CHECK(step);
 }
 
 TEST_CASE_FIXTURE(two_replicas, "an immutable file that grows fails the save, but is not corrupt") {
@@ -367,6 +387,16 @@ TEST_CASE("a restore rejects an invalid index before it creates a file") {
     CHECK(disk.paths().empty());
     CHECK(restore_index(magic + "m..x" + '\0') == errc::ok);
     CHECK(restore_index(magic + "mmissing" + '\0', true) == errc::corrupt);
+}
+
+TEST_CASE_FIXTURE(two_replicas, "another snapshot is restored after one with an invalid index") {
+    const std::string index = std::string(detail::directory_index_magic) + "m../x" + '\0';
+    const error why = checkpoints::writer<tables>(follower.state, {})
+                          .write({0, 0, buffer::copy_of(as_bytes(index)), true, false})
+                          .why();
+    CHECK(to_string(why).find("Use another snapshot or backup") != std::string::npos);
+    install(save_with(leader, "a"));
+    CHECK(agree());
 }
 
 TEST_CASE("a state directory that contains a node's data is never replaced") {

@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include <cstdlib>
+#include <raftkit/base/error_text.hpp>
 #include <raftkit/testing/crash_points.hpp>
 
 using namespace wal_test;
@@ -170,6 +171,16 @@ const std::vector<script>& scripts() {
     return all;
 }
 
+// Drops a file's clean pages from the page cache before the read with the number `evicts_at`.
+struct evicting_files : raftkit::testing::sim_files {
+    result<u64> read_at(handle& file, u64 offset, mutable_byte_span into) noexcept {
+        if (++*reads == evicts_at) forget_cached(file);
+        return sim_files::read_at(file, offset, into);
+    }
+    u64* reads;
+    u64 evicts_at;
+};
+
 // Builds with a sanitizer draw some of the calls.
 constexpr u64 calls_max = RAFTKIT_TEST_SANITIZED ? 12 : 2000;
 
@@ -191,6 +202,34 @@ TEST_CASE("a crash at any call loses nothing that was acknowledged, and the log 
             CHECK(seen.recoveries == seen.crashes);
         }
     }
+}
+
+TEST_CASE("a log whose unsynced frame is evicted while it opens needs only another restart") {
+    u64 advised = 0;
+    for (u64 nth = 1, reads = 1; nth <= reads; ++nth) {
+        CAPTURE(nth);
+        sim_disk disk(1);
+        promise acknowledged;
+        {
+            process node(disk);
+            REQUIRE(node.open());
+            REQUIRE_FALSE(node.run(append(1, 1, 2, 1000)).status);
+            acknowledged.states = {node.model};
+            disk.fail(disk_call::sync, 1, EIO);
+            REQUIRE(node.run(append(3, 1, 2, 1000)).status);
+            disk.process_crash();
+        }
+        reads = 0;
+        mailbox unread;
+        basic_wal<evicting_files, inline_runner> log(small_options(), {disk.files(), &reads, nth});
+        const error why = log.open(who, {&unread}).why();
+        log.close();
+        if (!detail::is_caused_by(why, detail::storage_errors.unsynced_frame_lost)) continue;
+        ++advised;
+        CHECK(to_string(why).find("Restart the node") != std::string::npos);
+        CHECK(go_on(disk, acknowledged) == "");
+    }
+    CHECK(advised != 0);
 }
 
 // scenario I128; known as fsyncgate. After a failed sync the pages are read as if all were well,
