@@ -59,7 +59,8 @@ result<survivor> open_survivor(const std::string& directory, bool discard_corrup
         return refuse("nothing was done, because the log in " + directory + " is unusable" +
                       (intact_prefix_of(directory)
                            ? ". Prefer an intact host or a backup. Otherwise run inspect recover "
-                             "with --discard-corrupt-tail, which loses the latest writes"
+                             "with --discard-corrupt-tail, which loses the latest writes, and "
+                             "any group whose records are all corrupt"
                            : ""));
     }
     return survivor{{}, directory, std::move(*lock), std::move(log)};
