@@ -11,8 +11,7 @@ import transient
 from mounts import enter_mount_namespace
 from raftctl import attempt, raftctl
 from sharding import GROUPS, Sharded
-from support import (HELD, SHORT, Cluster, NotRun, case_seed, is_accepted, retry, retry_until_rejected, run, tests_of,
-                     wait_until)
+from support import HELD, SHORT, Cluster, NotRun, case_seed, is_accepted, retry, run, tests_of, wait_until
 
 DISK_BYTES, VALUE_BYTES = 24 << 20, 40_000
 SMALL_SEGMENTS = ["--segment-bytes", 262144]
@@ -93,7 +92,7 @@ class SmallDisks(OnSmallDisks, Cluster):
     def is_saturated(self):
         """Returns whether a quorum is full, and has saved all of the committed log."""
         commit = self.leader().raft()["commit_index"]
-        return sum(node.raft()["snapshot_index"] == commit and
+        return sum(node.raft()["snapshot_index"] == commit and len(snapshots(node)) == 1 and
                    attempt([node], "status")[1]["nodes"][0]["groups"][0]["health"] == "no_space"
                    for node in self.alive()) >= 2
 
@@ -161,8 +160,9 @@ def test_deleted_spares():
     """a node whose spare segments have been deleted keeps running"""
     with Cluster(1, SMALL_SEGMENTS) as cluster:
         node = cluster.nodes[0]
+        pattern = os.path.join(node.data, "**", "spare-*.log")
         for prefix in "abc":
-            for path in wait_until(lambda: glob.glob(os.path.join(node.data, "**", "spare-*.log"), recursive=True), "a spare"):
+            for path in wait_until(lambda: glob.glob(pattern, recursive=True), "a spare"):
                 os.unlink(path)
             cluster.write(20, prefix, 50_000)
         node.kill()
@@ -188,8 +188,11 @@ def test_member_was_down():
 def test_admit():
     """raftctl admit lets commands that are not marked as deletes shrink a full cluster"""
     with SmallDisks() as cluster:
-        cluster.fill()
-        retry_until_rejected(transient.NO_SPACE[0], transient.ELECTION, cluster.ask_leader, "SET", "k0", "")
+        def rejects_small_write():  # A member reports the lack of space for a while after it has ended.
+            cluster.fill()
+            reply = cluster.ask("SET", "small", "")
+            return not is_accepted(reply, WHILE_FULL) and reply.startswith(transient.NO_SPACE)
+        wait_until(rejects_small_write, "a full leader")
         raftctl(cluster.nodes, "admit", 100_000)
         cluster.shrink("SET", "")
         raftctl(cluster.nodes, "admit", 0)

@@ -25,7 +25,9 @@ CLIENTS, ROW_LIFETIME_S, SNAPSHOT_ENTRIES = 3, 10, 100
 LANES = {table.CRASH: "crash", table.PAUSE: "pause", table.STUCK_APPLY: "stuck apply", table.NETWORK: "network",
          table.SLOW_LINKS: "network", table.CLOCKS: "clock", table.DESCRIPTORS: "descriptors",
          table.FULL_DISK: "full disk", table.STALLED_DISK: "stalled disk", table.IO_ERROR: "I/O error",
-         table.BAD_SECTOR: "bad sector", table.EMPTY_DISK: "empty disk"}
+         table.BAD_SECTOR: "bad sector", table.EMPTY_DISK: "empty disk", table.DELETED_FILE: "deleted file"}
+# The checks for leaks need a state of constant size, and a lost last sector is only detected without load.
+ROWS_NOT_RUN = {table.GROWING_STATE, table.LARGE_SECTOR}
 ROWS_THAT_RESTART = table.CRASH, table.IO_ERROR, table.BAD_SECTOR, table.EMPTY_DISK
 
 

@@ -13,7 +13,7 @@ LEFT, WIDTH, RIGHT = 92, 440, 18  # The margins and the plotting area of one run
 LANE, PANEL, GAP = 12, 70, 30  # The heights of a row of marks, of a panel, and of the space for its title.
 POINTS_MAX = 300
 FAULT_LANES = ("crash", "pause", "stuck apply", "network", "clock", "descriptors", "full disk", "stalled disk",
-               "I/O error", "bad sector", "empty disk")
+               "I/O error", "bad sector", "empty disk", "deleted file")
 OPERATION_LANES = ("snapshot", "backup", "replacement", "new client")
 COLOURS = {"member 1": "#a9c7e0", "member 2": "#bdbdbd", "client": "#009e73", "member 3": "#0b5394"}
 

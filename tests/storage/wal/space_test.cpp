@@ -301,21 +301,25 @@ TEST_CASE("the space for snapshots falls evenly, and is really free once it is w
         // The first segment is sparse, and the log leaves it early.
         if (index * 1000 > segment) CHECK(before - space <= segment / 2 + 4096);
     }
+    const auto finish_deletions = [&] {
+        work(node, seconds(10));
+        disk.commit_journal();
+    };
     const u64 used = disk.used_bytes();
     CHECK(node.wal().snapshot_space(space) == space);
-    work(node, seconds(10));
+    finish_deletions();
     CHECK(disk.used_bytes() == used - segment);
     CHECK(node.wal().snapshot_space(space) == space);
     CHECK(capacity - disk.used_bytes() >= space);
 
     CHECK(node.wal().snapshot_space(0) == space);
-    work(node, seconds(10));
+    finish_deletions();
     CHECK(disk.used_bytes() == used);
 
     // A large save has taken all but one segment. Only a small state may count on that one.
     disk.set_capacity(used);
     CHECK(node.wal().snapshot_space(segment) < segment);  // This releases a spare.
-    work(node, seconds(10));
+    finish_deletions();
     CHECK(node.wal().snapshot_space(segment) == segment);
     CHECK(node.wal().snapshot_space(segment + 1) < segment);
 }
