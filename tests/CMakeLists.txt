@@ -77,7 +77,9 @@ else()
             add_dependencies(raftkit_threaded_tests ${program})
         endif()
         foreach(file IN LISTS ARGN)
-            if(name STREQUAL "exhaustive")
+            if(file MATCHES "/raftctl_advice_test" AND (NOT TARGET raftctl OR CMAKE_CXX_FLAGS MATCHES "-fsanitize"))
+                continue()  # The file has test cases only if it can run raftctl.
+            elseif(name STREQUAL "exhaustive")
                 raftkit_register_test(${program} "${file}" "" "${labels}")
                 set_tests_properties("${test}" PROPERTIES COST 60)  # CTest starts costly tests first.
             elseif(file MATCHES "${sampled_tests}")
