@@ -130,14 +130,18 @@ def test_leader_has_larger_disk():
 
 
 def test_follower_has_smaller_disk():
-    """a follower for which the state was too large catches up once the state has shrunk"""
+    """a follower for which the state was too large catches up once that state has become small"""
     with SmallDisks((DISK_BYTES, DISK_BYTES, DISK_BYTES // 3), HELD) as cluster:
         cluster.make_leader(cluster.nodes[0])
-        cluster.fill()
+        for number in range(240):
+            cluster.written["k%d" % number] = value = cluster.random.randbytes(VALUE_BYTES)
+            retry(WHILE_FULL, cluster.ask, "SET", "k%d" % number, value)
         cluster.nodes[2].wait_for_log("snapshot failed")
-        for _ in range(4):
-            cluster.shrink("DEL")
-        raftctl(cluster.nodes[:1], "snapshot")
+        # One command deletes the keys, so the follower never receives a state that only just fits its disk.
+        retry(WHILE_FULL, cluster.ask, "DEL", *list(cluster.written)[16:])
+        for node in cluster.nodes[:2]:
+            cluster.caught_up(node)
+            raftctl([node], "snapshot")
         cluster.caught_up(cluster.nodes[2])
 
 
