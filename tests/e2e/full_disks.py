@@ -61,10 +61,6 @@ class OnSmallDisks:
         for key, value in self.written.items():
             assert retry(transient.ELECTION, self.ask, "GET", key) == value, key
 
-    def reported(self):
-        """Returns the status of every group on every member."""
-        return [group for node in attempt(self.nodes, "status")[1]["nodes"] for group in node["groups"]]
-
     def fill_and_shrink_five_times(self):
         for round_number in range(5):
             self.fill()
@@ -105,7 +101,9 @@ class SmallHosts(OnSmallDisks, Sharded):
         self.mount_and_start((DISK_BYTES,) * 3)
 
     def is_saturated(self):
-        return all(group["health"] == "no_space" for group in self.reported())
+        """Returns whether a host is full. It then rejects the next key if it leads that key's group."""
+        return any(all(group["health"] == "no_space" for group in node["groups"])
+                   for node in attempt(self.nodes, "status")[1]["nodes"])
 
 
 def test_fill_and_shrink():
