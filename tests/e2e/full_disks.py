@@ -86,11 +86,13 @@ class SmallDisks(OnSmallDisks, Cluster):
         return self.ask_leader(*words)
 
     def is_saturated(self):
-        """Returns whether a quorum is full, and has saved all of the committed log."""
-        commit = self.leader().raft()["commit_index"]
-        return sum(node.raft()["snapshot_index"] == commit and len(snapshots(node)) == 1 and
-                   attempt([node], "status")[1]["nodes"][0]["groups"][0]["health"] == "no_space"
-                   for node in self.alive()) >= 2
+        """Returns whether the leader or a quorum is full, and has saved all of the committed log."""
+        leader = self.leader()
+        commit = leader.raft()["commit_index"]
+        full = [node for node in self.alive()
+                if node.raft()["snapshot_index"] == commit and len(snapshots(node)) == 1 and
+                attempt([node], "status")[1]["nodes"][0]["groups"][0]["health"] == "no_space"]
+        return leader in full or len(full) >= 2
 
 
 class SmallHosts(OnSmallDisks, Sharded):
