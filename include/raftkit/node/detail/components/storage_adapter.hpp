@@ -15,7 +15,7 @@ void limit_batches([[maybe_unused]] Storage& storage, [[maybe_unused]] u32 count
     if constexpr (need::storage_batches_max<Storage>) storage.batches_max(count);
 }
 
-/// Returns a function that tells whether the log leaves a number of bytes of its disk to snapshots.
+/// Returns a function that checks whether the log leaves a number of bytes free for snapshots.
 /// The log should try to leave `wanted` bytes. Without snapshot_space(), the space for snapshots is
 /// taken to be the space for entries.
 template <class Storage>
