@@ -198,6 +198,21 @@ def test_limit_lowered_with_saved_leader():
         writer.check()
 
 
+def test_limit_lowered_with_long_log():
+    """a host above its limit frees its old segments, although its snapshots have grown by their entries"""
+    with Sharded(1, [FLAG, 8 * LIMIT, "--segment-bytes", 2 << 20]) as cluster:
+        writer, node = Writer(cluster.ask), cluster.nodes[0]
+        writer.grow_to(0.15 * LIMIT)
+        save(node)
+        writer.grow_to(0.21 * LIMIT)
+        node.kill()
+        for flag, value in (FLAG, LIMIT // 8), DEFAULT_SEGMENTS:
+            cluster.options[cluster.options.index(flag) + 1] = str(value)
+        node.start()
+        writer.shrink_to(0.02 * LIMIT)
+        writer.check()
+
+
 def test_disk_use():
     """raftctl disk attributes each file to one use, on a node and on a host"""
     for more, store in ([], "snap"), (["--groups", 2], "snap/99"):

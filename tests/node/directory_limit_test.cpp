@@ -75,6 +75,16 @@ struct letters {
     void restore(std::string&& saved) { all = std::move(saved); }
 };
 
+TEST_CASE_FIXTURE(limited_directory,
+                  "an exceeded limit leaves space for a save and for a host's reclaim") {
+    for (const char* name : {"/snap", "/log", "/state"}) fs::create_directory(path + name);
+    std::ofstream(path + "/snap/large") << std::string(2 * limit_bytes, 'x');
+    REQUIRE(eventually([&] { return free_in(path) == 0; }));
+    CHECK(free_in(path + "/state") == 0);
+    CHECK(free_in(path + "/snap") == megabyte / 4);
+    CHECK(free_in(path + "/log") == megabyte / 4);
+}
+
 TEST_CASE("open() fits its defaults to a small limit, and rejects a limit that is too small") {
     const directory files;
     auto options = open_options().self(1).data_in(files.path).member(1, free_address());
