@@ -111,6 +111,7 @@ else()
         raftkit_move_tests("${optimized_tests}" files exhaustive_files)
         raftkit_move_tests("${other_exhaustive_tests}" files exhaustive_files)
         raftkit_move_tests("${tests_of_both_modes}" files files_of_both_modes)
+        raftkit_move_tests("${conform_tests}" files conform_files)
         list(APPEND files ${samples})
         set(labels ${layer})
         if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread" AND layer IN_LIST threaded_layers)
@@ -122,9 +123,11 @@ else()
         endif()
     endforeach()
     raftkit_test_program(exhaustive "exhaustive;extended" ${exhaustive_files})
+    raftkit_test_program(conform "testing;extended" ${conform_files})
 
     # The same node once more, with its machine and its policies behind the tables of the compiled part.
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/compiled/*_test.cpp")
+    raftkit_move_tests("${scenario_tests}" files scenario_files)
     raftkit_test_program(compiled "compiled;threads" ${files} ${files_of_both_modes})
     target_sources(raftkit_compiled_tests PRIVATE
         compat/headers_of_raftkit_test.cpp compat/headers_of_open_test.cpp)
@@ -134,6 +137,7 @@ else()
     file(GLOB files CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/groups/*_test.cpp")
     set(header_only "${CMAKE_CURRENT_SOURCE_DIR}/groups/header_only_test.cpp")
     list(REMOVE_ITEM files "${header_only}")
+    raftkit_move_tests("${scenario_tests}" files scenario_files)
     raftkit_test_program(groups "groups;threads" ${files})
     target_link_libraries(raftkit_groups_tests PRIVATE raftkit::compiled_groups)
     add_executable(raftkit_exit_in_writer groups/exit_in_writer.cpp)
@@ -173,14 +177,21 @@ else()
     list(REMOVE_ITEM files ${header_only})
     raftkit_test_program(remote_header_only remote ${header_only})
     target_link_libraries(raftkit_remote_header_only_tests PRIVATE $<TARGET_NAME_IF_EXISTS:serving_beast>)
+    raftkit_move_tests("${scenario_tests}" files scenario_files)
     raftkit_test_program(remote "remote;threads" ${files})
     target_link_libraries(raftkit_remote_tests PRIVATE
         raftkit::compiled_groups $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
     target_sources(raftkit_remote_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples/raftctl/placement.cpp")
     target_include_directories(raftkit_remote_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
+
+    raftkit_test_program(scenarios "groups;threads;extended" ${scenario_files})
+    target_link_libraries(raftkit_scenarios_tests PRIVATE raftkit::compiled_groups)
+    target_include_directories(raftkit_scenarios_tests PRIVATE "${PROJECT_SOURCE_DIR}/examples")
     if(TARGET raftctl AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-        add_dependencies(raftkit_remote_tests raftctl)
-        target_compile_definitions(raftkit_remote_tests PRIVATE RAFTKIT_RAFTCTL="$<TARGET_FILE:raftctl>")
+        foreach(program IN ITEMS raftkit_remote_tests raftkit_scenarios_tests)
+            add_dependencies(${program} raftctl)
+            target_compile_definitions(${program} PRIVATE RAFTKIT_RAFTCTL="$<TARGET_FILE:raftctl>")
+        endforeach()
     endif()
 
     # Some kept snapshots are compressed; without the library their test is left out.
@@ -232,13 +243,6 @@ else()
         endif()
     endif()
 
-    # These tests spend most of their time waiting for timeouts, so only CI runs them.
-    foreach(test IN ITEMS testing/conform/network groups/advice)
-        if(TEST ${test})
-            set_property(TEST ${test} APPEND PROPERTY LABELS extended)
-        endif()
-    endforeach()
-
     # The stored inputs of the fuzz targets, under every compiler and sanitizer.
     raftkit_test_program(fuzz "fuzz;extended" "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_test.cpp")
     target_link_libraries(raftkit_fuzz_tests PRIVATE raftkit_fuzz_targets)
@@ -263,14 +267,14 @@ foreach(folder IN ITEMS bench compat compile_fail compiled docs e2e examples lin
     add_subdirectory(${folder})
 endforeach()
 
-set(programs ${layers} adapters backup exhaustive fuzz groups_header_only header_only inspect kvd
+set(programs ${layers} adapters backup conform exhaustive fuzz groups_header_only header_only inspect kvd
     remote_header_only rocksdb sqlited)
 list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
 raftkit_share_code(raftkit_shared_code ${programs} raftkit_shared_node raftkit_fuzz_targets
     raftkit_server_components raftkit_sql_components backup custom_policies inspect_commands kvd
     locks_simulation raftctl serving sqlited sqlited_parts)
 
-set(programs asio_drive boost_asio_drive compiled groups remote rocksdb_nodes tls_open)
+set(programs asio_drive boost_asio_drive compiled groups remote rocksdb_nodes scenarios tls_open)
 list(TRANSFORM programs REPLACE ".+" "raftkit_\\0_tests")
 file(GLOB reasons RELATIVE "${PROJECT_SOURCE_DIR}/examples/reasons" "${PROJECT_SOURCE_DIR}/examples/reasons/*.cpp")
 list(TRANSFORM reasons REPLACE "^(.+)\\.cpp$" "reason_\\1")

@@ -27,6 +27,18 @@ raftkit_test_patterns(other_exhaustive_tests
 raftkit_test_patterns(sampled_tests "node/crash")
 set(sample_environment RAFTKIT_CRASH_CALLS=16)
 
+# These tests of precompiled mode compile further nodes and hosts with custom components, or wait for
+# timeouts. They form the program raftkit_scenarios_tests, which CI runs.
+raftkit_test_patterns(scenario_tests
+    "compiled/(limitations|recover_components)"
+    "groups/(advice|byte_stream|custom_log|per_core)"
+    "remote/raftctl_advice")
+
+# These tests mostly run the conformance suites on faulty components. They form the program
+# raftkit_conform_tests, which CI runs.
+raftkit_test_patterns(conform_tests
+    "testing/conform/(database_bugs|example_parts|log_fields|network|object_client.*|restarts|socket_transport)")
+
 # These tests open real nodes, each with another type. The default tier runs them in precompiled mode,
 # where they share one node, and CI repeats them in header-only mode.
 raftkit_test_patterns(tests_of_both_modes "node/(directory_limit|drive/loop|first_start|fixed_state_machine|open|threaded_log)")
