@@ -19,7 +19,8 @@ struct settings {
     int rounds = 0;
     double seconds = 0, warm_up = 0;
     std::vector<unsigned> in_flight;
-    u64 busy_groups = 0, idle_groups = 0, restart_groups = 0, restart_entries = 0;
+    u64 busy_groups = 0, in_flight_per_group = 0;
+    u64 idle_groups = 0, restart_groups = 0, restart_entries = 0;
     layout defaults;
 
     layout hosted(std::string name, u64 groups) const {
@@ -35,7 +36,6 @@ struct settings {
     }
 };
 
-constexpr unsigned in_flight_per_group = 16;
 // The logs of idle groups are small, and large segments would only prolong the set-up.
 constexpr u64 idle_segment_bytes = 8U << 20;
 
@@ -109,7 +109,7 @@ void measure_busy_groups(const settings& run, const layout& other, double target
     deployment hosted(run.hosted(name, run.busy_groups), run.directory);
     deployment baseline(other, run.directory);
     open_and_settle({&hosted, &baseline});
-    const u64 in_flight = run.busy_groups * in_flight_per_group;
+    const u64 in_flight = run.busy_groups * run.in_flight_per_group;
     for (deployment* const each : {&hosted, &baseline}) warm_up(run, *each, in_flight);
     compare_throughput(run, hosted, baseline, in_flight, target);
     hosted.verify();
@@ -303,6 +303,7 @@ int main(int argc, char** argv) {
     run.warm_up = std::max(args.number("--warm-up", 5), 0.01);
     run.in_flight = args.list("--in-flight", "1,64,1024");
     run.busy_groups = count("--busy-groups", 100, 2, 1000);
+    run.in_flight_per_group = count("--in-flight-per-group", 16, 1, 64);
     run.idle_groups = count("--idle-groups", 10'000, 10, 100'000);
     run.restart_groups = count("--restart-groups", 1000, 1, 4000);
     run.restart_entries = count("--restart-entries", 1000, 1, 1'000'000);
