@@ -83,7 +83,7 @@ if(TARGET raftkit_rocksdb AND faults)
 endif()
 if(TARGET raftkit_rocksdb AND TARGET PkgConfig::RAFTKIT_GRPC AND TARGET SQLite::SQLite3 AND faults)
     # CI runs each case of the fault model in one or two configurations, and tests/run.sh --long runs all five.
-    add_executable(ledger ledger.cpp)
+    add_executable(ledger ledger.cpp ledger_clients.cpp)
     target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb examples_service
         PkgConfig::RAFTKIT_GRPC SQLite::SQLite3)
     set(run_cells bash "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" fault_model "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>"
@@ -102,10 +102,11 @@ elseif(faults)
     set_tests_properties(e2e/fault_model PROPERTIES LABELS "e2e;extended" SKIP_REGULAR_EXPRESSION "raftkit: not run: ")
 endif()
 if(TARGET ledger AND OPENSSL_FOUND)
-    foreach(configuration IN ITEMS memory_node rocksdb_host)
+    foreach(configuration IN ITEMS memory_node rocksdb_host custom_node)
         add_test(NAME e2e/soak/${configuration} CONFIGURATIONS Long
             COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/soak.sh" "${PROJECT_BINARY_DIR}" ${configuration} --minutes 15)
-        set_tests_properties(e2e/soak/${configuration} PROPERTIES LABELS "e2e;extended" COST 900)
+        set_tests_properties(e2e/soak/${configuration} PROPERTIES LABELS "e2e;extended" COST 900 SKIP_RETURN_CODE 77
+            RUN_SERIAL ON)  # Other tests would change the capacity that the run has measured.
     endforeach()
 endif()
 if(TARGET kvd_judge)

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import transient
+from mounts import mount_ext4
 from support import Cluster, Node, is_accepted, retry, run
 
 DISK_BYTES = int(os.environ.get("DISK_MIB", 4096)) << 20
@@ -28,9 +29,7 @@ class Ext4Disks(Cluster):
         super().__init__(3, election="1000-2000", start=False)
         for node in self.nodes:
             os.mkdir(node.data)
-            subprocess.run(["mkfs.ext4", "-q", "-m", "0", node.data + ".img", "%dk" % (DISK_BYTES >> 10)], check=True)
-            subprocess.run(["mount", "-o", "loop", node.data + ".img", node.data], check=True)
-            os.rmdir(os.path.join(node.data, "lost+found"))
+            mount_ext4(node.data, DISK_BYTES)
         space = os.statvfs(self.nodes[0].data)
         self.available = space.f_bavail * space.f_frsize
         self.start()

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Callable, Optional
 
 import ledger_faults as faults
-from ledger import History, Ledger, parse_listing
+from ledger import History, Ledger, Member, parse_listing
 from mounts import enter_mount_namespace
 from support import DEADLINE, NotRun, folder, print_line, run
 
@@ -98,6 +98,8 @@ class Disturbed(Exception):
 class Cell(Ledger):
     """A cluster under load whose `victim` leads every group, and the checks that the scenarios share."""
 
+    bytes_between_bit_flips = 30000  # At this load, that is one or two flipped bits per second.
+
     def start(self):
         super().start()
         self.victim, *self.others = self.nodes
@@ -167,6 +169,16 @@ class Cell(Ledger):
 
     def check_writes_stop(self):
         self.wait(lambda: self.writes_within(LONGER_THAN_AN_ELECTION) == 0, "the writes to stop")
+
+    def check_snapshots_continue(self) -> None:
+        """Reads the victim's database, because its ports cannot accept a connection without a descriptor."""
+        self.wait_for_service()
+        marker, path = b"<row %d>" % self.newest_row(), self.victim.files(self.state_files)[0]
+        self.wait(lambda: marker in path.read_bytes(), "a new snapshot")
+
+    def compact_logs_without(self, absent: Member) -> None:
+        """Returns once the other members have dropped the entries that the absent one needs."""
+        self.wait_for_service(3 * self.arguments["snapshot_entries"] + 10)
 
     def newest_row(self):
         """Returns the last acknowledged row of group 1."""
@@ -273,17 +285,10 @@ def descriptors_taken(cell):
         if cell.in_rocksdb:
             cell.wait_for_service(ROWS_THAT_FLUSH)
         elif cell.is_custom:
-            check_snapshots_continue(cell)
+            cell.check_snapshots_continue()
         else:
             goal = newest_segment(cell.victim) + 5
             cell.wait(lambda: newest_segment(cell.victim) >= goal, "new segments")
-
-
-def check_snapshots_continue(cell):
-    """Reads the victim's database, because its ports cannot accept a connection without a descriptor."""
-    cell.wait_for_service()
-    marker, path = b"<row %d>" % cell.newest_row(), cell.victim.files(cell.state_files)[0]
-    cell.wait(lambda: marker in path.read_bytes(), "a new snapshot")
 
 
 def newest_segment(member):
@@ -295,7 +300,7 @@ def no_descriptors(cell):
     """writes that need a new file wait while no member can open one, and resume without a restart"""
     with faults.no_descriptors(*cell.nodes):
         if cell.is_custom:  # SQLite keeps its files open.
-            check_snapshots_continue(cell)
+            cell.check_snapshots_continue()
         else:
             cell.check_writes_stop()
         cell.check_unready(cell.victim, answers=False)
@@ -308,7 +313,7 @@ def reconnection_lacks_descriptors(cell):
     with cell.surviving(faults.no_descriptors(cell.victim)):
         with faults.isolation(cell.victim):  # The proxy closes the connections when the isolation ends.
             cell.check_leader_is_replaced()
-        cell.wait_for_service(3 * cell.arguments["snapshot_entries"])
+        cell.compact_logs_without(cell.victim)
 
 
 # ---- the network ----
@@ -325,7 +330,7 @@ def unreliable_links(cell):
     """the cluster serves while connections are reset, corrupt, delayed, misrouted or unread"""
     leader, (follower, third) = cell.victim, cell.others
     for rules, counter in [([("*", "*", "reset", 50, 400)], "resets"),
-                           ([("*", "*", "corrupt", 30000)], "corrupted"),
+                           ([("*", "*", "corrupt", cell.bytes_between_bit_flips)], "corrupted"),
                            ([("*", "*", "delay", 20, 40)], "bytes"),
                            ([(leader.id, follower.id, "route", third.peer),
                              (follower.id, leader.id, "route", third.peer)], "astray"),
@@ -422,7 +427,7 @@ def state_outgrows_disks(cell):
 def needing_snapshot(cell):
     """Yields a follower, which is isolated until the block ends and then needs a snapshot."""
     with faults.isolation(cell.others[0]):
-        cell.wait_for_service(3 * cell.arguments["snapshot_entries"] + 10)
+        cell.compact_logs_without(cell.others[0])
         yield cell.others[0]
 
 
@@ -608,7 +613,7 @@ def check_read_repairs(cell, path):
         if listed.returncode != 0:
             assert "corrupt" in listed.stderr.lower(), listed
         else:
-            cell.history.check_listing(1, parse_listing(listed), "the leader")
+            cell.history.check_rows(1, parse_listing(listed).rows, "the leader")
             if not has_logged_corruption(cell):
                 raise Disturbed(f"nothing has read {path}")
     else:

@@ -17,28 +17,25 @@ TEMPORARY_ERRORS = ("did not win", "did not take over", "no new leader is known"
                     "is already in progress", "is transferring leadership", "another membership change",
                     "was just elected", "would leave no quorum", "cannot be promoted yet", "while it is installing")
 
+LONG_TIMEOUT_MS = 300_000  # No fault lasts this long, so a call with this timeout must succeed.
+
+# A few hundred commands fill segments and disks, so every fault meets snapshots, flushes and compactions.
+SMALL_SIZES = {"snapshot_entries": 50, "segment_bytes": 64 << 10, "memtable_bytes": 64 << 10}
+
 
 def command_line(**arguments):
     return [PROGRAM, *(f"{name}={value}" for name, value in arguments.items())]
 
 
-def hash_of(rows):
-    """Returns the hash that ledger.cpp keeps of its expired rows."""
-    value = 0
-    for row in rows:
-        value = (value ^ row) * 0x100000001b3 % 2**64
-    return value
-
-
-# The state of a group: the members that answered, the number and the hash of the expired rows, and the other rows.
-Listing = namedtuple("Listing", "members expired hash rows")
+# The members that answered, the number of a group's expired rows, and the ids of all its rows.
+Listing = namedtuple("Listing", "members expired rows")
 
 
 def parse_listing(process):
     """`process` is the result of Ledger.list_rows()."""
     assert process.returncode == 0, process.stderr
     pages = [[int(word) for word in line.split()] for line in process.stdout.splitlines()]
-    return Listing({page[0] for page in pages}, *pages[0][1:3], [row for page in pages for row in page[3:]])
+    return Listing({page[0] for page in pages}, pages[-1][1], [row for page in pages for row in page[2:]])
 
 
 class Member(Node):
@@ -163,14 +160,6 @@ class History:
         if kind == "append":
             self.positions[call] = group, length
 
-    def check_listing(self, group, listing, member, length_before=None):
-        """Checks the hash of the expired rows, and then calls check_rows(). Returns all rows."""
-        acknowledged = {place: row for row, place in self.positions.items()}
-        expired = [acknowledged.get((group, position), 0) for position in range(1, listing.expired + 1)]
-        assert hash_of(expired) == listing.hash, f"group {group} on {member} has expired the wrong rows"
-        self.check_rows(group, expired + listing.rows, member, length_before)
-        return expired + listing.rows
-
     def check_rows(self, group, rows, member, length_before=None):
         """Requires that all calls have completed that began before the rows were read.
 
@@ -200,7 +189,7 @@ class Ledger(FaultyCluster):
         self.seed = case_seed()
         super().__init__(3, (), None, self.seed)
         self.tls = {"tls": tls} if tls else {}
-        self.can_lose_power, self.arguments = can_lose_power, {"snapshot_entries": 50} | arguments
+        self.can_lose_power, self.arguments = can_lose_power, SMALL_SIZES | arguments
         self.groups = range(1, max(arguments["groups"], 1) + 1)
         self.history, self.loads, self.loads_started = History(Path(self.folder, "history")), [], 0
         for member in self.nodes if small_disks else ():
@@ -262,14 +251,17 @@ class Ledger(FaultyCluster):
 
     # ---- the load ----
 
-    def start_load(self, padding=2000, interval_ms=40, lifetime_s=0, ballast=0):
+    def client_command(self, mode: str, **arguments: object) -> list[str]:
+        return command_line(mode=mode, servers=self.addresses(), groups=self.arguments["groups"], **self.tls,
+                            **arguments)
+
+    def start_load(self, padding=2000, interval_ms=40, lifetime_s=0, ballast=0, timeouts_ms=LONG_TIMEOUT_MS, **more):
         """Starts one more client process."""
         self.loads_started += 1
-        words = command_line(mode="load", servers=self.addresses(), groups=self.arguments["groups"], padding=padding,
-                             first=self.loads_started * 10**9, interval_ms=interval_ms, lifetime_s=lifetime_s,
-                             ballast=ballast, **self.tls)
+        words = self.client_command("load", first=self.loads_started * 10**9, padding=padding, interval_ms=interval_ms,
+                                    lifetime_s=lifetime_s, ballast=ballast, timeouts_ms=timeouts_ms, **more)
         with open(self.history.path, "a") as history:
-            self.loads.append(spawn(words, stdin=subprocess.PIPE, stdout=history))
+            self.loads.append(spawn(words, stdin=subprocess.PIPE, stdout=history, text=True))
 
     def stop_newest_load(self):
         load = self.loads.pop()
@@ -296,31 +288,39 @@ class Ledger(FaultyCluster):
 
     def erase_rows(self, count):
         """Deletes the oldest rows of every group."""
-        erasers = [spawn(command_line(mode="erase", servers=self.addresses(), group=group, count=count, **self.tls))
-                   for group in self.groups]
-        self.wait(lambda: all(each.poll() is not None for each in erasers), "the deletes")
-        assert all(each.returncode == 0 for each in erasers), "a delete has failed"
+        self.run_clients(*(self.client_command("erase", group=group, count=count) for group in self.groups))
 
-    def list_rows(self, group):
-        """Returns the finished process of a client that has asked the group's leader for all rows."""
-        return subprocess.run(command_line(mode="list", servers=self.addresses(), group=group, **self.tls), text=True,
-                              capture_output=True, timeout=4 * DEADLINE)
+    def run_clients(self, *commands: list[str]) -> None:
+        clients = [spawn(words, stdout=subprocess.DEVNULL) for words in commands]
+        self.wait(lambda: all(each.poll() is not None for each in clients), f"{commands[0][1]} to finish")
+        assert all(each.returncode == 0 for each in clients), f"{commands[0][1]} has failed"
+
+    def list_rows(self, group, **keys):
+        """Returns the finished process of a client that has asked the group's leader for all rows.
+
+        With `first` and `end`, the client instead lists the keys in that range whose values are intact."""
+        return subprocess.run(self.client_command("list", group=group, **keys), text=True, capture_output=True,
+                              timeout=4 * DEADLINE)
 
     def check_listing(self, group, listing, source, length_before):
         """Waits for the calls that the listing may include, and compares it with the history. Returns all rows."""
         in_flight = set(self.history.update().pending)
         self.wait(lambda: in_flight.isdisjoint(self.history.update().pending), "the calls in flight")
-        return self.history.check_listing(group, listing, source, length_before)
+        self.history.check_rows(group, listing.rows, source, length_before)
+        return listing.rows
+
+    def listing_of(self, member: Member, group: int, **keys: int) -> Listing:
+        """Makes the member the leader, and returns the result of list_rows()."""
+        def listing_from_member():
+            self.operate("--group", group, "transfer", member.id)
+            listing = parse_listing(self.list_rows(group, **keys))
+            return listing.members == {member.id} and listing
+        return self.wait(listing_from_member, f"{member} to answer as the leader of group {group}")
 
     def check_state_of(self, member, group):
         """Makes the member the leader, and compares its rows with the history."""
-        def listing_from_member():
-            self.operate("--group", group, "transfer", member.id)
-            listing = parse_listing(self.list_rows(group))
-            return listing.members == {member.id} and listing
         length_before = self.history.update().length[group]
-        listing = self.wait(listing_from_member, f"{member} to answer as the leader of group {group}")
-        return self.check_listing(group, listing, member, length_before)
+        return self.check_listing(group, self.listing_of(member, group), member, length_before)
 
     def check_states(self):
         """Stops the load, and checks that every member has each acknowledged row exactly once."""

@@ -21,3 +21,11 @@ def enter_mount_namespace():
     if able:
         os.execvp(words[0], words + [sys.executable] + sys.argv)
     return False
+
+
+def mount_ext4(directory: str, size: int) -> None:
+    """Mounts a new file system of `size` bytes, whose image is the file DIRECTORY.img. Requires root."""
+    subprocess.run(["mkfs.ext4", "-q", "-m", "0", directory + ".img", f"{size >> 10}k"], check=True,
+                   stdout=subprocess.DEVNULL)
+    subprocess.run(["mount", "-o", "loop", directory + ".img", directory], check=True)
+    os.rmdir(os.path.join(directory, "lost+found"))

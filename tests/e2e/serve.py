@@ -679,7 +679,7 @@ def test_custom_components():
         act(f"restore,{backup}", restored)
         for member.data in recovered, restored:
             ledger.start()
-            ledger.history.check_listing(1, parse_listing(ledger.list_rows(1)), member.data)
+            ledger.history.check_rows(1, parse_listing(ledger.list_rows(1)).rows, member.data)
             member.shut_down()
         member.data = f"{ledger.folder}/uploaded"
         assert member.start()
@@ -687,7 +687,7 @@ def test_custom_components():
         ledger.operate("found", backup, "--single")
         assert os.path.exists(backup)
         ledger.wait_until_ready()
-        ledger.history.check_listing(1, parse_listing(ledger.list_rows(1)), member.data)
+        ledger.history.check_rows(1, parse_listing(ledger.list_rows(1)).rows, member.data)
 
 
 if __name__ == "__main__":

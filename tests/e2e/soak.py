@@ -1,32 +1,44 @@
-"""Runs the cases of the fault model in random order on one cluster, among snapshots, backups and replacements."""
+"""Loads one cluster at 70% of its capacity, and subjects it to faults, bursts and a state that fills its disks."""
 
 import argparse
 import contextlib
 import json
+import math
 import os
 import random
+import re
 import shutil
+import statistics
+import sys
 import threading
 import time
 from collections import Counter
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import fault_model as table
 import ledger_faults as faults
 import soak_chart
-from ledger import Ledger, parse_listing
+import soak_load
+from ledger import LONG_TIMEOUT_MS, Ledger, Member, parse_listing
 from mounts import enter_mount_namespace
 from protection import DAY, Authority, openssl
+from soak_load import FIRST_LARGE_KEY, LARGE_VALUE_BYTES
 from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage
-from support import print_line
+from support import DEADLINE, print_line, spawn
 
-CLIENTS, ROW_LIFETIME_S, SNAPSHOT_ENTRIES = 3, 10, 100
+CLIENTS, ROWS_PER_SECOND, ROW_LIFETIME_S = 3, 20, 10
+TIMEOUTS_MS = 500, 2000, 10_000, LONG_TIMEOUT_MS
+CASES_PER_ROUND = 4
+DISK_PER_STATE = 4  # The manual advises this ratio for RocksDB.
+TRAILING_ENTRIES = 10_000  # The default compaction policy keeps these entries.
 LANES = {table.CRASH: "crash", table.PAUSE: "pause", table.STUCK_APPLY: "stuck apply", table.NETWORK: "network",
          table.SLOW_LINKS: "network", table.CLOCKS: "clock", table.DESCRIPTORS: "descriptors",
          table.FULL_DISK: "full disk", table.STALLED_DISK: "stalled disk", table.IO_ERROR: "I/O error",
          table.BAD_SECTOR: "bad sector", table.EMPTY_DISK: "empty disk", table.DELETED_FILE: "deleted file"}
-# The checks for leaks need a state of constant size, and a lost last sector is only detected without load.
+# Soak.grow_and_shrink() covers a growing state, and a lost last sector is only detected without load.
 ROWS_NOT_RUN = {table.GROWING_STATE, table.LARGE_SECTOR}
 ROWS_THAT_RESTART = table.CRASH, table.IO_ERROR, table.BAD_SECTOR, table.EMPTY_DISK
 
@@ -54,24 +66,26 @@ def power_cut(soak):
         soak.can_lose_power = True  # This mode keeps every deleted file, so it cannot stay on.
     soak.can_lose_power = False
     soak.check_recovery()
-    soak.wait_for_service(soak.random.randrange(SNAPSHOT_ENTRIES))
+    soak.wait_for_service(soak.random.randrange(100))
     with faults.power_cut(*members):
         soak.check_unready(soak.survivor)
+    soak.check_recovery()
 
 
 def full_leader(soak):
     """The state does not grow, so the member may keep up by reusing the space of its own files."""
     with soak.surviving(faults.full_disk(soak.victim)):
         soak.check_logs(soak.victim, "space")
-        soak.wait_for_service(2 * SNAPSHOT_ENTRIES)
+        soak.wait_for_service(200)
 
 
 def all_disks_full(soak):
-    goal = len(soak.history.update().positions) + 2 * SNAPSHOT_ENTRIES * len(soak.groups)
+    goal = len(soak.history.update().positions) + 200 * len(soak.groups)
     with faults.full_disk(*soak.nodes):
         soak.check_logs(soak.victim, "space")
         soak.wait(lambda: soak.writes_within(table.LONGER_THAN_AN_ELECTION) == 0 or len(soak.history.positions) > goal,
                   "the writes to stop, or to continue in reused space")
+    soak.check_recovery()
 
 
 def repaired_log(soak):
@@ -79,6 +93,7 @@ def repaired_log(soak):
     table.kill_and_corrupt_log(soak, soak.random.choice(faults.SECTOR_CONTENTS))
     soak.check_quorum_serves()
     assert soak.victim.start()
+    soak.check_recovery()
 
 
 def repaired_state(soak):
@@ -91,9 +106,11 @@ def repaired_state(soak):
         path = faults.corrupt_row(soak.victim, soak.state_files, row)
     if path is None:
         raise table.Disturbed("no file has the row")
-    soak.wait(lambda: table.has_logged_corruption(soak) or not path.exists(), f"{path} to be read or deleted")
+    soak.wait(lambda: table.has_logged_corruption(soak) or not path.exists() or soak.flush_victim(),
+              f"{path} to be read or deleted")
     if not table.has_logged_corruption(soak):
         raise table.Disturbed(f"nothing has read {path.name}")
+    soak.check_recovery()
 
 
 VARIANTS = {scenario.__name__: table.Case(row, scenario, None, {}) for row, scenario in [
@@ -108,24 +125,155 @@ def shuffled_forever(items, generator):
         yield from generator.sample(items, len(items))
 
 
+def check_only_short_timeouts_expired(failures: dict[int, tuple[str, str]]) -> None:
+    failed = [(call, why) for call, why in failures.items() if TIMEOUTS_MS[call % len(TIMEOUTS_MS)] == LONG_TIMEOUT_MS]
+    assert not failed, f"calls with the long timeout have failed: {failed[:5]}"
+
+
 class Soak(table.Cell):
     """The `survivor` and the first client are never restarted, so that their leaks accumulate."""
 
-    def __init__(self, options, may_mount):
-        shared = table.CONFIGURATIONS[options.configuration] | {"tls": issue_certificates()}
-        super().__init__(small_disks=may_mount, repair="yes", snapshot_entries=SNAPSHOT_ENTRIES, **shared)
+    bytes_between_bit_flips = 3_000_000
+
+    def __init__(self, options):
+        state_bytes = options.state_mb * 10**6
+        segment_bytes = 1 << int(math.log2(state_bytes / 100))  # The faults of files need a few new segments.
+        shared = table.CONFIGURATIONS[options.configuration] | {
+            "tls": issue_certificates(), "snapshot_entries": 0, "segment_bytes": segment_bytes,
+            "memtable_bytes": 8 * segment_bytes}
+        super().__init__(repair="yes", **shared)
+        for member in self.nodes:
+            self.mount(member, DISK_PER_STATE * options.state_mb, ext4=True)
         self.restored = Ledger(**shared)
         del self.restored.nodes[1:]  # A backup is restored into a cluster of one member.
         self.options, self.survivor, self.random = options, self.nodes[2], random.Random(self.seed)
         self.operations = shuffled_forever([self.take_snapshot, self.check_backup, self.replace_client], self.random)
-        self.began, self.samples, self.events = time.monotonic(), [], []
+        self.lasting_keys = range(FIRST_LARGE_KEY, FIRST_LARGE_KEY + state_bytes // LARGE_VALUE_BYTES)
+        self.reports, self.base_rate = soak_load.Reports(Path(self.folder, "reports")), 0
+        self.began, self.samples, self.events, self.recovery_times = time.monotonic(), [], [], []
 
     def seconds(self):
         return round(time.monotonic() - self.began, 2)
 
+    def pass_time(self, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        self.wait(lambda: time.monotonic() >= end, "the time to pass")
+
+    # ---- the load ----
+
     def start_load(self):
-        interval_ms = 1000 * CLIENTS * len(self.groups) // self.options.rate
-        super().start_load(interval_ms=interval_ms, lifetime_s=ROW_LIFETIME_S)
+        super().start_load(interval_ms=1000 * CLIENTS * len(self.groups) // ROWS_PER_SECOND, lifetime_s=ROW_LIFETIME_S,
+                           timeouts_ms=",".join(map(str, TIMEOUTS_MS)), report=self.reports.path)
+        self.set_pace(self.base_rate)
+
+    def set_pace(self, rate: int, in_flight_min: int = 0) -> None:
+        for load in self.loads:
+            print(math.ceil(rate / CLIENTS), in_flight_min // CLIENTS, file=load.stdin, flush=True)
+
+    def hold_pace(self, seconds: int, rate: int, in_flight_min: int = 0) -> range:
+        """Returns to the base rate afterwards. The result has the whole seconds that had the given pace."""
+        self.set_pace(rate, in_flight_min)
+        first = math.ceil(time.monotonic() + 0.1)
+        self.pass_time(first + seconds - time.monotonic())
+        self.set_pace(self.base_rate)
+        return range(first, first + seconds)
+
+    def measure_capacity(self) -> None:
+        """The capacity is the best goodput of clients that keep a fixed number of calls in flight."""
+        with self.event("capacity", ""):
+            trials = [self.hold_pace(10, 0, in_flight) for in_flight in (150, 600)]
+            self.pass_time(soak_load.REPORT_DELAY_S)
+        goodputs = [round(statistics.mean(map(self.reports.update().goodput, trial))) for trial in trials]
+        self.base_rate = round(soak_load.BASE_SHARE_OF_CAPACITY * max(goodputs))
+        assert self.base_rate > 0, "no call has succeeded"
+        print_line(f"The capacity is the best of {goodputs} calls per second, and the base rate is {self.base_rate}.")
+        self.set_pace(self.base_rate)
+
+    def check_recovery(self):
+        """The cases call this as soon as their fault has ended."""
+        since = time.monotonic()
+
+        def recovery_time() -> list[float]:
+            found = self.reports.update().recovery_time(since, time.monotonic(), self.base_rate)
+            return [] if found is None else [found]
+        self.recovery_times += self.wait(recovery_time, "the goodput to recover")
+        print_line(f"{'':16}recovered after {self.recovery_times[-1]:.0f} s")
+        super().check_recovery()
+
+    def burst(self) -> None:
+        rate = soak_load.BURST_FACTOR * self.base_rate
+        with self.event("burst", ""):
+            seconds = self.hold_pace(soak_load.BURST_S, rate)
+        self.check_recovery()
+        self.reports.check_rate(seconds, rate)
+
+    # ---- the size of the state ----
+
+    def grow_until_full(self) -> int:
+        """Stores large values until the cluster rejects them and has no snapshot to save. Returns their number."""
+        progress = Path(self.folder, "stored-keys")
+        with open(progress, "w") as output:
+            filler = spawn(self.client_command("fill", first=self.lasting_keys.stop, end=2**63), stdout=output)
+        stored, stored_at = 0, time.monotonic()
+        active_at = stored_at
+        while time.monotonic() < active_at + 5:
+            self.pass_time(0.5)
+            assert filler.poll() is None, "a command that grows the state has failed"
+            assert time.monotonic() < stored_at + DEADLINE, "the members neither accept commands nor stop saving"
+            before, stored = stored, progress.read_text().count("\n")
+            if stored > before:
+                active_at = stored_at = time.monotonic()
+            elif any(json.loads(member.get("/overview.json")[1])["snapshots"]["under_way"] for member in self.nodes):
+                active_at = time.monotonic()
+        filler.kill()
+        filler.wait()
+        return stored
+
+    def grow_and_shrink(self) -> None:
+        with self.event("growth", "") as event:
+            stored = self.grow_until_full()
+            event["state_mb"] = (len(self.lasting_keys) + stored) * LARGE_VALUE_BYTES // 10**6
+            share = event["state_mb"] * 10**6 / shutil.disk_usage(self.survivor.data).total
+            print_line(f"{'':16}full with {event['state_mb']} MB of values, which is {share:.2f} of a disk")
+            assert "no_space" in self.raftctl("status").stdout, "the writes have stopped without a lack of space"
+            assert share >= 1 / 3, "the cluster rejects commands although the state is far from filling its disks"
+        with self.event("shrinking", ""):
+            first = self.lasting_keys.stop
+            end = first + stored + 100  # The commands that were in flight may have stored further keys.
+            self.run_clients(self.client_command("shrink", first=first, end=end))
+        self.check_recovery()
+        self.measure_after_shrinking()
+
+    def check_values(self, cluster: Ledger, member: Member, group: int, keys: range) -> None:
+        found = cluster.listing_of(member, group, first=keys.start, end=keys.stop).rows
+        wrong = set(found) ^ {key for key in keys if key % len(self.groups) + 1 == group}
+        assert not wrong, f"group {group} on {member} has wrong values for the keys {sorted(wrong)[:10]}"
+
+    def sample_of_keys(self) -> range:
+        return self.lasting_keys[self.random.randrange(len(self.lasting_keys)):][:100]
+
+    # ---- differences from the fault table ----
+
+    def check_snapshots_continue(self) -> None:
+        """The default trigger waits for minutes, and a member without a descriptor accepts no request to save."""
+        self.wait_for_service(200)
+
+    def compact_logs_without(self, absent: Member) -> None:
+        present = [member for member in self.nodes if member is not absent]
+        goals = {group: each["commit_index"] + TRAILING_ENTRIES for group, each in present[0].replicas().items()}
+        self.operate("snapshot", members=present)
+        self.wait(lambda: all(each["commit_index"] > goals[group] for group, each in present[0].replicas().items()),
+                  "more entries than a log keeps")
+        self.operate("snapshot", members=present)
+
+    def flush_victim(self) -> None:
+        """A memtable takes long to fill, so a snapshot makes RocksDB write a table. The snapshot may fail."""
+        if self.in_rocksdb:
+            self.raftctl("--timeout", 5, "snapshot", members=[self.victim])
+
+    def check_stops(self, pattern: str) -> None:
+        self.flush_victim()
+        super().check_stops(pattern)
 
     def check_leader_steps_down(self, cause):
         """The table checks the logged cause, because it can start over after an election that had another one."""
@@ -160,6 +308,7 @@ class Soak(table.Cell):
             for group in self.groups:
                 listing = parse_listing(self.restored.list_rows(group))
                 self.check_listing(group, listing, f"the restored backup of {member}", lengths_before[group])
+                self.check_values(self.restored, restored, group, self.sample_of_keys())
             restored.kill()
             shutil.rmtree(restored.data)
             shutil.rmtree(backup)
@@ -183,10 +332,7 @@ class Soak(table.Cell):
     def run_case(self, case):
         self.choose_victim(case.row in ROWS_THAT_RESTART)
         self.make_leader(self.victim)
-        title = f"{case.scenario.__name__} on {self.victim}"
-        self.show_progress(title)
-        for member in self.nodes:
-            member.mark_log(title)
+        self.announce(f"{case.scenario.__name__} on {self.victim}")
         with self.event(LANES[case.row], case.scenario.__name__) as event:
             try:
                 case.scenario(self)
@@ -194,10 +340,12 @@ class Soak(table.Cell):
                 print_line(f"the fault has missed: {why}")
                 event["lane"] = "missed"
                 assert not self.victim.dead() or self.victim.start()
-            self.check_recovery()
+                self.check_recovery()
         for member in self.victim, self.others[0]:  # A later snapshot or replacement would hide a wrong state.
-            self.check_state_of(member, self.random.choice(self.groups))
-        self.check_no_call_failed()
+            group = self.random.choice(self.groups)
+            self.check_state_of(member, group)
+            self.check_values(self, member, group, self.sample_of_keys())
+        self.run_operations()
 
     def run_operations(self):
         self.wait_until_ready()
@@ -207,28 +355,41 @@ class Soak(table.Cell):
             with faults.network_rules(self, ("*", "*", "delay", 0, self.random.randint(1, 40))):
                 self.replace_victim()
             self.check_recovery()
-        self.wait_for_service(self.random.randrange(SNAPSHOT_ENTRIES))
 
-    def check_no_call_failed(self):
-        assert not self.history.update().failures, list(self.history.failures.items())[:5]
+    def run_step(self, step: Callable[[], None]) -> None:
+        self.announce(step.__name__)
+        step()
+
+    def steps(self, cases: list[table.Case]) -> Iterator[Callable[[], None]]:
+        order = shuffled_forever(cases, random.Random(self.seed))
+        while True:
+            yield from (partial(self.run_step, step) for step in (self.grow_and_shrink, self.burst)
+                        if re.search(self.options.only, step.__name__))
+            yield from (partial(self.run_case, next(order)) for _ in range(CASES_PER_ROUND if cases else 0))
 
     def run(self, cases):
         self.start()
         while len(self.loads) < CLIENTS:
             self.start_load()
         first_process = self.survivor.process
-        order = shuffled_forever(cases, random.Random(self.seed))
         with self.sampling():
+            with self.event("growth", "first"):
+                self.run_clients(self.client_command("fill", first=self.lasting_keys.start, end=self.lasting_keys.stop))
+                self.operate("snapshot")  # The measurement then does not depend on a save that the filling has caused.
+            self.measure_capacity()
+            steps = self.steps(cases)
             while self.seconds() < 60 * self.options.minutes:
-                self.run_case(next(order))
-                self.run_operations()
-                self.measure_heap()
+                next(steps)()
+                check_only_short_timeouts_expired(self.history.update().failures)
         assert self.survivor.process is first_process, "a case has restarted the survivor: see ROWS_THAT_RESTART"
         self.check_states()
-        self.check_no_call_failed()
+        check_only_short_timeouts_expired(self.history.failures)
         for group in self.groups:
-            self.wait(lambda: not parse_listing(self.list_rows(group)).rows, "the timers to expire every row")
+            self.wait(lambda: (listing := parse_listing(self.list_rows(group))).expired == len(listing.rows),
+                      "the timers to expire every row")
             self.check_state_of(self.survivor, group)
+            for member in self.nodes:
+                self.check_values(self, member, group, self.lasting_keys)
         lines, growing = compare_levels(self.samples, [str(self.survivor), "client"])
         print_line("\n".join(lines))
         assert not growing, f"these resources do not level off: {growing}"
@@ -236,12 +397,19 @@ class Soak(table.Cell):
     # ---- measuring and reporting ----
 
     def measure_heap(self):
-        """A member must answer this request, so the samples during a fault repeat the value from before it."""
+        """A member must answer this request, so the samples repeat the value until the next measurement."""
         self.heap = {str(member): int(member.tell("measure heap")) / 2**20 for member in self.nodes}
 
-    def take_sample(self, history):
-        calls = history.read().count(b" done ") + (self.samples[-1]["calls"] if self.samples else 0)
-        sample = {"seconds": self.seconds(), "calls": calls} | {name: {} for name in RESOURCES}
+    def measure_after_shrinking(self) -> None:
+        """Takes a sample in which the survivor's state, snapshots and log have the same size in every round."""
+        self.take_snapshot(self.survivor)
+        self.take_snapshot(self.survivor)
+        self.pass_time(2)  # The member deletes files in the background.
+        self.measure_heap()
+        self.take_sample(after_shrinking=True)
+
+    def take_sample(self, after_shrinking=False):
+        sample = {"seconds": self.seconds(), "after_shrinking": after_shrinking} | {name: {} for name in RESOURCES}
         for name, process in [("client", self.loads[0]), *((str(member), member.process) for member in self.nodes)]:
             for resource, amount in process_usage(process.pid).items() if process else ():
                 sample[resource][name] = amount
@@ -253,11 +421,11 @@ class Soak(table.Cell):
     def sampling(self):
         def sample_until_stopped():
             while not stopped.wait(1):
-                self.take_sample(history)
+                self.take_sample()
         stopped = threading.Event()
         self.measure_heap()
-        with open(self.history.path, "rb") as history, ThreadPoolExecutor(1) as thread:
-            self.take_sample(history)
+        with ThreadPoolExecutor(1) as thread:
+            self.take_sample()
             sampler = thread.submit(sample_until_stopped)
             try:
                 yield
@@ -265,16 +433,23 @@ class Soak(table.Cell):
                 stopped.set()
                 sampler.result()
 
-    def show_progress(self, title):
+    def announce(self, title):
+        for member in self.nodes:
+            member.mark_log(title)
         sample = self.samples[-1] | {"heap": self.heap}
-        usage = "{:.1f} MiB, {:.1f} MiB heap, {} descriptors, {} threads, {:.1f} MiB on disk".format(
+        usage = "{:.0f} MiB, {:.0f} MiB heap, {} descriptors, {} threads, {:.0f} MiB on disk".format(
             *(sample[name][str(self.survivor)] for name in RESOURCES))
-        print_line(f"{self.seconds() / 60:5.1f} of {self.options.minutes:g} min  {sample['calls']:7} calls  "
-                   f"{self.survivor}: {usage}  {title}")
+        print_line(f"{self.seconds() / 60:5.1f} of {self.options.minutes:g} min  {self.survivor}: {usage}  {title}")
         self.save("running")
 
     def save(self, verdict):
+        reports = self.reports.update()
+        load = [{"seconds": round(second - self.began, 2), "started": reports.started[second],
+                 "goodput": reports.goodput(second), "median": reports.latency_ms(second, 0.5),
+                 "p99": reports.latency_ms(second, 0.99)}
+                for second in range(math.ceil(self.began), int(time.monotonic() - soak_load.REPORT_DELAY_S))]
         run = {"configuration": self.options.configuration, "seed": self.seed, "verdict": verdict,
+               "base_rate": self.base_rate, "recovery_times": self.recovery_times, "load": load,
                "samples": self.samples.copy(), "events": self.events}
         stem = self.options.output / self.options.configuration
         stem.with_suffix(".json").write_text(json.dumps(run))
@@ -288,7 +463,7 @@ class Soak(table.Cell):
         for member in self.nodes + self.restored.nodes:
             member.kill()
         for source, target in (self.folder, kept), (self.restored.folder, kept / "restored"):
-            shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.sock", "ballast"))
+            shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.sock", "ballast", "*.img"))
         print_line(f"The logs, the history and the data are in {kept}.")
 
     def __exit__(self, kind, *rest):
@@ -300,30 +475,36 @@ class Soak(table.Cell):
         finally:
             super().__exit__(None, *rest)
         counts = Counter("fault" if each["lane"] in soak_chart.FAULT_LANES else each["lane"] for each in self.events)
-        print_line(f"{verdict} after {self.seconds() / 60:.1f} min: {sum(self.history.completed.values())} calls, "
+        calls, checked = sum(map(self.reports.goodput, self.reports.started)), sum(self.history.completed.values())
+        print_line(f"{verdict} after {self.seconds() / 60:.1f} min: {calls} calls of values, {checked} of rows, "
+                   f"slowest recovery: {max(self.recovery_times, default=0):.0f} s, "
                    + ", ".join(f"{name}: {count}" for name, count in sorted(counts.items())))
 
 
 def main():
     parser = argparse.ArgumentParser(prog="soak.sh BUILD_DIRECTORY", description=__doc__)
     parser.add_argument("configuration", choices=table.CONFIGURATIONS)
-    parser.add_argument("--minutes", type=float, default=60, help="start no case after this time (default: 60)")
-    parser.add_argument("--rate", type=int, default=20, help="commands per second (default: 20)")
-    parser.add_argument("--only", default="", metavar="TEXT", help="run only the cases whose names contain TEXT")
+    parser.add_argument("--minutes", type=float, default=60, help="start no step after this time (default: 60)")
+    parser.add_argument("--state-mb", type=int, default=500, metavar="N",
+                        help=f"the smallest state; a disk is {DISK_PER_STATE} times as large (default: 500)")
+    parser.add_argument("--only", default="", metavar="REGEX",
+                        help="run only the steps whose names match: grow_and_shrink, burst and the cases")
     parser.add_argument("--output", type=Path, metavar="DIRECTORY",
                         help="where to write the chart and the samples (default: BUILD_DIRECTORY/soak)")
     options = parser.parse_args()
-    cases = [case for case in CASES if options.only in case.scenario.__name__
+    cases = [case for case in CASES if re.search(options.only, case.scenario.__name__)
              and case.applies_to(options.configuration)]
-    if not cases:
-        parser.error(f"no case has '{options.only}' in its name")
-    if options.minutes < 1 or not 10 <= options.rate <= 150:  # The rows that have not expired must fit into one page.
-        parser.error("--minutes must be at least 1, and --rate must be between 10 and 150")
+    if not cases and not any(re.search(options.only, name) for name in ("grow_and_shrink", "burst")):
+        parser.error(f"no step matches '{options.only}'")
+    if options.minutes < 1 or options.state_mb < 50:
+        parser.error("--minutes must be at least 1, and --state-mb at least 50")
     # With an arena for each thread, resident memory would creep towards the sum of all threads' peaks.
     os.environ.update(MALLOC_ARENA_MAX="1", GLIBC_TUNABLES="")
-    may_mount = enter_mount_namespace()
+    if os.geteuid() != 0 or not os.path.exists("/dev/loop-control") or not enter_mount_namespace():
+        print_line("raftkit: not run: the soak test needs root, a mount namespace and loop devices")
+        sys.exit(77)
     options.output.mkdir(parents=True, exist_ok=True)
-    with Soak(options, may_mount) as soak:
+    with Soak(options) as soak:
         print_line(f"KVD_SEED={soak.seed}, logs: {soak.folder}, chart: {options.output / options.configuration}.svg")
         soak.run(cases)
 

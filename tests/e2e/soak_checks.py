@@ -4,12 +4,14 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from typing import Optional
 from xml.etree import ElementTree
 
 import fault_model
 import soak
 import soak_chart
-from ledger import History, Listing, hash_of
+from ledger import History
+from soak_load import Reports
 from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage
 from support import folder, run, spawn, tests_of
 
@@ -29,30 +31,64 @@ def history_of(text):
     return history.update()
 
 
-def check_state(expired, rows, length_before=None):
+def check_state(rows, length_before=None):
     history = history_of(", ".join(f"{10 + position} append 1, {10 + position} done {position}"
                                    for position in range(1, 6)))
-    history.check_listing(1, Listing({1}, len(expired), hash_of(expired), rows), "a member", length_before)
+    history.check_rows(1, rows, "a member", length_before)
 
 
 def test_wrong_states():
-    """a lost, repeated, reordered or corrupt row is rejected, even after it has expired"""
-    check_state([11, 12], [13, 14, 15])
-    check_state([11, 12, 13, 14, 15], [])
-    for expired in [11, 13], [11, 11], [12, 11], [11, 0]:
-        check_rejected("expired the wrong rows", check_state, expired, [13, 14, 15])
-    for rows in [14, 15], [13, 14], [13, 15, 14]:
-        check_rejected("lost or moved", check_state, [11, 12], rows)
-    check_rejected("repeated", check_state, [11, 12], [13, 14, 15, 11])
+    """a lost, repeated, reordered or corrupt row is rejected"""
+    check_state([11, 12, 13, 14, 15])
+    for rows in [11, 12, 14, 15], [11, 12, 13, 14], [11, 12, 13, 15, 14]:
+        check_rejected("lost or moved", check_state, rows)
+    check_rejected("repeated", check_state, [11, 12, 13, 14, 15, 11])
+    check_rejected("corrupt row", check_state, [11, 0, 13, 14, 15])
 
 
 def test_wrong_backups():
     """a restored backup must be a prefix of the history, with every row that was acknowledged before it began"""
-    check_state([11], [12, 13], 3)
-    check_state([11], [12, 13, 14], 3)
-    for expired, rows in ([], []), ([11], [12]), ([11], [12, 13, 15]), ([11], [12, 13, 99]):
-        check_rejected("lost or moved", check_state, expired, rows, 3)
-    check_rejected("corrupt row", check_state, [11], [0, 13], 3)
+    check_state([11, 12, 13], 3)
+    check_state([11, 12, 13, 14], 3)
+    for rows in [], [11, 12], [11, 12, 13, 15], [11, 12, 13, 99]:
+        check_rejected("lost or moved", check_state, rows, 3)
+
+
+def test_failed_calls() -> None:
+    """only a call with a short timeout may fail, and its row may exist only if the outcome was unknown"""
+    history = history_of("4 append 1, 5 append 1, 4 unknown late, 5 not_done busy")
+    soak.check_only_short_timeouts_expired(history.failures)
+    history.check_rows(1, [4], "a member")
+    check_rejected("rejected or never sent", history.check_rows, 1, [5], "a member")
+    failures = history_of("7 append 1, 7 not_done busy").failures
+    check_rejected("long timeout", soak.check_only_short_timeouts_expired, failures)
+
+
+def reports_of(goodputs: list[int]) -> Reports:
+    """Two clients each start 50 calls per second, and share the given goodputs."""
+    reports = Reports(Path(folder(), "reports"))
+    reports.path.write_text("".join(f"{second} 50 40:{count // 2}\n{second} 50 80:{count - count // 2}\n"
+                                    for second, count in enumerate(goodputs)))
+    return reports.update()
+
+
+def test_recovery() -> None:
+    """the goodput must reach 90% of the base rate within 30 seconds, and stay there for ten seconds"""
+    def recovery_time(goodputs: list[int]) -> Optional[float]:
+        return reports_of(goodputs).recovery_time(0, len(goodputs) + 1, 100)
+    assert recovery_time([0] * 30 + [90] * 10) == 30
+    assert recovery_time([100] * 9 + [0] + [100] * 10) == 10
+    assert recovery_time([100] * 9) is None
+    for goodputs in [0] * 31 + [100] * 20, [89] * 50, ([200] * 9 + [0]) * 5:
+        check_rejected("has not recovered", recovery_time, goodputs)
+
+
+def test_reports() -> None:
+    """the reports of all clients are added up, and clients that fall behind their rate are noticed"""
+    reports = reports_of([100, 0])
+    assert [reports.latency_ms(*each) for each in [(0, 0.5), (0, 0.99), (1, 0.5)]] == [1.02, 1048.58, None]
+    reports.check_rate(range(2), 100)
+    check_rejected("instead of 110", reports.check_rate, range(2), 110)
 
 
 def test_concurrent_calls():
@@ -64,7 +100,8 @@ def test_concurrent_calls():
 
 
 def samples_of_an_hour(resource, amount_at):
-    return [{"seconds": second, "calls": 20 * second} | {name: {"member 3": 10} for name in RESOURCES}
+    return [{"seconds": second, "after_shrinking": second % 300 == 0}
+            | {name: {"member 3": 10} for name in RESOURCES}
             | {resource: {"member 3": 10 + amount_at(second)}} for second in range(0, 3601, 10)]
 
 
@@ -72,8 +109,8 @@ def test_leaks():
     """a slow leak of each resource is rejected, whereas a warm-up, a sawtooth and a late spike are accepted"""
     def growing(resource, amount_at):
         return compare_levels(samples_of_an_hour(resource, amount_at), ["member 3"])[1]
-    for resource, per_hour in {"memory": 7, "heap": 4, "descriptors": 7, "threads": 4, "disk": 2}.items():
-        (line,) = growing(resource, lambda second: per_hour * second / 3600)
+    for resource, (_, tolerance) in RESOURCES.items():
+        (line,) = growing(resource, lambda second: 3.5 * tolerance * second / 3600)
         assert line.startswith(RESOURCES[resource].title)
         assert not growing(resource, lambda second: min(second, 1200))
         assert not growing(resource, lambda second: second % 300)
@@ -110,10 +147,13 @@ def test_every_fault_is_run_and_drawn():
     rows = {case.row for case in fault_model.CASES} - soak.ROWS_NOT_RUN
     assert {case.row for case in soak.CASES if case.applies_to("memory_node")} == rows
     events = [{"lane": soak.LANES[row], "start": 60, "end": 70} for row in rows]
-    chart = ElementTree.fromstring(soak_chart.draw([
-        {"configuration": "a", "verdict": "passed", "samples": samples_of_an_hour("disk", float), "events": events}]))
-    assert len(chart.findall(".//{*}rect[@fill='#d55e00']")) == len(rows)
-    assert len(chart.findall(".//{*}polyline")) == 1 + len(RESOURCES)
+    load = [{"seconds": second, "started": 9, "goodput": 8, "median": 1.5, "p99": None} for second in range(3600)]
+    load[0]["p99"] = 20000
+    chart = ElementTree.fromstring(soak_chart.draw([{"configuration": "a", "verdict": "passed", "events": events,
+                                                     "samples": samples_of_an_hour("disk", float), "load": load}]))
+    # A fault is marked in its lane, and behind the goodput and the latency.
+    assert len(chart.findall(f".//{{*}}rect[@fill='{soak_chart.FAULT_COLOUR}']")) == 3 * len(rows)
+    assert len(chart.findall(".//{*}polyline")) == 4 + len(RESOURCES)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """Measures the resources of the soak test's processes, and checks that they level off.
 
-A sample is a dictionary with the time in `seconds`, the number of successful `calls` so far, and for each resource a
-dictionary of the amount that each process uses."""
+A sample is a dictionary with the time in `seconds`, the flag `after_shrinking`, and for each resource a dictionary of
+the amount that each process uses."""
 
 import os
 import statistics
@@ -15,6 +15,8 @@ Resource = namedtuple("Resource", "title tolerance")
 RESOURCES = {"memory": Resource("Resident memory (MiB)", 2), "heap": Resource("Allocated heap (MiB)", 1),
              "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 1),
              "disk": Resource("Disk (MiB)", 0.5)}
+# A member's use of these resources follows the size of its state, so only the samples after shrinking are comparable.
+FOLLOW_THE_STATE = "memory", "heap", "disk"
 SAMPLES_MIN = 10  # In each third.
 
 
@@ -37,7 +39,14 @@ def disk_usage(top):
 
 
 def levels(samples, resource, process):
-    """Returns the medians of the middle third and of the last third of a run. The first third is the warm-up."""
+    """Returns the medians of the middle third and of the last third of a run. The first third is the warm-up.
+
+    Returns None if the resource follows the state, and the run had fewer than three rounds."""
+    if process != "client" and resource in FOLLOW_THE_STATE:
+        amounts = [sample[resource][process] for sample in samples if sample["after_shrinking"]]
+        third = len(amounts) // 3
+        parts = [amounts[-2 * third:-third], amounts[-third:]]
+        return [statistics.median_low(part) for part in parts] if third else None
     third = samples[-1]["seconds"] / 3
     parts = [[sample[resource][process] for sample in samples
               if start < sample["seconds"] <= start + third and process in sample[resource]]
@@ -51,9 +60,14 @@ def compare_levels(samples, processes):
     lines, growing = [], []
     for process in processes:
         for name, resource in RESOURCES.items():
-            if process != "client" or name not in ("heap", "disk"):
-                middle, last = levels(samples, name, process)
-                lines.append(f"{resource.title} of {process}: {middle:.4g} in the middle third, {last:.4g} in the last")
-                if last > middle + resource.tolerance:
-                    growing.append(lines[-1])
+            if process == "client" and name in ("heap", "disk"):
+                continue
+            medians = levels(samples, name, process)
+            if medians is None:
+                lines.append(f"{resource.title} of {process}: NOT CHECKED, because the run had fewer than three rounds")
+                continue
+            middle, last = medians
+            lines.append(f"{resource.title} of {process}: {middle:.4g} in the middle third, {last:.4g} in the last")
+            if last > middle + resource.tolerance:
+                growing.append(lines[-1])
     return lines, growing

@@ -8,6 +8,7 @@ import threading
 import time
 
 import power
+from mounts import mount_ext4
 from support import FAULTS, SLOW, Cluster, free_port, spawn
 
 PROXY = os.environ.get("KVD_PROXY", "")
@@ -144,10 +145,13 @@ class FaultyCluster(Cluster):
         if small_disk is not None:
             self.mount(self.nodes[small_disk - 1])
 
-    def mount(self, node, megabytes=160):  # kvd saves no snapshot with less than 128 MiB of room
+    def mount(self, node, megabytes=160, ext4=False):  # kvd saves no snapshot with less than 128 MiB of room
         at = os.path.join(self.folder, "disk-%d" % node.id)
         os.mkdir(at)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % megabytes, "kvd", at], check=True)
+        if ext4:
+            mount_ext4(at, megabytes << 20)
+        else:
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % megabytes, "kvd", at], check=True)
         self.disks[node.id].mount = at
         node.data = os.path.join(at, "data")
 
