@@ -28,4 +28,7 @@ def mount_ext4(directory: str, size: int) -> None:
     subprocess.run(["mkfs.ext4", "-q", "-m", "0", directory + ".img", f"{size >> 10}k"], check=True,
                    stdout=subprocess.DEVNULL)
     subprocess.run(["mount", "-o", "loop", directory + ".img", directory], check=True)
+    device = subprocess.check_output(["findmnt", "-n", "-o", "SOURCE", directory], text=True).strip()
+    # This avoids a second copy of every page in the cache. It fails if the image's file system has no direct I/O.
+    subprocess.run(["losetup", "--direct-io=on", device], check=False)
     os.rmdir(os.path.join(directory, "lost+found"))

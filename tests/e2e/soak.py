@@ -31,6 +31,7 @@ from support import DEADLINE, print_line, spawn
 
 CLIENTS, ROWS_PER_SECOND, ROW_LIFETIME_S = 3, 20, 10
 TIMEOUTS_MS = 500, 2000, 10_000, LONG_TIMEOUT_MS
+CAPACITY_S, CAPACITY_CALLS = 30, 600  # The measurement is long enough to include flushes and compactions.
 CASES_PER_ROUND = 4
 DISK_PER_STATE = 4  # The manual advises this ratio for RocksDB.
 TRAILING_ENTRIES = 10_000  # The default compaction policy keeps these entries.
@@ -179,14 +180,14 @@ class Soak(table.Cell):
         return range(first, first + seconds)
 
     def measure_capacity(self) -> None:
-        """The capacity is the best goodput of clients that keep a fixed number of calls in flight."""
+        """The capacity is the mean goodput of clients that keep a fixed number of calls in flight."""
         with self.event("capacity", ""):
-            trials = [self.hold_pace(10, 0, in_flight) for in_flight in (150, 600)]
+            seconds = self.hold_pace(CAPACITY_S, 0, CAPACITY_CALLS)
             self.pass_time(soak_load.REPORT_DELAY_S)
-        goodputs = [round(statistics.mean(map(self.reports.update().goodput, trial))) for trial in trials]
-        self.base_rate = round(soak_load.BASE_SHARE_OF_CAPACITY * max(goodputs))
+        capacity = statistics.mean(map(self.reports.update().goodput, seconds))
+        self.base_rate = round(soak_load.BASE_SHARE_OF_CAPACITY * capacity)
         assert self.base_rate > 0, "no call has succeeded"
-        print_line(f"The capacity is the best of {goodputs} calls per second, and the base rate is {self.base_rate}.")
+        print_line(f"The capacity is {capacity:.0f} calls per second, and the base rate is {self.base_rate}.")
         self.set_pace(self.base_rate)
 
     def check_recovery(self):
@@ -459,21 +460,20 @@ class Soak(table.Cell):
     def keep_evidence(self):
         kept = self.options.output / f"{self.options.configuration}-failed-{self.seed}"
         shutil.rmtree(kept, ignore_errors=True)
-        self.write_last_status()
-        for member in self.nodes + self.restored.nodes:
-            member.kill()
-        for source, target in (self.folder, kept), (self.restored.folder, kept / "restored"):
-            shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.sock", "ballast", "*.img"))
-        print_line(f"The logs, the history and the data are in {kept}.")
+        shutil.move(self.folder, kept)
+        shutil.move(self.restored.folder, kept / "restored")
+        print_line(f"The logs, the history and the images of the disks are in {kept}.")
 
     def __exit__(self, kind, *rest):
         verdict = "passed" if kind is None else "failed"
         try:
             self.save(verdict)
+            self.history.update()
+        finally:
+            self.restored.nodes[0].kill()
+            super().__exit__(kind, *rest)
             if kind is not None:
                 self.keep_evidence()
-        finally:
-            super().__exit__(None, *rest)
         counts = Counter("fault" if each["lane"] in soak_chart.FAULT_LANES else each["lane"] for each in self.events)
         calls, checked = sum(map(self.reports.goodput, self.reports.started)), sum(self.history.completed.values())
         print_line(f"{verdict} after {self.seconds() / 60:.1f} min: {calls} calls of values, {checked} of rows, "

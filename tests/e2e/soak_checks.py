@@ -85,8 +85,8 @@ def test_recovery() -> None:
 
 def test_reports() -> None:
     """the reports of all clients are added up, and clients that fall behind their rate are noticed"""
-    reports = reports_of([100, 0])
-    assert [reports.latency_ms(*each) for each in [(0, 0.5), (0, 0.99), (1, 0.5)]] == [1.02, 1048.58, None]
+    reports = reports_of([100, 100])
+    assert [reports.latency_ms(*each) for each in [(0, 0.5), (0, 0.99), (2, 0.5)]] == [1.02, 1048.58, None]
     reports.check_rate(range(2), 100)
     check_rejected("instead of 110", reports.check_rate, range(2), 110)
 
