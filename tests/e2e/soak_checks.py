@@ -119,22 +119,25 @@ def test_leaks():
 
 
 LEAKING_PROGRAM = """
-import os, threading
+import os, sys, threading
 input("started\\n")
 kept = b"x" * (16 << 20), os.pipe(), threading.Thread(target=threading.Event().wait).start()
+tables = [open(f"{sys.argv[1]}/{number}.sst", "w") for number in range(2)]
+os.unlink(tables[0].name)
 input("leaked\\n")
 """
 
 
 def test_measurements():
     """the measurements show what a real process has leaked, and count a file with two hard links once"""
-    child = spawn([sys.executable, "-uc", LEAKING_PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    child = spawn([sys.executable, "-uc", LEAKING_PROGRAM, folder()], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                  text=True)
     assert child.stdout.readline() == "started\n"
     before = process_usage(child.pid)
     print(file=child.stdin, flush=True)
     assert child.stdout.readline() == "leaked\n"
     growth = {name: amount - before[name] for name, amount in process_usage(child.pid).items()}
-    assert growth["memory"] > 12 and (growth["descriptors"], growth["threads"]) == (2, 1), growth
+    assert growth["memory"] > 12 and (growth["descriptors"], growth["threads"]) == (3, 1), growth
     file = Path(folder(), "state", "table")
     file.parent.mkdir()
     file.write_bytes(os.urandom(1 << 20))

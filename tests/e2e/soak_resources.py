@@ -3,6 +3,7 @@
 A sample is a dictionary with the time in `seconds`, the flag `after_shrinking`, and for each resource a dictionary of
 the amount that each process uses."""
 
+import contextlib
 import os
 import statistics
 from collections import namedtuple
@@ -20,10 +21,17 @@ FOLLOW_THE_STATE = "memory", "heap", "disk"
 SAMPLES_MIN = 10  # In each third.
 
 
+def is_open_table(descriptor: Path) -> bool:
+    """RocksDB keeps each table open, and their number follows the state. A deleted table has another suffix."""
+    with contextlib.suppress(FileNotFoundError):
+        return os.readlink(descriptor).endswith(".sst")
+    return False
+
+
 def process_usage(pid):
     """Returns nothing if the process has exited. Memory is the resident memory that no file backs."""
     try:
-        descriptors = len(os.listdir(f"/proc/{pid}/fd"))
+        descriptors = sum(not is_open_table(path) for path in Path(f"/proc/{pid}/fd").iterdir())
         status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
     except (FileNotFoundError, ProcessLookupError, PermissionError):  # Only root may list a zombie's descriptors.
         return {}
