@@ -83,11 +83,14 @@ if(TARGET raftkit_rocksdb AND faults)
 endif()
 if(TARGET raftkit_rocksdb AND TARGET PkgConfig::RAFTKIT_GRPC AND TARGET SQLite::SQLite3 AND faults)
     # CI runs each case of the fault model in one or two configurations, and tests/run.sh --long runs all five.
-    add_executable(ledger ledger.cpp ledger_clients.cpp)
-    # The soak test's clients share the cores with the cluster whose capacity they measure.
-    set_source_files_properties(ledger_clients.cpp PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+    add_executable(ledger ledger.cpp)
     target_link_libraries(ledger PRIVATE raftkit::compiled_groups raftkit_rocksdb examples_service
         PkgConfig::RAFTKIT_GRPC SQLite::SQLite3)
+    add_executable(ledger_client ledger_client.cpp)
+    target_link_libraries(ledger_client PRIVATE raftkit::raftkit examples_tls)
+    # The soak test's clients share the cores with the cluster whose capacity they measure.
+    target_compile_options(ledger_client PRIVATE -O2)
+    add_dependencies(ledger ledger_client)
     set(run_cells bash "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" fault_model "$<TARGET_FILE:kvd>" "$<TARGET_FILE:kvload>"
         "${faults}")
     add_test(NAME e2e/fault_model COMMAND ${run_cells})

@@ -1,6 +1,6 @@
 // The service that the fault model is tested with: a list of rows and a map of values, in memory or
 // in RocksDB, on a node or in each group of a host. ledger.py runs it, and every argument has the
-// form NAME=VALUE. ledger_clients.cpp has the other modes.
+// form NAME=VALUE. ledger_client.cpp has the clients.
 //
 //   ledger mode=serve id= directory= peers= listen= status= state=memory|rocksdb groups=
 //          snapshot_entries= segment_bytes= memtable_bytes= [join=CLUSTER] [repair=yes]
@@ -9,7 +9,7 @@
 //       name a subcommand. See obey() for its standard input.
 //       With `components`, see run_custom_node().
 //
-// In every mode, tls=DIRECTORY enables TLS with the files that examples/tls_directory.hpp expects.
+// In both programs, tls=DIRECTORY enables TLS with the files that examples/tls_directory.hpp expects.
 
 #include <fcntl.h>
 #include <malloc.h>
@@ -48,7 +48,7 @@
 #include "ledger.hpp"
 
 using namespace raftkit;
-using namespace ledger;
+using namespace ledger_service;
 
 namespace {
 
@@ -430,11 +430,8 @@ void run_member() {
 }  // namespace
 
 int main(int argc, char** argv) {
-    for (const std::string& word : std::vector<std::string>(argv + 1, argv + argc))
-        arguments[word.substr(0, word.find('='))] = word.substr(word.find('=') + 1);
-    if (arguments.at("mode") != "serve")
-        run_client(arguments.at("mode"));
-    else if (arguments.contains("components"))
+    read_arguments(argc, argv);
+    if (arguments.contains("components"))
         run_custom_node();
     else
         arguments.at("state") == "memory" ? run_member<memory_ledger>()

@@ -12,12 +12,16 @@
 
 #include "../../examples/tls_directory.hpp"
 
-namespace ledger {
+namespace ledger_service {
 
 using raftkit::u32, raftkit::u64;
 
 inline std::map<std::string, std::string> arguments;
 
+inline void read_arguments(int argc, char** argv) {
+    for (const std::string& word : std::vector<std::string>(argv + 1, argv + argc))
+        arguments[word.substr(0, word.find('='))] = word.substr(word.find('=') + 1);
+}
 inline u64 number(const std::string& name) { return std::stoull(arguments.at(name)); }
 
 inline const examples::tls_directory& certificates() {
@@ -113,7 +117,4 @@ struct api {
     using query_set = raftkit::remote::queries<id<1, length>, id<2, read_page>, id<3, find_values>>;
 };
 
-/// Runs one of the modes of ledger_clients.cpp.
-void run_client(const std::string& mode);
-
-}  // namespace ledger
+}  // namespace ledger_service

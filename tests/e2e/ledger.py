@@ -24,7 +24,8 @@ SMALL_SIZES = {"snapshot_entries": 50, "segment_bytes": 64 << 10, "memtable_byte
 
 
 def command_line(**arguments):
-    return [PROGRAM, *(f"{name}={value}" for name, value in arguments.items())]
+    program = PROGRAM if arguments["mode"] == "serve" else PROGRAM + "_client"
+    return [program, *(f"{name}={value}" for name, value in arguments.items())]
 
 
 # The members that answered, the number of a group's expired rows, and the ids of all its rows.

@@ -14,7 +14,7 @@ REPORT_DELAY_S = 2  # All clients have reported a second this long after it bega
 
 
 class Reports:
-    """The sums of the lines that value_load in ledger_clients.cpp appends to a file."""
+    """The sums of the lines that value_load in ledger_client.cpp appends to a file."""
 
     def __init__(self, path: Path) -> None:
         self.path, self.offset = path, 0

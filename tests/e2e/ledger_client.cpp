@@ -1,17 +1,17 @@
 // The clients of ledger.cpp. Every mode also takes servers= and groups=.
 //
-//   ledger mode=load first= padding= interval_ms= lifetime_s= ballast= timeouts_ms=N,...
-//          [report=FILE]
+//   ledger_client mode=load first= padding= interval_ms= lifetime_s= ballast=
+//                 timeouts_ms=N,... [report=FILE]
 //       Appends rows and reads the length until its standard input ends, and prints every call.
 //       A call's id selects its timeout. With `report`, the client also runs a value_load, and
 //       each line of its standard input has the arguments of set_pace().
-//   ledger mode=erase group= count=
+//   ledger_client mode=erase group= count=
 //       Expires the oldest rows, with commands that are marked as freeing space.
-//   ledger mode=list group= [first= end=]
+//   ledger_client mode=list group= [first= end=]
 //       Prints a line for each page of the rows, or of a range of keys, with the fields of `page`.
-//   ledger mode=fill first= end=
+//   ledger_client mode=fill first= end=
 //       Stores the values of a range of keys as fast as it can, and prints each stored key.
-//   ledger mode=shrink first= end=
+//   ledger_client mode=shrink first= end=
 //       Deletes the values of a range of keys, with commands that are marked as freeing space.
 
 #include <malloc.h>
@@ -33,7 +33,7 @@
 #include "ledger.hpp"
 
 using namespace raftkit;
-using namespace ledger;
+using namespace ledger_service;
 
 namespace {
 
@@ -278,7 +278,8 @@ void run_shrink(ledger_client& client) {
 
 }  // namespace
 
-void ledger::run_client(const std::string& mode) {
+int main(int argc, char** argv) {
+    read_arguments(argc, argv);
     const std::map<std::string, void (*)(ledger_client&)> modes{{"load", run_load},
                                                                 {"erase", run_erase},
                                                                 {"list", run_list},
@@ -286,5 +287,5 @@ void ledger::run_client(const std::string& mode) {
                                                                 {"shrink", run_shrink}};
     ledger_client client =
         or_exit(remote::connect<api>(arguments.at("servers"), {.tls = certificates().remote}));
-    modes.at(mode)(client);
+    modes.at(arguments.at("mode"))(client);
 }
