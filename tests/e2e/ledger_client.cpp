@@ -84,13 +84,13 @@ private:
     };
 
     void run(const std::stop_token& stop) {
-        double calls_due = 0;
+        u64 calls_due = 0;  // In billionths of a call.
         for (instant last = monotonic_now(); !stop.stop_requested() || in_flight_ != 0;) {
             sleep_until(last + milliseconds(2));
             const instant now = monotonic_now();
             if (stop.stop_requested()) set_pace(0, 0);
-            calls_due += static_cast<double>(rate_) * static_cast<double>((now - last).ns) / 1e9;
-            for (; calls_due >= 1; --calls_due) start_call(last);
+            calls_due += rate_ * static_cast<u64>((now - last).ns);
+            for (; calls_due >= u64{second_ns}; calls_due -= u64{second_ns}) start_call(last);
             for (u64 count = in_flight_; count < in_flight_min_; ++count) start_call(last);
             while (const std::optional<call> retry = take_retry(now)) send(*retry);
             if (now.ns / second_ns != last.ns / second_ns) {
