@@ -358,4 +358,29 @@ TEST_CASE("a mailbox calls its wake callback once for each sleep") {
     CHECK(inbox.wake_fd() < 0);
 }
 
+TEST_CASE("only the commands from a node's own apply step leave its event loop asleep") {
+    using kind = operation::kind;
+    mailbox inbox, other;
+    bool is_awake = false;
+    inbox.on_wake([](void* flag) noexcept { *static_cast<bool*>(flag) = true; }, &is_awake);
+    const auto wakes = [&](kind what) {
+        is_awake = false;
+        REQUIRE(inbox.may_sleep());
+        operation request;
+        request.what = what;
+        inbox.submit(request);
+        REQUIRE(inbox.take_submitted() == &request);
+        return is_awake;
+    };
+    {
+        const mailbox::step_scope step(inbox);
+        CHECK_FALSE(wakes(kind::propose));
+        CHECK_FALSE(wakes(kind::propose_once));
+        CHECK(wakes(kind::job));
+    }
+    CHECK(wakes(kind::propose));
+    const mailbox::step_scope step(other);
+    CHECK(wakes(kind::propose));
+}
+
 }  // namespace hosted_node_tests

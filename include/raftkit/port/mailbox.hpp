@@ -50,12 +50,13 @@ public:
     }
     // Any thread; newest first, as take_submitted() returns it.
     void submit(operation& asked) noexcept {
+        const bool joins_batch = in_step_ == this && is_command(asked.what);
         operation* head = submitted_.load(std::memory_order_relaxed);
         do {
             asked.next = head;
         } while (!submitted_.compare_exchange_weak(head, &asked, std::memory_order_seq_cst,
                                                    std::memory_order_relaxed));
-        wake_sleeper();
+        if (!joins_batch) wake_sleeper();
     }
     // Any thread: something changed that poll() should look at (a cancellation, a new option).
     void nudge() noexcept {
@@ -123,6 +124,18 @@ public:
     };
     /// Returns true if the calling thread is in a callback_scope of this mailbox.
     bool is_read_next() const noexcept { return read_next_ == this; }
+    /// Exists while another thread applies entries, after which that thread must post an event.
+    /// Commands from its callbacks do not wake the event loop, so that they share one sync. They
+    /// could not be applied before the end of the step anyway.
+    class step_scope {
+    public:
+        explicit step_scope(const mailbox& of) noexcept : outer_(std::exchange(in_step_, &of)) {}
+        step_scope(step_scope&&) = delete;
+        ~step_scope() { in_step_ = outer_; }
+
+    private:
+        const mailbox* outer_;
+    };
     /// Returns the steps that the node applies on other threads. Hosts use group_resources instead.
     detail::apply_steps& steps() noexcept { return steps_; }
     bool take_nudge() noexcept {
@@ -153,6 +166,10 @@ public:
     int wake_fd() const noexcept { return waker_.fd(); }
 
 private:
+    static bool is_command(operation::kind what) noexcept {
+        return what == operation::kind::propose || what == operation::kind::propose_once ||
+               what == operation::kind::propose_keyed;
+    }
     void wake_sleeper() noexcept {
         // Sequentially consistent like the store before it and like both sides of may_sleep(): one
         // of the two sees the other. (Thread sanitizer knows no fences.)
@@ -161,6 +178,7 @@ private:
     }
 
     static inline thread_local const mailbox* read_next_ = nullptr;
+    static inline thread_local const mailbox* in_step_ = nullptr;
     std::mutex guard_;
     detail::lean_vector<event> inbound_;
     std::atomic<bool> any_{false}, sleeping_{false}, nudged_{false}, woken_{false};

@@ -150,6 +150,7 @@ private:
         auto& self = static_cast<apply_scheduler&>(job);
         {
             const apply_steps::scope inside(*self.steps_);
+            const mailbox::step_scope batches_commands(self.state_.inbox);
             if (self.job_.updates_watches) self.applier_.update_watches();
             self.job_.unfinished = self.applier_.template run_step<Expected>(
                 self.state_.clocks.monotonic, self.job_.slice);
