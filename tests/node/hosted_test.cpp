@@ -359,11 +359,10 @@ TEST_CASE("a mailbox calls its wake callback once for each sleep") {
 }
 
 TEST_CASE("only the commands from a node's own apply step leave its event loop asleep") {
-    using kind = operation::kind;
     mailbox inbox, other;
     bool is_awake = false;
     inbox.on_wake([](void* flag) noexcept { *static_cast<bool*>(flag) = true; }, &is_awake);
-    const auto wakes = [&](kind what) {
+    const auto wakes = [&](operation::kind what) {
         is_awake = false;
         REQUIRE(inbox.may_sleep());
         operation request;
@@ -374,13 +373,13 @@ TEST_CASE("only the commands from a node's own apply step leave its event loop a
     };
     {
         const mailbox::step_scope step(inbox);
-        CHECK_FALSE(wakes(kind::propose));
-        CHECK_FALSE(wakes(kind::propose_once));
-        CHECK(wakes(kind::job));
+        CHECK_FALSE(wakes(operation::kind::propose));
+        CHECK_FALSE(wakes(operation::kind::propose_once));
+        CHECK(wakes(operation::kind::job));
     }
-    CHECK(wakes(kind::propose));
+    CHECK(wakes(operation::kind::propose));
     const mailbox::step_scope step(other);
-    CHECK(wakes(kind::propose));
+    CHECK(wakes(operation::kind::propose));
 }
 
 }  // namespace hosted_node_tests
