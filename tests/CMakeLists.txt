@@ -175,7 +175,7 @@ else()
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/managed_node_test.cpp"
         "${CMAKE_CURRENT_SOURCE_DIR}/remote/http_test.cpp")
     list(REMOVE_ITEM files ${header_only})
-    raftkit_test_program(remote_header_only remote ${header_only})
+    raftkit_test_program(remote_header_only "remote;extended" ${header_only})
     target_link_libraries(raftkit_remote_header_only_tests PRIVATE $<TARGET_NAME_IF_EXISTS:serving_beast>)
     raftkit_move_tests("${scenario_tests}" files scenario_files)
     raftkit_test_program(remote "remote;threads" ${files})

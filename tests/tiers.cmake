@@ -36,8 +36,7 @@ raftkit_test_patterns(scenario_tests
 
 # These tests mostly run the conformance suites on faulty components. They form the program
 # raftkit_conform_tests, which CI runs.
-raftkit_test_patterns(conform_tests
-    "testing/conform/(database_bugs|example_parts|log_fields|network|object_client.*|restarts|socket_transport)")
+raftkit_test_patterns(conform_tests "testing/conform/.*")
 
 # These tests open real nodes, each with another type. The default tier runs them in precompiled mode,
 # where they share one node, and CI repeats them in header-only mode.

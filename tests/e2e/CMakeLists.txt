@@ -31,7 +31,7 @@ foreach(program IN ITEMS kvd kvload inspect kvd_faults)
 endforeach()
 
 # The main scenarios run in tests/run.sh. The other suites get the label `extended` and run in CI.
-set(main_scenarios resp failover snapshots)
+set(main_scenarios resp failover)
 set(names command_line resp beside_redis garbage failover discovery many_clients snapshots exports tools clients operating once)
 list(APPEND names service tls users readiness advice disk_advice identity histories sharding raftctl manifest deploying group_recovery
             recovery serve)

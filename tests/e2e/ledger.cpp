@@ -9,7 +9,8 @@
 //       name a subcommand. See obey() for its standard input.
 //       With `components`, see run_custom_node().
 //
-// In both programs, tls=DIRECTORY enables TLS with the files that examples/tls_directory.hpp expects.
+// In both programs, tls=DIRECTORY enables TLS with the files that examples/tls_directory.hpp
+// expects.
 
 #include <fcntl.h>
 #include <malloc.h>
