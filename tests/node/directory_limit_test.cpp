@@ -77,6 +77,7 @@ struct letters {
 
 TEST_CASE_FIXTURE(limited_directory,
                   "an exceeded limit leaves space for a save and for a host's reclaim") {
+    REQUIRE_FALSE(limit.emplace().start(path, limit_bytes, /*segment_bytes=*/16 << 10));
     for (const char* name : {"/snap", "/log", "/state"}) fs::create_directory(path + name);
     std::ofstream(path + "/snap/large") << std::string(2 * limit_bytes, 'x');
     REQUIRE(eventually([&] { return free_in(path) == 0; }));

@@ -58,8 +58,8 @@ public:
         if (usage.largest_segment > bytes - bytes / 8)
             return option_errors.directory_has_large_segment.with(bytes, usage.largest_segment);
         used_ = usage.total();
-        segment_bytes_ = segment_bytes;
-        ceiling_ = used_ > bytes ? used_ + slack() : bytes;
+        slack_ = 4 * segment_bytes;
+        ceiling_ = used_ > bytes ? used_ + slack_ : bytes;
         const auto body = [](void* self) noexcept { static_cast<directory_limit*>(self)->run(); };
         const std::lock_guard hold(all().guard);
         const error why = thread_.start(body, this).why();
@@ -97,19 +97,17 @@ private:
         for (const directory_limit* each : all().limits) {
             if (!path.starts_with(each->root_)) continue;
             const auto inside = std::string_view(path).substr(each->root_.size());
-            free = std::min(free, std::max(each->unused_bytes(), each->free_bytes_min(inside)));
+            free = std::min(free, std::max(each->unused_bytes(), free_bytes_min(inside)));
         }
         return free;
     }
     // A directory that is above its limit shrinks only through a save, so the snapshot store is
     // never told of less than an urgent save leaves free. On a real disk, a host's log then uses
-    // that space to copy its last live records out of the old segments. The log accepts commands
-    // only while more than a segment is free, so the same minimum does not let the state grow.
-    u64 free_bytes_min(std::string_view subdirectory) const noexcept {
-        if (subdirectory.starts_with("snap/")) return urgent_save_bytes;
-        return subdirectory == "log/" ? std::min(urgent_save_bytes, segment_bytes_) : 0;
+    // that space to copy its last live records out of the old segments. The reserve for the next
+    // snapshot is larger than this minimum, so the host still rejects ordinary commands.
+    static u64 free_bytes_min(std::string_view subdirectory) noexcept {
+        return subdirectory.starts_with("snap/") || subdirectory == "log/" ? urgent_save_bytes : 0;
     }
-    u64 slack() const noexcept { return 4 * segment_bytes_; }
     u64 unused_bytes() const noexcept {
         return ceiling_ - std::min(ceiling_, used_ + (bytes_written - written_before_));
     }
@@ -128,7 +126,7 @@ private:
             if (!now.failure) {
                 written_before_ = written;
                 used_ = now.total();
-                ceiling_ = std::clamp(used_ + slack(), bytes_, ceiling_);
+                ceiling_ = std::clamp(used_ + slack_, bytes_, ceiling_);
             }
             // At 1 GB/s, the pause lasts for 1/32 of the unused space.
             const duration filling = nanoseconds(static_cast<i64>(unused_bytes() / 32));
@@ -138,10 +136,10 @@ private:
     }
 
     std::string root_;
-    u64 bytes_ = 0, segment_bytes_ = 0, used_ = 0;
-    // A directory that starts above its limit gets slack() for logging deletes. The ceiling then
+    u64 bytes_ = 0, used_ = 0;
+    // A directory that starts above its limit gets `slack_` for logging deletes. The ceiling then
     // follows its size down to the limit.
-    u64 ceiling_ = 0;
+    u64 ceiling_ = 0, slack_ = 0;
     u64 written_before_ = 0;  // The value of bytes_written when the measurement of used_ began.
     bool is_stopping_ = false;
     std::condition_variable stopping_;
