@@ -12,7 +12,7 @@
 
 #include "../../examples/tls_directory.hpp"
 
-namespace ledger_service {
+namespace ledger_programs {
 
 using raftkit::u32, raftkit::u64;
 
@@ -117,4 +117,4 @@ struct api {
     using query_set = raftkit::remote::queries<id<1, length>, id<2, read_page>, id<3, find_values>>;
 };
 
-}  // namespace ledger_service
+}  // namespace ledger_programs

@@ -33,7 +33,7 @@
 #include "ledger.hpp"
 
 using namespace raftkit;
-using namespace ledger_service;
+using namespace ledger_programs;
 
 namespace {
 
