@@ -242,9 +242,10 @@ void measure_restart(const settings& run) {
     deployment hosted(without_peers(run.hosted(name, run.restart_groups)), run.directory);
     deployment single(without_peers(run.separate("one node", 1)), run.directory);
     open_and_settle({&hosted, &single});
-    const u64 commands = run.restart_entries / in_flight_per_group + 1;
-    const auto all_clients = static_cast<unsigned>(in_flight_per_group * run.restart_groups);
-    const load_result grouped = hosted.run_closed_loop({in_flight_per_group, 0, 0, commands});
+    const auto clients = static_cast<unsigned>(run.in_flight_per_group);
+    const u64 commands = run.restart_entries / clients + 1;
+    const auto all_clients = static_cast<unsigned>(clients * run.restart_groups);
+    const load_result grouped = hosted.run_closed_loop({clients, 0, 0, commands});
     const load_result combined = single.run_closed_loop({all_clients, 0, 0, commands});
     if (grouped.acknowledged != combined.acknowledged) fail("the two logs differ in length");
     hosted.wait_for_disk();
