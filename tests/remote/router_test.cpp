@@ -688,6 +688,16 @@ TEST_CASE_FIXTURE(scripted_servers, "an old obstacle does not explain a later ti
     CHECK(is_caused_by(calls.back().ended.value(), remote_errors.never_sent));
 }
 
+TEST_CASE_FIXTURE(scripted_servers, "queries that expire one after another share their scans") {
+    warm_up();
+    for (i64 count = 0; count < 20'000; ++count) begin(true, microseconds(10'000 + 5 * count));
+    run(milliseconds(105));  // Fails after 2,000 wake-ups.
+    const auto is_late = [&](const call& each) {
+        return !each.ended && each.deadline + milliseconds(5) < now;
+    };
+    CHECK(std::ranges::none_of(calls, is_late));
+}
+
 TEST_CASE_FIXTURE(scripted_servers, "a waiting query leaves a leader that ignores its probe") {
     warm_up();
     begin_wait();

@@ -424,14 +424,18 @@ private:
 
     void expire(route& path) {
         path.expiry = never;
+        i64 open = 0;
         path.calls.for_each([&](u64 tag, const client_call& call) {
-            if (!expire_if_due(path, tag)) path.expiry = earliest(path.expiry, call.deadline);
+            if (expire_if_due(path, tag)) return;
+            path.expiry = earliest(path.expiry, call.deadline);
+            ++open;
         });
-        // Calls expire one after another, and must not cause a scan each.
-        const u64 open = path.admission.open_commands();
-        const auto commands = static_cast<i64>(open > 1000 ? open : 0);
+        // Calls expire one after another, and must not cause a scan each. The period is about ten
+        // times the duration of a scan, which also passes over the tags of completed calls.
+        const auto tags = static_cast<i64>(path.calls.end() - path.calls.first());
         const duration scan_period =
-            microseconds(2) * static_cast<i64>(path.calls.waiting()) + nanoseconds(50) * commands;
+            microseconds(2) * static_cast<i64>(path.calls.waiting()) +
+            (tags > 1000 ? nanoseconds(200) * open + nanoseconds(20) * tags : duration{});
         path.expiry = std::max(path.expiry, now_ + scan_period);
     }
     // Returns true if the call with `tag` has completed. A copy may then have taken its place.
