@@ -65,6 +65,25 @@ TEST_CASE("a disk for two snapshots suffices, because the older one is given up"
     for (const node_id id : nodes.all) CHECK(nodes.status(id).snapshots_saved > 10);
 }
 
+TEST_CASE("the space that a save is about to release does not start the next save") {
+    constexpr u32 large_state = 10 * state_bytes;
+    swarm plan = finite_disks(4 * large_state);
+    plan.image_weight = large_state;
+    // A save takes so many steps that the log grows by more than an eighth of the state meanwhile.
+    network_cluster nodes(plan, 16U << 10,
+                          [](node_options& options) { options.snapshot_chunk_bytes = 4096; });
+    const node_id leader = nodes.leader();
+    for (int count = 0; count < 1500; ++count) {
+        for (const node_id id : nodes.all) nodes.seat(id).disk().commit_journal();
+        nodes.write(leader, 7000);
+        nodes.run(milliseconds(4));
+    }
+    for (const node_id id : nodes.all) {
+        CHECK(nodes.status(id).applied > index_t{1000});
+        CHECK(nodes.status(id).snapshots_saved < 20);
+    }
+}
+
 TEST_CASE("the membership can change although no disk can hold another snapshot") {
     struct : membership_change {
         std::optional<error> outcome;

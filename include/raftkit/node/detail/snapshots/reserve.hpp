@@ -140,8 +140,10 @@ private:
         const u64 growth = shared_.cost.replay_bytes(covered) + unapplied_bytes(log);
         const u64 padding = (log.commit.value - covered.value) * commit_padding_max;
         u64 stored = 0, saved = 0;
+        bool is_just_saved = false;
         if (const snapshot_move* save = shared_.progress.find(bulk_use::save)) saved = save->bytes;
         if (const kept_snapshots::entry* newest = shared_.saves.kept().newest()) {
+            is_just_saved = parts_.now < newest->published_at + newest->manifest.took;
             const u64 plain = std::max<u64>(newest->manifest.meta.bytes, 1);
             stored = shared_.stored_bytes(newest->manifest);
             if (stored == 0) stored = plain;
@@ -158,8 +160,8 @@ private:
         hold({stored, shared_.is_store_elsewhere ? 0 : growth, saved, releasable,
               shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
-        return {held_,   disk.total(), disk.largest(),
-                padding, may_shrink,   is_hosted ? &disk : nullptr};
+        snapshot_ledger* const host = is_hosted ? &disk : nullptr;
+        return {held_, disk.total(), disk.largest(), padding, may_shrink, host, is_just_saved};
     }
     u64 older_snapshot_bytes(index_t covered) const noexcept {
         u64 bytes = 0;

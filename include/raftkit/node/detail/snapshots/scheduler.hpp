@@ -109,8 +109,7 @@ public:
     void advance() {
         if (serving_) wake_policies();
         if (serving_) supply_full_followers();
-        if (reserve_.update(save_can_shrink_log()))
-            request_urgent_save(parts_.space.is_save_urgent());
+        update_reserve();
         const bool is_short = parts_.space.must_free_reserve();
         if (std::exchange(was_short_, is_short) != is_short && is_short) reconsider_log();
         if (parts_.space.take_new_rejection()) reconsider_log();
@@ -177,6 +176,7 @@ private:
     // another reason, such as corruption or a full log.
     void save_if_due() {
         if (!serving_) return;
+        update_reserve();  // The last comparison may predate the newest snapshot.
         // A save that was already running when the corruption was found may not cover it.
         const bool replaces_entries =
             shared_.saves.newest() < corrupt_upto_ && corrupt_upto_ <= parts_.core->applied();
@@ -275,6 +275,10 @@ private:
 
     log_extent extent() const noexcept {
         return {parts_.core->status().first, parts_.core->applied(), shared_.saves.newest()};
+    }
+    void update_reserve() noexcept {
+        if (reserve_.update(save_can_shrink_log()))
+            request_urgent_save(parts_.space.is_save_urgent());
     }
     // An urgent save may use more of the disk than the one that failed. If it fails too, a
     // compaction or another group may soon free the space that it needs.

@@ -71,6 +71,7 @@ struct snapshot_forecast {
     u64 padding = 0;           ///< The most that the log may have added to this group's `growth`.
     bool may_shrink = false;   ///< A new snapshot would cover more of the log.
     snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
+    bool is_just_saved = false;       ///< The newest snapshot is younger than its save took.
 };
 
 class log_space : public space_rejections {
@@ -134,6 +135,9 @@ public:
         next_snapshot_bytes_ = unwritten(needed + next.largest / 128);
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
+        // Under load, that shortage would start the next save, and the node would save forever.
+        awaits_release_ = is_short_ && next.is_just_saved &&
+                          fits(wanted_bytes_ - std::min(wanted_bytes_, next.own.releasable));
         const bool lacks_margin = is_short_ && next.largest != 0 &&
                                   (is_at_margin() || grown > next.own.stored / 64) &&
                                   !fits(unwritten(needed + next.all.stored / 16));
@@ -154,7 +158,7 @@ public:
     }
     /// Gives up the reserve, because no snapshot can shrink the log now.
     void release_reserve() noexcept {
-        is_short_ = is_low_ = is_reached_ = is_at_margin_ = false;
+        is_short_ = is_low_ = is_reached_ = is_at_margin_ = awaits_release_ = false;
         host_ = nullptr;
     }
     /// Records the store's free space, if it is known. Returns true if that changes the decisions.
@@ -289,7 +293,7 @@ public:
                               !is_awaited() && (host_ == nullptr || now_ >= host_->awaited_until);
         // A state machine that is low on space causes a save after each compaction anyway.
         const bool was_just_saved = is_state_low_ && age < seconds(1);
-        if (can_wait || was_just_saved) return shrinking_needs_save(log);
+        if (can_wait || was_just_saved || awaits_release_) return shrinking_needs_save(log);
         if (is_full(fits) &&
             (growth >= std::min<u64>(largest_rejected_, 64U << 10) || age >= minutes(1)))
             return true;
@@ -365,7 +369,7 @@ private:
     u64 wanted_bytes_ = 0, margin_bytes_ = 0, next_snapshot_bytes_ = 0;
     // With less and less space, the node frees what it can, saves, and rejects commands.
     bool is_short_ = false, is_low_ = false, is_reached_ = false;
-    bool is_at_margin_ = false, is_disk_small_ = false;
+    bool is_at_margin_ = false, is_disk_small_ = false, awaits_release_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
     bool is_allowance_open_ = false, allowance_awaits_save_ = false;
