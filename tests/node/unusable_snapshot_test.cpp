@@ -67,6 +67,40 @@ TEST_CASE("a member that cannot install a snapshot backs off, and is unhealthy u
     }
 }
 
+// A state machine whose restore() fails for lack of space while `*is_full` is true.
+struct cramped_machine : testing::register_map {
+    result<writer> restore(const snapshot_meta& meta) {
+        if (*is_full) return error{errc::no_space};
+        return register_map::restore(meta);
+    }
+    const bool* is_full = nullptr;
+};
+struct cramped_host : memory_host<> {
+    cramped_machine make_machine() { return {memory_host::make_machine(), &is_full}; }
+    bool is_full = false;
+};
+
+TEST_CASE("a snapshot that could not be restored gives its space to a newer one") {
+    basic_cluster<cramped_host> nodes(3, [](node_options& each) { each.snapshot_free_min = 0; });
+    nodes.start_all();
+    const u64 leader = nodes.elect(), lagging = nodes.follower();
+    nodes.crash(lagging);
+    nodes.set_many(1500);
+    nodes.save(leader);
+    nodes.at(lagging).shelf = memory_snapshots(nodes.status(leader).snapshot_bytes * 3 / 2);
+    nodes.at(lagging).is_full = true;
+    REQUIRE(nodes.start(lagging));
+    REQUIRE(nodes.run_until([&] { return nodes.at(lagging).heard.failed != 0; }));
+    REQUIRE(nodes.at(lagging).heard.last_failed.use == bulk_use::restore);
+    nodes.set_many(1500);
+    nodes.save(leader);
+    nodes.set_many(1500);
+    nodes.save(leader);
+    nodes.run(seconds(10));
+    nodes.at(lagging).is_full = false;
+    CHECK(nodes.run_until([&] { return nodes.status(lagging).ready(); }, minutes(2)));
+}
+
 TEST_CASE("a node without state keeps space for its snapshot, however often it restarts") {
     constexpr u64 window_bytes = 64U << 10, capacity = 2 * window_bytes;
     basic_cluster<failing_host> nodes(3, [](node_options& options) {

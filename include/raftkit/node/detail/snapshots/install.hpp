@@ -283,6 +283,7 @@ public:
             offer_pause_ = std::max(shortest, std::min(offer_pause_ * 2, longest));
             accept_offers_at_ = parts_.now + offer_pause_;
         }
+        if (cause.code == errc::no_space) remove_unrestored_snapshots(id);
         parts_.core->accept_failed(id, status);
     }
 
@@ -392,6 +393,21 @@ private:
         has_ended_early_ = true;
         accept_offers_at_ = {};
         return false;
+    }
+
+    // A snapshot whose restore has failed stays, because the leader may offer it again. Once the
+    // leader has offered another one, it would take the space of that one for good. After a failed
+    // in-place restore, the next start needs it.
+    [[gnu::cold]] void remove_unrestored_snapshots(snapshot_id offered) {
+        if (machine_lost_ || at_startup_) return;
+        for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
+            const snapshot_meta& meta = each.manifest.meta;
+            if (!meta.installing || meta.id.at.index <= parts_.core->commit() ||
+                meta.id == offered || each.leaving || shared_.pins.pinned(meta.id))
+                continue;
+            shared_.saves.leaves(meta.id);
+            shared_.actions.add(order::remove_snapshot{meta.id});
+        }
     }
 
     // Uses a free slot at once, instead of leaving it unused until the leader repeats its offer.
