@@ -232,7 +232,10 @@ TEST_CASE("the early warning starts a third before the limit, and does not vary 
     CHECK(is_low_at(2700));
     CHECK_FALSE(is_low_at(2600));
     ledger.replace(held, {.stored = 10, .linked = 3000});
-    CHECK(ledger.on_measured(disk - 3010, now));
+    CHECK_FALSE(ledger.on_measured(disk - 6010, now));  // A compaction has replaced the files.
+    CHECK_FALSE(ledger.on_measured(disk, now = now + seconds(5)));
+    CHECK_FALSE(ledger.on_measured(disk - 3010, now = now + seconds(5)));
+    CHECK(ledger.on_measured(disk - 3010, now + seconds(10)));
     CHECK(ledger.needed_bytes() == 10);
     ledger.replace(held, {});
     CHECK(ledger.needed_bytes() == 0);

@@ -60,11 +60,15 @@ public:
         const u64 headroom = (total_.stored + total_.linked + copy) / (is_low_ ? 2 : 3);
         const bool seems_low = available < copy + headroom;
         // The shares of a host's other groups may be a second old, so good news is checked twice.
-        clears_at_ = is_low_ && !seems_low ? earliest(clears_at_, now + seconds(2)) : never;
-        if (now < clears_at_) measure_at = earliest(measure_at, clears_at_);
-        if (seems_low == is_low_ || (!seems_low && now < clears_at_)) return false;
+        // So is bad news about linked files, which a compaction doubles until the next save.
+        const duration delay = seconds(is_low_ ? 2 : total_.linked != 0 ? 10 : 0);
+        changes_at_ = seems_low != is_low_ ? earliest(changes_at_, now + delay) : never;
+        if (now < changes_at_) {
+            measure_at = earliest(measure_at, changes_at_);
+            return false;
+        }
         is_low_ = seems_low;
-        clears_at_ = never;
+        changes_at_ = never;
         return true;
     }
     /// Returns true if the next snapshot will not fit once the states have grown by a third. That
@@ -83,7 +87,7 @@ private:
     lean_vector<u64> sizes_;  // The `stored` of each group that has a snapshot.
     u64 largest_ = 0;
     bool is_low_ = false;
-    instant clears_at_ = never;
+    instant changes_at_ = never;
 };
 
 }  // namespace detail
