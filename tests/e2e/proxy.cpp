@@ -66,7 +66,9 @@ private:
         return std::uniform_int_distribution<long long>(low, std::max(low, high))(random_);
     }
     static bool reads(const lane& way) {
-        return !way.ended && way.rule->is != fault::stall && way.bytes < held_max;
+        // A delay must not also limit the bandwidth to one buffer for each of its periods.
+        const size_t limit = way.rule->is == fault::delay ? 16 * held_max : held_max;
+        return !way.ended && way.rule->is != fault::stall && way.bytes < limit;
     }
     static moment due(const lane& way) {
         if (way.held.empty() || way.rule->is == fault::stall) return never;
