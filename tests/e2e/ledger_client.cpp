@@ -285,7 +285,8 @@ int main(int argc, char** argv) {
                                                                 {"list", run_list},
                                                                 {"fill", run_fill},
                                                                 {"shrink", run_shrink}};
-    ledger_client client =
-        or_exit(remote::connect<api>(arguments.at("servers"), {.tls = certificates().remote}));
+    remote::client_options options{.tls = certificates().remote};
+    options.calls_max = 1'000'000;  // The backlog of a value_load must not crowd out the rows.
+    ledger_client client = or_exit(remote::connect<api>(arguments.at("servers"), options));
     modes.at(arguments.at("mode"))(client);
 }

@@ -27,13 +27,14 @@ from mounts import enter_mount_namespace
 from protection import DAY, Authority, openssl
 from soak_load import FIRST_LARGE_KEY, LARGE_VALUE_BYTES
 from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage
-from support import DEADLINE, print_line, spawn
+from support import print_line, spawn
 
 CLIENTS, ROWS_PER_SECOND, ROW_LIFETIME_S = 3, 20, 10
 TIMEOUTS_MS = 500, 2000, 10_000, LONG_TIMEOUT_MS
 CAPACITY_S, CAPACITY_CALLS = 30, 600  # The measurement is long enough to include flushes and compactions.
 CASES_PER_ROUND = 4
 DISK_PER_STATE = 4  # The manual advises this ratio for RocksDB.
+FULL_S, FULL_GROWTH = 30, 0.02  # A state that grows by less than this share of its smallest size is full.
 TRAILING_ENTRIES = 10_000  # The default compaction policy keeps these entries.
 LANES = {table.CRASH: "crash", table.PAUSE: "pause", table.STUCK_APPLY: "stuck apply", table.NETWORK: "network",
          table.SLOW_LINKS: "network", table.CLOCKS: "clock", table.DESCRIPTORS: "descriptors",
@@ -66,8 +67,7 @@ def power_cut(soak):
     with faults.crash(*members):
         soak.can_lose_power = True  # This mode keeps every deleted file, so it cannot stay on.
     soak.can_lose_power = False
-    soak.check_recovery()
-    soak.wait_for_service(soak.random.randrange(100))
+    soak.wait_for_service(soak.random.randrange(20))  # The kept files would soon fill the disks.
     with faults.power_cut(*members):
         soak.check_unready(soak.survivor)
     soak.check_recovery()
@@ -211,24 +211,20 @@ class Soak(table.Cell):
     # ---- the size of the state ----
 
     def grow_until_full(self) -> int:
-        """Stores large values until the cluster rejects them and has no snapshot to save. Returns their number."""
+        """Stores large values until the state has all but stopped growing. Returns their number.
+
+        Each save frees the log of the base load, so a full cluster still accepts a few values from time to time."""
         progress = Path(self.folder, "stored-keys")
         with open(progress, "w") as output:
             filler = spawn(self.client_command("fill", first=self.lasting_keys.stop, end=2**63), stdout=output)
-        stored, stored_at = 0, time.monotonic()
-        active_at = stored_at
-        while time.monotonic() < active_at + 5:
-            self.pass_time(0.5)
+        counts = [0]  # One for each second.
+        while len(counts) <= FULL_S or counts[-1] - counts[-1 - FULL_S] > FULL_GROWTH * len(self.lasting_keys):
+            self.pass_time(1)
             assert filler.poll() is None, "a command that grows the state has failed"
-            assert time.monotonic() < stored_at + DEADLINE, "the members neither accept commands nor stop saving"
-            before, stored = stored, progress.read_text().count("\n")
-            if stored > before:
-                active_at = stored_at = time.monotonic()
-            elif any(json.loads(member.get("/overview.json")[1])["snapshots"]["under_way"] for member in self.nodes):
-                active_at = time.monotonic()
+            counts.append(progress.read_text().count("\n"))
         filler.kill()
         filler.wait()
-        return stored
+        return progress.read_text().count("\n")
 
     def grow_and_shrink(self) -> None:
         with self.event("growth", "") as event:
@@ -236,7 +232,7 @@ class Soak(table.Cell):
             event["state_mb"] = (len(self.lasting_keys) + stored) * LARGE_VALUE_BYTES // 10**6
             share = event["state_mb"] * 10**6 / shutil.disk_usage(self.survivor.data).total
             print_line(f"{'':16}full with {event['state_mb']} MB of values, which is {share:.2f} of a disk")
-            assert "no_space" in self.raftctl("status").stdout, "the writes have stopped without a lack of space"
+            self.wait(lambda: "no_space" in self.raftctl("status").stdout, "a report of the lack of space")
             assert share >= 1 / 3, "the cluster rejects commands although the state is far from filling its disks"
         with self.event("shrinking", ""):
             first = self.lasting_keys.stop
