@@ -241,6 +241,24 @@ TEST_CASE("the early warning starts a third before the limit, and does not vary 
     CHECK(ledger.needed_bytes() == 0);
 }
 
+TEST_CASE("a new snapshot delays the next save only if its predecessor frees enough space") {
+    constexpr u64 stored = 16U << 20, growth = stored / 4, free = stored;
+    modelled_log log;
+    const auto fits = [](u64 bytes) { return bytes <= free; };
+    const auto saves = [&](u64 releasable, bool is_just_saved) {
+        log.space.compare_reserve({.own = {stored, growth, 0, releasable},
+                                   .may_shrink = true,
+                                   .is_just_saved = is_just_saved},
+                                  fits);
+        log.space.on_store_measured(free, fits);
+        return log.space.must_save(log.extent(), growth, seconds(1), fits);
+    };
+    CHECK(saves(stored / 2, true));
+    CHECK_FALSE(saves(stored, true));
+    CHECK_FALSE(saves(0, true));  // The store has removed the snapshot, but not freed its space.
+    CHECK(saves(stored, false));
+}
+
 TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {
     modelled_log log;
     u64 free = 0;

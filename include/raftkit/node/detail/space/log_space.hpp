@@ -136,8 +136,10 @@ public:
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
         // Under load, that shortage would start the next save, and the node would save forever.
-        awaits_release_ = is_short_ && next.is_just_saved &&
-                          fits(wanted_bytes_ - std::min(wanted_bytes_, next.own.releasable));
+        // The verdict lasts beyond the removal, because a store may free the space later.
+        const u64 after_release = wanted_bytes_ - std::min(wanted_bytes_, next.own.releasable);
+        awaits_release_ =
+            is_short_ && next.is_just_saved && (awaits_release_ || fits(after_release));
         const bool lacks_margin = is_short_ && next.largest != 0 &&
                                   (is_at_margin() || grown > next.own.stored / 64) &&
                                   !fits(unwritten(needed + next.all.stored / 16));
