@@ -4,7 +4,7 @@
 //
 //   ledger mode=serve id= directory= peers= listen= status= state=memory|rocksdb groups=
 //          snapshot_entries= segment_bytes= memtable_bytes= [join=CLUSTER] [repair=yes]
-//          [backup=DIRECTORY] [components=custom] [action=WORD,...]
+//          [backup=DIRECTORY] [components=custom] [page_bytes=] [action=WORD,...]
 //       Runs a member. If `groups` is 0, it is a single node that serve() starts, and `action` may
 //       name a subcommand. See obey() for its standard input.
 //       With `components`, see run_custom_node().
@@ -384,6 +384,8 @@ void run_custom_node() {
     RAFTKIT_ASSERT(server != nullptr);
 
     using testing_support::sqlite_log, testing_support::sqlite_objects;
+    if (arguments.contains("page_bytes"))
+        testing_support::sqlite_database::page_bytes = number("page_bytes");
     const auto combine = [&](sqlite_log log, sqlite_objects objects) {
         return std::tuple(byte_log::threaded(std::move(log)), object_snapshots(std::move(objects)),
                           raft.network(), node_trigger, ledger_compaction{}, corruption::repair{});

@@ -141,7 +141,7 @@ class Soak(table.Cell):
         segment_bytes = 1 << int(math.log2(state_bytes / 100))  # The faults of files need a few new segments.
         shared = table.CONFIGURATIONS[options.configuration] | {
             "tls": issue_certificates(), "snapshot_entries": 0, "segment_bytes": segment_bytes,
-            "memtable_bytes": 8 * segment_bytes}
+            "memtable_bytes": 8 * segment_bytes, "page_bytes": 64 << 10}
         super().__init__(repair="yes", **shared)
         for member in self.nodes:
             self.mount(member, DISK_PER_STATE * options.state_mb, ext4=True)

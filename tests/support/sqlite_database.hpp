@@ -28,7 +28,8 @@ namespace testing_support {
 class sqlite_database {
 public:
     using u64 = raftkit::u64;
-    static constexpr u64 page_bytes = 4096;
+    /// Set it before the first open(). Small pages make a large file shrink ten times more slowly.
+    static inline u64 page_bytes = 4096;
 
     /// Returns the free space of a directory's disk. A test may replace it to simulate a small one.
     static inline u64 (*measure_disk)(const std::string&) = [](const std::string& directory) {
@@ -47,13 +48,13 @@ public:
         if (code != SQLITE_OK) return db.failure(code);
         // Debian enables secure_delete, which copies every deleted page to the journal. The cache
         // is small, so that reads meet the faults of the disk.
-        const char* const settings =
-            "pragma page_size = 4096; pragma auto_vacuum = incremental;"
-            "pragma journal_size_limit = 1048576;"
+        const std::string settings =
+            "pragma page_size = " + std::to_string(page_bytes) +
+            "; pragma auto_vacuum = incremental; pragma journal_size_limit = 1048576;"
             "pragma locking_mode = exclusive; pragma journal_mode = persist;"
             "pragma synchronous = full; pragma secure_delete = off; pragma temp_store = memory;"
             "pragma cache_size = 0; pragma cache_spill = off; pragma cell_size_check = on";
-        if (const raftkit::error why = db.run(settings)) return why;
+        if (const raftkit::error why = db.run(settings.c_str())) return why;
         if (const raftkit::error why = db.run(schema)) return why;
         if (const raftkit::error why = db.run("pragma user_version = 1")) return why;
         return db;
@@ -105,11 +106,12 @@ public:
     u64 reusable_bytes() const { return free_pages_ * page_bytes; }
     u64 free_on_disk() const { return measure_disk(directory_); }
     /// Returns the space into which the database can grow. It may shrink the file first, but keeps
-    /// free pages of `kept_bytes`. Each step is small, because it needs space in the journal.
+    /// free pages of `kept_bytes`. A step needs space in the journal, and costs several syncs.
     u64 free_bytes(u64 kept_bytes) {
         while (!count_pages() && reusable_bytes() > kept_bytes + free_on_disk() / 64) {
             const u64 surplus = (reusable_bytes() - kept_bytes + page_bytes - 1) / page_bytes;
-            const std::string step = std::to_string(std::min<u64>(surplus, 64));
+            const u64 step_max = std::clamp<u64>(free_on_disk() / 8, 256 << 10, 32 << 20);
+            const std::string step = std::to_string(std::min(surplus, step_max / page_bytes));
             if (run(("pragma incremental_vacuum(" + step + ")").c_str())) break;
         }
         return free_on_disk() + reusable_bytes();
