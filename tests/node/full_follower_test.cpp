@@ -122,6 +122,13 @@ TEST_CASE_FIXTURE(quiet_trio<>,
     set_many(20);
     at(led).disk.room = 1000;  // Less than a snapshot.
     CHECK(run_until([&] { return received() > outdated; }, seconds(4)));
+    const snapshot_failed& reported = at(led).heard.last_failed;
+    CHECK(detail::is_caused_by(reported.why, detail::node_errors.transfer_outdated));
+    CHECK((reported.peer.value == small && reported.at.index == outdated));
+
+    at(led).disk.room = ~u64{0};
+    at(led).heard.carry_bulk = nullptr;
+    CHECK(run_until([&] { return status(small).applied == status(led).applied; }, minutes(1)));
 }
 
 }  // namespace full_follower_tests

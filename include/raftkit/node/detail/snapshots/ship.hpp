@@ -180,6 +180,8 @@ private:
             if (sent == nullptr || sent->at.index >= shared_.saves.newest() ||
                 sent->at.index.next() >= now.first)
                 continue;
+            const error why{errc::no_space, 0, node_errors.transfer_outdated, to.value};
+            parts_.notify(snapshot_failed{bulk_use::send, sent->at, why, {}, to});
             restart_transfer(to, *sent);
         }
     }
