@@ -77,6 +77,7 @@ struct cramped_machine : testing::register_map {
 };
 struct cramped_host : memory_host<> {
     cramped_machine make_machine() { return {memory_host::make_machine(), &is_full}; }
+    static test_policies make_policies() { return failing_host::make_policies(); }
     bool is_full = false;
 };
 
@@ -84,8 +85,18 @@ TEST_CASE("a snapshot that could not be restored gives its space to a newer one"
     basic_cluster<cramped_host> nodes(3, [](node_options& each) { each.snapshot_free_min = 0; });
     nodes.start_all();
     const u64 leader = nodes.elect(), lagging = nodes.follower();
-    nodes.crash(lagging);
-    nodes.set_many(1500);
+    SUBCASE("the follower lags") {
+        nodes.crash(lagging);
+        nodes.set_many(1500);
+    }
+    SUBCASE("the follower has lost its state, but keeps storing entries") {
+        nodes.set_many(1500);
+        nodes.run(seconds(1));
+        nodes.save(lagging);
+        nodes.run(seconds(1));
+        nodes.crash(lagging);
+        nodes.checks_order = false;
+    }
     nodes.save(leader);
     nodes.at(lagging).shelf = memory_snapshots(nodes.status(leader).snapshot_bytes * 3 / 2);
     nodes.at(lagging).is_full = true;

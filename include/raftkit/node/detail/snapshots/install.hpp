@@ -395,15 +395,16 @@ private:
         return false;
     }
 
-    // A snapshot whose restore has failed stays, because the leader may offer it again. Once the
-    // leader has offered another one, it would take the space of that one for good. After a failed
-    // in-place restore, the next start needs it.
+    // A snapshot whose restore has failed is kept in case the leader offers it again. It is removed
+    // when a different snapshot lacks space. After a failed in-place restore it stays, because the
+    // next start restores from it.
     [[gnu::cold]] void remove_unrestored_snapshots(snapshot_id offered) {
         if (machine_lost_ || at_startup_) return;
+        const index_t floor = std::max(parts_.core->install_floor(), parts_.core->applied());
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             const snapshot_meta& meta = each.manifest.meta;
-            if (!meta.installing || meta.id.at.index <= parts_.core->commit() ||
-                meta.id == offered || each.leaving || shared_.pins.pinned(meta.id))
+            if (!meta.installing || meta.id.at.index <= floor || meta.id == offered ||
+                each.leaving || shared_.pins.pinned(meta.id))
                 continue;
             shared_.saves.leaves(meta.id);
             shared_.actions.add(order::remove_snapshot{meta.id});
