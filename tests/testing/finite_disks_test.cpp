@@ -84,6 +84,56 @@ TEST_CASE("the space that a save is about to release does not start the next sav
     }
 }
 
+// Three nodes with disks of four times their state, whose saves take many steps.
+struct saving_cluster : network_cluster {
+    static swarm plan_of(u64 seed) {
+        swarm made = finite_disks(8 * state_bytes);
+        made.image_weight = 2 * state_bytes;
+        made.seed = seed;
+        return made;
+    }
+    explicit saving_cluster(u64 seed = 1)
+        : network_cluster(plan_of(seed), 16U << 10,
+                          [](node_options& options) { options.snapshot_chunk_bytes = 4096; }) {}
+
+    void write_until_saving(node_id id) {
+        for (int step = 0; status(id).snapshots_saved < 3 || !status(id).saving; ++step) {
+            REQUIRE(step < 100'000);
+            for (const node_id each : all) seat(each).disk().commit_journal();
+            if (step % 50 == 0 && leader()) write(leader(), 7000);
+            run(milliseconds(1));
+        }
+    }
+    void check_writes_continue() {
+        for (int count = 0; count < 150; ++count)
+            REQUIRE(run_until([&] { return write_succeeds(*this); }, seconds(5)));
+    }
+};
+
+TEST_CASE("a burst in one event-loop iteration leaves space for the next snapshot") {
+    for (const int burst : {55, 80, 200}) {
+        CAPTURE(burst);
+        saving_cluster nodes;
+        const node_id leader = nodes.leader();
+        nodes.write_until_saving(leader);
+        for (int count = 0; count < burst; ++count) nodes.write(leader, 7000);
+        nodes.check_writes_continue();
+    }
+}
+
+TEST_CASE("a save that took a minute does not delay the next one") {
+    for (u64 seed = 1; seed <= 3; ++seed) {
+        CAPTURE(seed);
+        saving_cluster nodes(seed);
+        for (const node_id id : nodes.all) {
+            nodes.write_until_saving(id);
+            nodes.seat(id).pause(seconds(60));
+        }
+        nodes.run(seconds(62));
+        nodes.check_writes_continue();
+    }
+}
+
 TEST_CASE("the membership can change although no disk can hold another snapshot") {
     struct : membership_change {
         std::optional<error> outcome;

@@ -27,7 +27,9 @@ public:
     /// which may free some space.
     bool has_space_for(u64 bytes) const noexcept {
         RAFTKIT_ASSERT(state_.core.has_value());
-        if (storage_can_hold(space_for_batch(batch_bytes_) + bytes)) return true;
+        if (storage_can_hold(space_for_batch(batch_bytes_) + bytes) &&
+            spares_snapshot(batch_bytes_, bytes))
+            return true;
         if (!exceeds_capacity(bytes)) state_.space.on_append_rejected(bytes);
         return false;
     }
@@ -71,7 +73,8 @@ public:
     /// gain nothing from the extra call.
     void reserve_ahead(u64 bytes) noexcept {
         const u64 wanted = 8 * (batch_bytes_ + bytes);
-        if (batch_bytes_ != 0 && state_.leads() && storage_can_hold(space_for_batch(wanted)))
+        if (batch_bytes_ != 0 && state_.leads() && storage_can_hold(space_for_batch(wanted)) &&
+            spares_snapshot(wanted, 0))
             reserved_bytes_ = wanted;
     }
     void add_to_batch(u64 bytes) noexcept { batch_bytes_ += bytes; }
@@ -129,6 +132,12 @@ private:
     }
     bool snapshot_fits(u64 bytes) const noexcept {
         return storage_adapter::snapshot_fits(storage_, state_.space.wanted_bytes())(bytes);
+    }
+    // Returns true unless `bytes` more would let a large batch take the next snapshot's space.
+    bool spares_snapshot(u64 batch_bytes, u64 bytes) const noexcept {
+        const auto fits = [this](u64 needed) { return snapshot_fits(needed); };
+        return batch_bytes <= state_.space.comparison_step() ||
+               !state_.space.batch_takes_reserve(batch_bytes + bytes, fits);
     }
     bool fits_in_reserve(entry_class kind, u64 bytes) const noexcept {
         switch (log_space::reserve_for(kind)) {

@@ -53,9 +53,7 @@ public:
             measurement_ = measurement::wanted;
         check_at_ = parts_.now + parts_.options.heartbeat_interval;
         // The entries that the groups of a host have not yet reported would add up.
-        const u64 step =
-            is_hosted ? 1 : std::max<u64>(parts_.space.wanted_bytes() / 128, 16U << 10);
-        check_at_bytes_ = written + step;
+        check_at_bytes_ = written + (is_hosted ? 1 : parts_.space.comparison_step());
         return has_state && parts_.space.reserve_needs_save();
     }
     /// Returns true, once, if the caller must pass the store's free space to measured().
@@ -143,7 +141,8 @@ private:
         bool is_just_saved = false;
         if (const snapshot_move* save = shared_.progress.find(bulk_use::save)) saved = save->bytes;
         if (const kept_snapshots::entry* newest = shared_.saves.kept().newest()) {
-            is_just_saved = parts_.now < newest->published_at + newest->manifest.took;
+            const duration removal_time = std::min(newest->manifest.took, seconds(2));
+            is_just_saved = parts_.now < newest->published_at + removal_time;
             const u64 plain = std::max<u64>(newest->manifest.meta.bytes, 1);
             stored = shared_.stored_bytes(newest->manifest);
             if (stored == 0) stored = plain;

@@ -71,7 +71,7 @@ struct snapshot_forecast {
     u64 padding = 0;           ///< The most that the log may have added to this group's `growth`.
     bool may_shrink = false;   ///< A new snapshot would cover more of the log.
     snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
-    bool is_just_saved = false;       ///< The newest snapshot is younger than its save took.
+    bool is_just_saved = false;       ///< The removals after the last save may still be running.
 };
 
 class log_space : public space_rejections {
@@ -130,13 +130,14 @@ public:
             next.largest + next.all.growth + (next.largest != 0 ? urgent_free_bytes() : 0);
         const u64 reserve = needed + next.all.stored / 8;
         const u64 grown = next.own.growth + next.padding;
+        has_reserve_ = true;
         wanted_bytes_ = reserve + next.all.growth;
         margin_bytes_ = next.own.stored / 16;
         next_snapshot_bytes_ = unwritten(needed + next.largest / 128);
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
         // Under load, that shortage would start the next save, and the node would save forever.
-        // The verdict lasts beyond the removal, because a store may free the space later.
+        // The wait continues after the removal, because a store may free the space later.
         const u64 after_release = wanted_bytes_ - std::min(wanted_bytes_, next.own.releasable);
         awaits_release_ =
             is_short_ && next.is_just_saved && (awaits_release_ || fits(after_release));
@@ -160,7 +161,7 @@ public:
     }
     /// Gives up the reserve, because no snapshot can shrink the log now.
     void release_reserve() noexcept {
-        is_short_ = is_low_ = is_reached_ = is_at_margin_ = awaits_release_ = false;
+        is_short_ = is_low_ = is_reached_ = is_at_margin_ = awaits_release_ = has_reserve_ = false;
         host_ = nullptr;
     }
     /// Records the store's free space, if it is known. Returns true if that changes the decisions.
@@ -182,6 +183,8 @@ public:
     }
     /// Returns the free space below which is_short() is true.
     u64 wanted_bytes() const noexcept { return wanted_bytes_; }
+    /// Returns by how much the log may grow before compare_reserve() must be called again.
+    u64 comparison_step() const noexcept { return std::max<u64>(wanted_bytes_ / 128, 16U << 10); }
     bool is_short() const noexcept { return is_short_; }
     /// Returns true if the node must free space, although it may still accept commands.
     bool must_free_reserve() const noexcept { return is_short_ && shares_disk_.value_or(false); }
@@ -265,6 +268,12 @@ public:
     bool snapshot_needs_space() const noexcept {
         return has_state_shortage_ ||
                ((is_reached_ || is_at_margin()) && shares_disk_.value_or(is_saving_));
+    }
+    /// Returns true if a batch of `bytes`, which the last comparison has not seen, would take the
+    /// space of the next snapshot. Its entries need space in the log, and may enlarge the snapshot.
+    bool batch_takes_reserve(u64 bytes, auto fits) const noexcept {
+        return has_reserve_ && shares_disk_.value_or(true) &&
+               !fits(next_snapshot_bytes_ + 2 * bytes);
     }
     /// Returns the reserve that an entry may use if the ordinary space is exhausted.
     static constexpr log_reserve reserve_for(entry_class kind) noexcept {
@@ -370,7 +379,7 @@ private:
     snapshot_ledger* host_ = nullptr;
     u64 wanted_bytes_ = 0, margin_bytes_ = 0, next_snapshot_bytes_ = 0;
     // With less and less space, the node frees what it can, saves, and rejects commands.
-    bool is_short_ = false, is_low_ = false, is_reached_ = false;
+    bool has_reserve_ = false, is_short_ = false, is_low_ = false, is_reached_ = false;
     bool is_at_margin_ = false, is_disk_small_ = false, awaits_release_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
