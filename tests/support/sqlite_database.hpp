@@ -28,7 +28,7 @@ namespace testing_support {
 class sqlite_database {
 public:
     using u64 = raftkit::u64;
-    /// Set it before the first open(). Small pages make a large file shrink ten times more slowly.
+    /// The page size of new databases. With 64 KiB, a large file shrinks ten times faster.
     static inline u64 page_bytes = 4096;
 
     /// Returns the free space of a directory's disk. A test may replace it to simulate a small one.

@@ -193,8 +193,9 @@ inline constexpr struct node_error_group : error_group {
         "a member keeps falling behind, because it receives entries more slowly than the leader "
         "appends them"};
     message transfer_outdated{"a transfer has lost its entries",
-        "the transfer to node # starts over, because this leader had no space to keep the entries "
-        "after the snapshot", "If this repeats, enlarge this node's disk or send fewer commands"};
+        "the snapshot transfer to node # starts over, because this leader had no space to keep the "
+        "entries after the snapshot",
+        "If this repeats, enlarge this node's disk or send fewer commands"};
     cause no_snapshot_to_repair{"beyond repair: no other voter has a snapshot",
         "no other voter can supply a snapshot to repair this node"};
     message no_snapshot_to_repair_message{no_snapshot_to_repair,

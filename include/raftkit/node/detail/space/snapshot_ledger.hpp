@@ -60,7 +60,7 @@ public:
         const u64 headroom = (total_.stored + total_.linked + copy) / (is_low_ ? 2 : 3);
         const bool seems_low = available < copy + headroom;
         // The shares of a host's other groups may be a second old, so good news is checked twice.
-        // So is bad news about linked files, which a compaction doubles until the next save.
+        // A compaction doubles linked files until the next save, so their shortage must last too.
         const duration delay = seconds(is_low_ ? 2 : total_.linked != 0 ? 10 : 0);
         changes_at_ = seems_low != is_low_ ? earliest(changes_at_, now + delay) : never;
         if (now < changes_at_) {
