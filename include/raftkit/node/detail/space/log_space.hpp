@@ -130,7 +130,7 @@ public:
             next.largest + next.all.growth + (next.largest != 0 ? urgent_free_bytes() : 0);
         const u64 reserve = needed + next.all.stored / 8;
         const u64 grown = next.own.growth + next.padding;
-        has_reserve_ = true;
+        has_reserve_ = next.largest != 0;
         wanted_bytes_ = reserve + next.all.growth;
         margin_bytes_ = next.own.stored / 16;
         next_snapshot_bytes_ = unwritten(needed + next.largest / 128);
