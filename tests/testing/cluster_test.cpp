@@ -278,6 +278,10 @@ TEST_CASE("a leader with a full disk sends its log to the only voter that can su
     CHECK(run_old_seed(left_to_heal(76'002'557)).ok);
 }
 
+TEST_CASE("a node stops if a sync fails while a write waits for space") {
+    CHECK(run_or_tell(with_snapshot_chains(880'000'830)).ok);
+}
+
 TEST_CASE("a founder without commands returns after its cofounders were replaced") {
     CHECK(run_old_seed(left_to_heal(78'003'545)).ok);
     CHECK(run_old_seed(wiped_often(79'001'403)).ok);

@@ -95,7 +95,8 @@ public:
         if (!state_->running || state_->busy) return never;
         const instant idle = state_->work.idle(now);
         const persisted seen = state_->work.watermark();
-        if (idle <= now && seen.upto > state_->told.upto) {  // what had to wait is there now
+        // A blocked write has completed, or the log has failed between two commits.
+        if (idle <= now && (seen.upto > state_->told.upto || seen.status)) {
             state_->in->durable(state_->in->who, seen);
             state_->told = seen;
         }
