@@ -155,10 +155,12 @@ def test_snapshot_barely_fits():
         assert small.raft()["snapshots_installed"] == 1
         for number in range(100):  # A follower stores one flow-control window unchecked, which would fill this disk.
             cluster.write(1, "rejected%d-" % number, VALUE_BYTES)
+        small.wait_for_log("snapshot failed")
+        assert small.raft()["applied_index"] < leader.raft()["commit_index"]
         for _ in range(4):
             cluster.shrink("DEL")
-        assert small.raft()["applied_index"] < leader.raft()["commit_index"]
         cluster.caught_up(small)
+        assert small.raft()["snapshots_installed"] >= 2
 
 
 def test_request_frees_space():
