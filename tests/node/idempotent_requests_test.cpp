@@ -472,6 +472,30 @@ TEST_CASE("a member recovers from rejections that have outlasted the timeout of 
     }
 }
 
+TEST_CASE("a follower does not mistake full disks for a low capacity") {
+    std::deque<node_keyed_increment> requests;
+    keyed_cluster c;
+    c.enable_idempotent_requests();
+    const auto set_full = [&](bool is_full) {
+        for (u64 id = 1; id <= 3; ++id) c.at(id).disk.full = is_full;
+    };
+    // The disks have space for a few entries every four seconds.
+    for (int round = 0; round < 6; ++round) {
+        set_full(true);
+        for (int each = 0; each < 40; ++each) {
+            requests.emplace_back().deadline = c.now + seconds(50);
+            c.node(c.other).propose_once(requests.back());
+            c.run(milliseconds(100));
+        }
+        set_full(false);
+        const u64 before = c.count(c.other);
+        REQUIRE(c.run_until([&] { return c.count(c.other) > before; }));
+    }
+    CHECK(c.count(c.lead) < 100);
+    c.run(seconds(5));
+    CHECK(std::ranges::count_if(requests, [](const auto& each) { return each.ok(); }) == 240);
+}
+
 TEST_CASE("a new request does not follow an attempt that the table is going to reject") {
     keyed_cluster c;
     c.enable_idempotent_requests();

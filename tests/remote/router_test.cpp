@@ -358,6 +358,25 @@ TEST_CASE_FIXTURE(scripted_servers, "a client reports its own rejections at most
     for (std::size_t each = 1; each <= backlog; ++each) CHECK(calls[each].reply == "done");
 }
 
+TEST_CASE_FIXTURE(scripted_servers, "a client does not mistake a full disk for a low capacity") {
+    warm_up();
+    for (int each = 0; each < 200; ++each) begin(false, seconds(300));
+    run();
+    // The leader has space for one command every ten seconds.
+    bool has_space = false;
+    for (int step = 1; step <= 600; ++step) {
+        has_space |= step % 100 == 0;
+        for (const received& each : std::exchange(requests, {})) {
+            const error no_space{errc::busy, 0, "no space", u64(errc::no_space)};
+            reply(each, std::exchange(has_space, false) ? error{} : no_space);
+        }
+        if (step % 100 == 1) begin(false, seconds(300));
+        run(milliseconds(100));
+    }
+    CHECK(std::ranges::count(calls, "done", &call::reply) > 3);
+    CHECK(std::ranges::none_of(calls, [](const call& each) { return each.ended && *each.ended; }));
+}
+
 TEST_CASE_FIXTURE(scripted_servers, "a held command reports its obstacle after a query succeeds") {
     warm_up();
     begin();

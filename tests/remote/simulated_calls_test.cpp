@@ -69,6 +69,7 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
     u64 recovered = 0, rejected_in_doubt = 0;
     // With this seed, a client knows one member of its cluster and all members of another.
     std::vector<u64> chosen{70'002'380};
+    chosen.push_back(880'000'408);  // Two stalls in a row look like a very low capacity.
     for (u64 each = 0; each < seeds.count; ++each) chosen.push_back(seeds.first + each);
     for (const u64 seed : chosen) {
         CAPTURE(seed);

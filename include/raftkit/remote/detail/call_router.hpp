@@ -204,7 +204,7 @@ private:
         if (has_moved) {
             path.abandon_at = now_ + stall_timeout;
             path.session.on_new_leader();
-            path.admission.on_new_leader();
+            path.admission.forget_capacity();
             // New commands wait for the numbered ones, which are safe to repeat at once.
             path.calls.for_each([&](u64 tag, const client_call& call) {
                 if (call.server != server.id && path.session.is_in_flight(call.number))
@@ -369,6 +369,7 @@ private:
             is_caused_by(why, remote_errors.wait_expired) ||
             (why.detail == u64(errc::timed_out) && why.code == errc::outcome_unknown &&
              call->deadline <= now_ + milliseconds(50));
+        if (is_rejected_for_space(why)) path.admission.forget_capacity();
         if (why.code == errc::busy && !is_harmless && path.session.holds(call->number))
             path.session.slow_down();
         if (!on_attempt_failed(path, answer.tag, why) || !from_target ||

@@ -39,7 +39,9 @@ public:
         const u64 executed = std::exchange(executed_, 0), backlog = has_leader ? open_ : 0;
         if (meter_.has_news(executed, backlog)) meter_.update(executed, backlog, now);
     }
-    void on_new_leader() noexcept { meter_ = queue_meter(1); }
+    /// Discards the measurements, because the leader has changed or lacks disk space. The rate at
+    /// which a full disk accepts commands says nothing about the capacity once it has space.
+    void forget_capacity() noexcept { meter_ = queue_meter(1); }
 
     /// Returns the number of rejections to report to the leader now, which may be 0. Without these
     /// reports, the leader would not know that it is overloaded.
@@ -54,6 +56,11 @@ public:
 private:
     bool rejects(delay_prediction delay, instant now, instant deadline) noexcept {
         if (rule_.is_premature(delay, now, deadline)) return false;
+        // An estimate that may only have measured a stall must not reject a much longer timeout.
+        const duration measured = meter_.capacity(now).time;
+        if (meter_.is_provisional(now) && measured.ns != 0 && now + measured * 4 < deadline &&
+            !admission_rule::fits_timeout(delay, now, deadline))
+            return false;
         rule_.on_rejected(delay, now);
         meter_.on_rejected(now);
         ++unreported_;

@@ -116,6 +116,11 @@ inline constexpr struct request_error_group : error_group {
 inline constexpr error overload_error{errc::busy, 0, request_errors.overloaded,
                                       u64(errc::timed_out)};
 
+/// Returns whether a leader has rejected a command for lack of disk space.
+constexpr bool is_rejected_for_space(const error& why) noexcept {
+    return why.code == errc::busy && why.detail == u64(errc::no_space);
+}
+
 inline constexpr struct membership_error_group : error_group {
     message add_as_learner{"change_members: add a new node as a learner first, then promote it",
         "a new node cannot be added directly as a voter",

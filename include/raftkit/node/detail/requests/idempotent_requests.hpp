@@ -134,6 +134,7 @@ public:
         // This result is from an earlier leader. The retry with the new leader is already
         // scheduled.
         if (from != leader_) return;
+        if (is_rejected_for_space(status)) overload_.on_leader_full();
         if (request.is_permanently_rejected(from == state_.self.self)) {
             fail(request, status);
             return open_.pop_completed();

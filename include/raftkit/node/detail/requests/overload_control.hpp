@@ -42,6 +42,11 @@ public:
         --open_requests_;
         decided_requests_ += u64{was_decided};
     }
+    /// Records that the leader has rejected a request for lack of disk space. The rate at which a
+    /// full disk accepts requests says nothing about the capacity once it has space.
+    void on_leader_full() noexcept {
+        if (!leads_) restart_meter();
+    }
     /// Takes the measurements. Call it in every round of the event loop, once the core has started.
     void update() noexcept {
         if (term_ != state_.core->term() || leads_ != state_.leads()) restart_meter();

@@ -97,8 +97,7 @@ public:
     /// Completes `request` with the error that validate() returned.
     void reject(operation& request, error why, u64 bytes) noexcept {
         // A membership change counts as 0 bytes, which would mean that there is no shortage.
-        if (why.code == errc::busy && why.detail == u64(errc::no_space))
-            state_.space.on_proposal_rejected(std::max<u64>(bytes, 1));
+        if (is_rejected_for_space(why)) state_.space.on_proposal_rejected(std::max<u64>(bytes, 1));
         state_.complete(request, why);
     }
 

@@ -91,6 +91,8 @@ public:
         if ((message.number & range_bit) == 0) {
             error status{message.status, 0, request_errors.propose};
             if (status.code == errc::not_leader) status.detail = message.leader.value;
+            if (status.code == errc::busy && as_text(message.reply.bytes()) == leader_is_full)
+                status = {errc::busy, 0, request_errors.no_space, u64(errc::no_space)};
             if (status.code == errc::outcome_unknown && message.index)
                 status = unknown_outcome(errc::stale_session, request_errors.forgotten);
             if (status.code == errc::stale_session) status.where = request_errors.never_executed;
@@ -142,6 +144,8 @@ private:
     // A burst is sent in parts, so that the peer works on one part while this node prepares the
     // next. Smaller parts would cost every member more log writes.
     static constexpr u32 items_per_flush = 512;
+    // A reply has no field for the cause of `busy`. Earlier releases ignore a rejection's bytes.
+    static constexpr std::string_view leader_is_full = "no_space";
 
     struct attempt : operation {
         request_forwarder* owner = nullptr;
@@ -302,6 +306,7 @@ private:
                 status = reply_has_pointer;
             reply = status ? byte_span() : as_bytes(converted);
         }
+        if (!at && is_rejected_for_space(status)) reply = as_bytes(leader_is_full);
         const bool joins_range = of.reads_ranges && !status && !is_large_payload(reply.size());
         if (!joins_range || !replies_.accepts(of.from, of.number, reply.size()) ||
             at.value - replies_at_.value > ~u32{0})
