@@ -301,6 +301,19 @@ TEST_CASE("what is stored here under this very id is not fetched again") {
     CHECK(of.published == 1);  // by the first one
 }
 
+TEST_CASE("an offer waits while the stored copy of its snapshot is being removed") {
+    follower of;
+    of.leader_has(20, {text_of(100)});
+    of.kept.insert(of.offered, of.now);
+    of.kept.leaves(of.offered.meta.id);
+    of.offer();
+    CHECK(of.failures() == failed{install_status::busy});
+    of.kept.erase(of.offered.meta.id);
+    of.offer();
+    CHECK(of.fetch() == 2);
+    CHECK(of.it.phase() == install_phase::restoring);
+}
+
 TEST_CASE("what is listed but does not open is quarantined and fetched anew") {
     follower of;
     of.leader_has(20, {text_of(100)});

@@ -123,6 +123,9 @@ public:
                 break;
             case install_verdict::start: break;
         }
+        // A stored copy whose removal has been ordered could vanish during the restore.
+        if (const auto* stored = kept.find(offered.meta.id); stored != nullptr && stored->leaving)
+            return answer(install_status::busy);
         result<offered_snapshot> decoded = decode_offer(offered.manifest.bytes());
         if (detail::fault_of(decoded.why()) == detail::fault_class::newer_format)
             return answer(install_status::restore_failed, decoded.why());
