@@ -710,6 +710,23 @@ TEST_CASE_FIXTURE(disk, "a failed write to RocksDB's own log does not abort the 
     CHECK(is_flushed);
 }
 
+TEST_CASE_FIXTURE(disk, "a checkpoint reports why it could not copy the whole MANIFEST") {
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {std::string(40'000, 'k'), "x"}));
+    auto job = state.begin_checkpoint().value();
+    REQUIRE(state.flush());
+    rlimit usual{};
+    REQUIRE(::getrlimit(RLIMIT_FSIZE, &usual) == 0);
+    const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+    const rlimit small{20'000, usual.rlim_max};
+    ::setrlimit(RLIMIT_FSIZE, &small);
+    const error why = save(job, "partial").why();
+    ::setrlimit(RLIMIT_FSIZE, &usual);
+    (void)std::signal(SIGXFSZ, handler);
+    CHECK(why.os == EFBIG);
+    CHECK(state.check_storage());
+}
+
 TEST_CASE_FIXTURE(disk, "the stored schema is that of the last batch, unless 0.4 has written it") {
     const auto commit_with_schema_3 = [&](u64 index) {
         auto state = rocks::state_machine<versioned_notebook<3>>::open(root + "/state").value();

@@ -21,6 +21,7 @@
 
 #include <raftkit/adapters/detail/rocksdb_database.hpp>
 #include <raftkit/adapters/detail/rocksdb_verifier.hpp>
+#include <raftkit/io/detail/copy_file.hpp>
 #include <raftkit/io/detail/file_error.hpp>
 #include <raftkit/io/files.hpp>
 
@@ -116,14 +117,16 @@ private:
             return source_->error_of(
                 rocksdb::WriteStringToFile(env, file.replacement_contents, to));
         }
-        std::error_code code;
         if (file.file_type == rocksdb::kTableFile || file.file_type == rocksdb::kBlobFile) {
+            std::error_code code;
             std::filesystem::create_hard_link(from, to, code);
             if (!code) return {};
         }
-        std::filesystem::copy_file(from, to, code);
-        if (!code && file.trim_to_size) std::filesystem::resize_file(to, file.size, code);
-        if (code || file.file_type != rocksdb::kDescriptorFile) return rocksdb_file_error(code, to);
+        posix_files files;
+        const error copied = copy_file_contents(
+            files, from, to,
+            {.bytes_max = file.trim_to_size ? file.size : ~u64{0}, .syncs = false});
+        if (copied || file.file_type != rocksdb::kDescriptorFile) return copied;
         // RocksDB never reads its MANIFEST again, so only this check can report it as corrupt.
         const rocksdb_status checked = verify_manifest(*source_->engine().GetEnv(), to);
         return source_->error_of(checked.IsCorruption()

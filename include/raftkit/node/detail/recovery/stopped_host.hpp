@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <raftkit/base/detail/error_subject.hpp>
+#include <raftkit/io/detail/copy_file.hpp>
 #include <raftkit/io/detail/file_status.hpp>
 #include <raftkit/node/detail/recovery/offline_store.hpp>
 #include <raftkit/node/detail/recovery/write_steps.hpp>
@@ -56,22 +57,6 @@ inline error disk_full(const std::string& directory) {
     return about({errc::no_space, 0, node_errors.recover_disk_full}, directory);
 }
 
-template <class Files>
-error copy_file(Files& files, const std::string& from, const std::string& to) {
-    auto source = files.open(from, {});
-    if (!source) return source.why();
-    auto target = files.open(to, {.write = true, .create = true, .exclusive = true});
-    if (!target) return target.why();
-    std::vector<std::byte> block(64U << 10);
-    for (u64 offset = 0;; offset += block.size()) {
-        const result<u64> size = files.read_at(*source, offset, block);
-        if (!size) return size.why();
-        const byte_span bytes(block.data(), static_cast<std::size_t>(*size));
-        if (const error why = files.write_at(*target, offset, {&bytes, 1}).why()) return why;
-        if (*size < block.size()) return files.sync_data(*target).why();
-    }
-}
-
 // Copies a directory durably, even if its snapshots are corrupt. The store never modifies the files
 // in a snapshot's subdirectory `shared`, so those are linked where possible.
 template <class Files>
@@ -85,7 +70,7 @@ error copy_tree(Files& files, const std::string& from, const std::string& to) {
             if (from.ends_with("/shared") && files.hard_link(source, target)) continue;
         }
         const error why = files.list(source) ? recovery::copy_tree(files, source, target)
-                                             : recovery::copy_file(files, source, target);
+                                             : copy_file_contents(files, source, target);
         if (why) return why;
     }
     return files.sync_directory(to).why();
