@@ -29,6 +29,10 @@ TEST_CASE("the founders keep one history id despite delayed messages and pauses"
     CHECK(run_old_seed(wiped_often(10'000'409)).ok);
 }
 
+TEST_CASE("a node may stop before it has logged the entries that replace its own") {
+    CHECK(run_or_tell(wiped_often(880'000'008)).ok);
+}
+
 TEST_CASE("a backup does not settle the history id of a trusted founder") {
     CHECK(run_old_seed(wiped_often(64'000'828)).ok);
 }

@@ -136,9 +136,9 @@ void observed_member<Node>::check_state() {
         const core::consensus* own = raftkit::detail::node_access::impl(*node_).consensus();
         if (const char* broken = invariants_.check(own, life_))
             in_->fail(id_, std::string("the core violates its invariant: ") + broken);
-        in_->check.check_commit(id_);
-        // The core of a node that has stopped may hold a configuration that never reached the log.
+        // The core of a node that has stopped may hold entries that never reached the log.
         const bool logs = !witness_->disk->crashed() && !witness_->failed && !node_->closed();
+        if (logs) in_->check.check_commit(id_);
         if (logs && node_->members() != nullptr) in_->check.check_in_force(id_, *node_->members());
         // A starting node counts its snapshot as applied before the state machine has restored it,
         // and may stop during the restore.
