@@ -399,11 +399,13 @@ class Soak(table.Cell):
 
     def measure_after_shrinking(self) -> None:
         """Takes a sample in which the survivor's state, snapshots and log have the same size in every round."""
+        self.set_pace(0)  # Under load, a few seconds of entries and memtables would outweigh a leak.
         self.take_snapshot(self.survivor)
         self.take_snapshot(self.survivor)
         self.pass_time(2)  # The member deletes files in the background.
         self.measure_heap()
         self.take_sample(after_shrinking=True)
+        self.set_pace(self.base_rate)
 
     def take_sample(self, after_shrinking=False):
         sample = {"seconds": self.seconds(), "after_shrinking": after_shrinking} | {name: {} for name in RESOURCES}
