@@ -131,4 +131,39 @@ TEST_CASE_FIXTURE(quiet_trio<>,
     CHECK(run_until([&] { return status(small).applied == status(led).applied; }, minutes(1)));
 }
 
+TEST_CASE("a transfer that the log no longer reaches starts over only if the state has shrunk") {
+    cluster empty(1), c(3);
+    empty.start_all();
+    auto small_state = empty.at(1).shelf.open(empty.save(empty.elect()));
+    c.start_all();
+    const u64 led = c.elect(), behind = c.follower();
+    const auto save_and_compact = [&] {
+        asked<snapshot_ticket> ticket;
+        ticket.trailing = 0;
+        c.node(led).snapshot_now(ticket);
+        REQUIRE(c.run_until([&] { return ticket.ok(); }));
+        return ticket.id.at.index;
+    };
+    c.crash(behind);
+    c.set_many(120);
+    const index_t outdated = save_and_compact();
+    c.at(led).heard.carry_bulk = [](const bulk_envelope&) {};
+    REQUIRE(c.start(behind).why().code == errc::ok);
+    const auto received = [&] { return c.status(behind).snapshot_work.id.at.index; };
+    REQUIRE(c.run_until([&] { return received() == outdated; }));
+    c.set_many(20);
+    save_and_compact();
+    c.at(led).disk.entries_max = 15;  // The full log must drop the entries after the snapshot.
+    (void)c.set(1, 1);
+    REQUIRE(c.run_until([&] { return c.status(led).first > outdated.next(); }));
+    c.at(led).disk.entries_max = 10'000;
+    c.run(seconds(1));
+    CHECK(received() == outdated);
+
+    asked<operation> replaced;
+    c.node(led).replace_state(*small_state, replaced);
+    REQUIRE(c.run_until([&] { return replaced.ok(); }));
+    CHECK(c.run_until([&] { return received() > outdated; }, seconds(2)));
+}
+
 }  // namespace full_follower_tests

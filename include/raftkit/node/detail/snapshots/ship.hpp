@@ -85,10 +85,7 @@ public:
         const bool current = sent != nullptr && sent->id == done.id;
         if (done.status == install_status::busy && current) {
             // The peer may lack the space for this snapshot, but not for that of a shrunken state.
-            const kept_snapshots::entry* newest = kept().newest();
-            if (newest != nullptr && newest->manifest.meta.id.at.index > done.id.at.index &&
-                newest->manifest.meta.bytes < sent->bytes_total / 8 * 7)
-                return restart_transfer(from, done.id);
+            if (has_shrunk_since(done.id)) return restart_transfer(from, done.id);
             progress.waiting({bulk_use::send, from, done.id, 0, sent->bytes_total},
                              {errc::busy, 0, snapshot_errors.receiver_busy});
             sender_.note_busy(from, parts_.now);
@@ -142,7 +139,7 @@ public:
 
     void advance() {
         track_followers();
-        if (parts_.space.is_outgrown()) restart_outdated_transfers();
+        if (!sender_.idle()) restart_outdated_transfers();
         sender_.advance(parts_.now, shared_.actions);
         sender_.each_queued([this](node_id to, const snapshot_meta& meta) {
             const u32 sends_max = parts_.options.snapshot_sends_max;
@@ -171,7 +168,8 @@ private:
     const kept_snapshots& kept() const noexcept { return shared_.saves.kept(); }
 
     // The log no longer reaches these snapshots, so their receivers would need another one anyway.
-    // Until then they would take the space that deletes are meant to free.
+    // Until then they would take the space that deletes are meant to free. With enough space, a
+    // transfer continues unless the state has shrunk, because the next one can reuse its data.
     [[gnu::cold]] void restart_outdated_transfers() {
         const core::status& now = parts_.core->status();
         for (u32 i = 0; i < now.peer_count; ++i) {
@@ -180,10 +178,20 @@ private:
             if (sent == nullptr || sent->at.index >= shared_.saves.newest() ||
                 sent->at.index.next() >= now.first)
                 continue;
-            const error why{errc::no_space, 0, node_errors.transfer_outdated, to.value};
-            parts_.notify(snapshot_failed{bulk_use::send, sent->at, why, {}, to});
+            if (parts_.space.is_outgrown()) {
+                const error why{errc::no_space, 0, node_errors.transfer_outdated, to.value};
+                parts_.notify(snapshot_failed{bulk_use::send, sent->at, why, {}, to});
+            } else if (!has_shrunk_since(*sent)) {
+                continue;
+            }
             restart_transfer(to, *sent);
         }
+    }
+    bool has_shrunk_since(snapshot_id sent) const noexcept {
+        const kept_snapshots::entry *old = kept().find(sent), *newest = kept().newest();
+        return old != nullptr && newest != nullptr &&
+               newest->manifest.meta.id.at.index > sent.at.index &&
+               newest->manifest.meta.bytes < old->manifest.meta.bytes / 8 * 7;
     }
     // The core asks for the newest snapshot at its next heartbeat.
     void restart_transfer(node_id to, snapshot_id sent) {
