@@ -210,13 +210,14 @@ class Cell(Ledger):
         else:
             self.check_exits(1, pattern)
 
-    def check_start_fails(self, pattern, looks_wiped=False):
-        """A node exits, and says that a restart is useless. A host may keep running without the affected groups.
+    def check_start_fails(self, pattern, looks_wiped=False, status=3):
+        """A node exits with `status`, where 3 says that a restart is useless. A host may keep running
+        without the affected groups.
 
         A node that `looks_wiped` has no trace of its log, so it keeps running until it is replaced."""
         if not self.is_host and not looks_wiped:
             self.victim.start()
-            self.check_exits(3, pattern)
+            self.check_exits(status, pattern)
         elif self.victim.start():
             self.check_unready(self.victim)
             self.check_logs(self.victim, pattern)
@@ -570,7 +571,7 @@ def unreadable_log(cell):
     """a member that cannot read its log does not serve, and starts once it can"""
     cell.victim.kill()
     with faults.io_errors(cell.victim, "read", cell.log_path):
-        cell.check_start_fails(cell.log_path.removeprefix("/"))
+        cell.check_start_fails(cell.log_path.removeprefix("/"), status=1)  # The I/O error may clear.
         cell.check_quorum_serves()
     cell.victim.kill()
     assert cell.victim.start()
