@@ -125,6 +125,12 @@ TEST_CASE("an error finds its own subject or none, but never that of another err
     CHECK(has(to_string(read), "can't read left at offset 4096: "));
     (void)detail::about_numbered(read, "right");
     CHECK(detail::subject_of(read) == "");
+    CHECK(has(to_string(read), "can't read a file at offset 4096: "));
+    const error header{errc::io, EIO, "io/files.read_at", 512};
+    for (const char* path : {"/srv/wal-10.log", "/srv/wal-11.log", "/srv/wal-2.log"})
+        (void)detail::about_numbered(header, path);
+    CHECK(detail::subject_of(header) == "");
+    CHECK(has(to_string(header), "can't read /srv/wal-* at offset 512: "));
 
     const std::string longer = std::string(500, 'a') + "/end";
     CHECK(detail::subject_of(detail::about(open, longer)) ==

@@ -37,6 +37,9 @@ error about_numbered(error why, std::string_view subject) noexcept;
 // Returns the subject that was stored for `why`, such as a file name. Returns "" if there is none,
 // if newer subjects have overwritten it, or if several different subjects match the error.
 std::string subject_of(const error& why);
+// Acts like subject_of(), but returns a pattern such as "/srv/data/wal-*" if several files with a
+// common directory match the error. The result is meant for people, and is not a file name.
+std::string subject_or_pattern_of(const error& why);
 
 }  // namespace detail
 

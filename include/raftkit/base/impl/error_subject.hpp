@@ -36,24 +36,25 @@ public:
         return why;
     }
 
-    std::string find(const error& why) {
+    std::string find(const error& why, bool allows_pattern) {
         if (!try_lock()) return {};
         entry found;
+        bool has_match = false, is_ambiguous = false;
         for (const entry& each : entries_) {
             // Unrelated errors can have the same number, such as a file offset, in `detail`. Unless
             // `detail` is the id of a subject, `where` and errno must therefore match too.
             const bool same = each.size != 0 && each.why.detail == why.detail &&
                               (is_subject(why.detail) || same_call(each.why, why));
             if (!same) continue;
-            const bool ambiguous = found.size != 0 && found.name() != each.name();
-            found = each;
-            if (ambiguous) {
-                found.size = 0;
-                break;
-            }
+            if (!has_match) found = each;
+            has_match = true;
+            is_ambiguous |= found.name() != each.name();
+            while (!each.name().starts_with(found.name())) --found.size;
         }
         unlock();
-        return std::string(found.name());
+        if (!is_ambiguous) return std::string(found.name());
+        const bool has_directory = found.name().find('/', 1) != std::string_view::npos;
+        return allows_pattern && has_directory ? std::string(found.name()) + '*' : std::string();
     }
 
     // Returns a permanent copy of `text`, or "" if the table is full or locked. A copy is never
@@ -116,7 +117,10 @@ RAFTKIT_INLINE error about(error why, std::string_view subject) noexcept {
 RAFTKIT_INLINE error about_numbered(error why, std::string_view subject) noexcept {
     return subjects().remember(why, subject, true);
 }
-RAFTKIT_INLINE std::string subject_of(const error& why) { return subjects().find(why); }
+RAFTKIT_INLINE std::string subject_of(const error& why) { return subjects().find(why, false); }
+RAFTKIT_INLINE std::string subject_or_pattern_of(const error& why) {
+    return subjects().find(why, true);
+}
 
 }  // namespace detail
 

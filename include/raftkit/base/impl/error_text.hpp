@@ -124,7 +124,7 @@ class error_text {
 public:
     explicit error_text(const error& why) : why_(why) {
         // A raw carriage return would hide itself and the start of the message on a terminal.
-        for (const char each : subject_of(why)) {
+        for (const char each : subject_or_pattern_of(why)) {
             if (each == '\r') subject_ += '\\';
             subject_ += each == '\r' ? 'r' : each;
         }
