@@ -153,6 +153,8 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
     if (made.why().code == errc::no_space) made = retry_with_space(next.at, *decoded);
     if (is_malformed(made.why())) return error{errc::corrupt, 0, shared_->link.c_str()};
     if (!made) return made.why();
+    // SQLite's WAL would keep the space of a discarded upload, and the next snapshot may need it.
+    if (frees_space(raftkit::as_text(next.body))) shared_->live->try_truncate_wal();
     if (comparer_ != nullptr && step == comparison_step::mark)
         comparer_->apply_mark(next.at.index, raftkit::as_text(body), shared_->live->pin());
     if (comparer_ != nullptr && step == comparison_step::claim)

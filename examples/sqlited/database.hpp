@@ -64,6 +64,13 @@ public:
         return raftkit::error{raftkit::errc::incompatible, 0, "the feature level is too low"};
     };
 
+    /// Returns true for the entry that discards an upload, which a full node must still accept.
+    static bool frees_space(std::string_view bytes) noexcept {
+        const std::optional<entry> next = decode_entry(raftkit::as_bytes(bytes));
+        return next && next->kind == entry_kind::load_end &&
+               raftkit::byte_reader(next->body).take_u64() == 0;
+    }
+
     /// Fails with `busy` if another process has the directory. The node rejects writes while less
     /// than `free_bytes_min` is free, which leaves space for the entries that it has accepted.
     static raftkit::result<database> open(const std::string& directory,

@@ -133,13 +133,21 @@ void server::after_iteration(const raftkit::node_status& now) {
     const bool is_corrupt = *data().now()->corrupt_flag();
     if (!std::exchange(was_corrupt_, is_corrupt) && is_corrupt && !stopping())
         confirm_leader([](error, const std::string&) {});
-    if (!leading() || !host_->serving || cleaned_term_ == now.term.value || stopping()) return;
+    if (!leading() || !host_->serving || stopping()) return;
+    if (cleaned_term_ == now.term.value && undiscarded_.empty()) return;
     if (raftkit::monotonic_now() < retry_cleanup_at_) return;
+    for (const raftkit::u64 upload : std::exchange(undiscarded_, {})) discard_upload(*this, upload);
+    if (cleaned_term_ == now.term.value) return;
     cleaned_term_ = now.term.value;
     discard_abandoned_uploads(*this, [this] {
         cleaned_term_ = 0;
         retry_cleanup_at_ = raftkit::monotonic_now() + raftkit::seconds(1);
     });
+}
+
+void server::discard_later(raftkit::u64 upload) {
+    undiscarded_.push_back(upload);
+    retry_cleanup_at_ = raftkit::monotonic_now() + raftkit::seconds(1);
 }
 
 // ---- between threads ----

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <raftkit/node/status.hpp>
 #include <raftkit/remote/monitoring/overview.hpp>
@@ -51,6 +52,8 @@ public:
     using answered = std::function<void(raftkit::error, std::string reply)>;
     // What is not answered in time is answered as unknown, and still under way.
     void propose(const std::string& entry, raftkit::duration patience, answered then);
+    /// Repeats discard_upload() after a pause, once this node leads. Event loop only.
+    void discard_later(raftkit::u64 upload);
     /// Returns whether this node knows that the cluster has agreed on `command_version`.
     bool has_agreed_on(u32 command_version);
     void confirm_leader(answered then);  // a round with the majority
@@ -160,6 +163,7 @@ private:
     u32 agreed_commands_ = 0;
     raftkit::u64 cleaned_term_ = 0;  // The last term in which abandoned uploads were looked for.
     raftkit::instant retry_cleanup_at_{};
+    std::vector<raftkit::u64> undiscarded_;  // The uploads whose discarding has failed.
     comparison comparison_;
     raftkit::u64 divergences_ = 0;  // Comparisons that found a difference on this node.
     raftkit::u64 pending_comparison_id_ = 0;

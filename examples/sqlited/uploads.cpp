@@ -67,7 +67,10 @@ void commit_upload(server& host, u64 upload, u64 bytes, server::answered then) {
 
 // Every release deletes the chunks of an upload that ends with the wrong length.
 void discard_upload(server& host, u64 upload) {
-    host.propose(entry_of_end(upload, 0), load_timeout, [](error, const std::string&) {});
+    host.propose(entry_of_end(upload, 0), load_timeout,
+                 [&host, upload](error why, const std::string&) {
+                     if (why) host.discard_later(upload);
+                 });
 }
 
 void discard_abandoned_uploads(server& host, std::function<void()> on_failure) {

@@ -721,6 +721,25 @@ def test_directory_limit():
         wait_until(try_to_add, "space below the higher limit")
 
 
+def test_upload_that_does_not_fit():
+    """an upload that is rejected for lack of space is discarded, and writes resume"""
+    limit = 64 << 20
+    with SqlCluster(1, options=["--directory-bytes-max", limit, "--segment-bytes", 1 << 20,
+                                "--snapshot-free-min", 1 << 20]) as cluster:
+        node = cluster.leader()
+        node.execute("CREATE TABLE t(a)")
+        path = os.path.join(cluster.folder, "large.sqlite")
+        with contextlib.closing(sqlite3.connect(path)) as file:
+            file.executescript("CREATE TABLE big AS SELECT randomblob(%d)" % limit)
+        with contextlib.suppress(ConnectionError):  # The server may reply before it has read the body.
+            assert node.http("POST", "/db/load", pathlib.Path(path).read_bytes())[0] == 503
+        wait_until(lambda: is_accepted(node.request("POST", "/db/execute", '["INSERT INTO t VALUES(1)"]'),
+                                       ["no space left", "lacks disk space"]), "a write")
+        with contextlib.closing(sqlite3.connect(f"file:{node.raft()['file']}?mode=ro", uri=True)) as file:
+            uploads = "SELECT name FROM sqlite_master WHERE name = 'raftkit_load'"
+            wait_until(lambda: not file.execute(uploads).fetchall(), "the upload to be discarded")
+
+
 def test_node_that_stops_by_itself():
     """a node whose database is damaged stops at once, whatever its clients still wait for"""
     with SqlCluster(1, options=["--request-ms", 600000]) as cluster:
