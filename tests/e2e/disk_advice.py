@@ -18,10 +18,10 @@ DAMAGE_ADVICE = ("ask their leader to remove this node. Only after the removal h
 FOREIGN_LOG_ADVICE = "If files were copied into the data directory, move them elsewhere. Keep all other files"
 
 
-def failed_start(node, **options):
-    """Starts a node that must exit with code 3, and returns its last line."""
+def failed_start(node, status=3, **options):
+    """Starts a node that must exit with `status`, and returns its last line."""
     node.start(wait=False, **options)
-    assert node.process.wait(DEADLINE) == 3
+    assert node.process.wait(DEADLINE) == status
     return node.log_text().splitlines()[-1]
 
 
@@ -89,7 +89,7 @@ def replace_disk_after(call):
             file.write(call + " 5")
         if call == "read":
             node.kill()
-            failed_start(node, env=on_failing_disk)
+            failed_start(node, status=1, env=on_failing_disk)  # A supervisor retries until the error clears.
         else:
             try:
                 assert node.ask("SET", "unacknowledged", "v") != "OK"

@@ -199,11 +199,7 @@ private:
             flags_.discards_node = is_rejected && flags_.subcommand.empty();
             return flags_.discards_node ? start_over : status;
         }
-        if (why.code != errc::corrupt) {
-            const int status = say_not_opened(program_.name, flags_, why);
-            // The I/O error that has stopped a node may outlast a restart or two, and then clear.
-            return why.os == EIO ? 1 : status;
-        }
+        if (why.code != errc::corrupt) return say_not_opened(program_.name, flags_, why);
         // The error's own remedy depends on the component, unlike that of say_damaged().
         server_main::say("%s: --data %s: %s\n", program_.name, flags_.data.c_str(),
                          to_string(why).c_str());

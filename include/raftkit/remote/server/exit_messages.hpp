@@ -27,7 +27,9 @@ inline int startup_exit_code(const error& why) {
     const bool no_thread =
         why.os == EAGAIN && std::string_view(why.where).find("thread") != std::string_view::npos;
     const bool shortage = std::ranges::find(shortages, why.os) != std::end(shortages);
-    return shortage || no_thread || why.code == errc::no_space ? 1 : 3;
+    // The I/O error that has stopped a node may outlast a restart or two, and then clear.
+    const bool may_clear = why.os == EIO && why.code != errc::corrupt;
+    return shortage || no_thread || may_clear || why.code == errc::no_space ? 1 : 3;
 }
 
 /// Returns whether an error message reports that the host is short of a resource, such as file
