@@ -112,6 +112,42 @@ TEST_CASE("a snapshot that could not be restored gives its space to a newer one"
     CHECK(nodes.run_until([&] { return nodes.status(lagging).ready(); }, minutes(2)));
 }
 
+TEST_CASE("a follower that lacks the space for a restore can restart, and completes a quorum") {
+    basic_cluster<cramped_host> nodes(3);
+    nodes.start_all();
+    const u64 leader = nodes.elect(), lagging = nodes.follower();
+    nodes.crash(lagging);
+    nodes.set_many(1500);
+    nodes.save(leader);
+    nodes.at(lagging).is_full = true;
+    REQUIRE(nodes.start(lagging));
+    REQUIRE(nodes.run_until([&] { return nodes.at(lagging).heard.failed != 0; }));
+    nodes.checks_order = false;
+    for (int restarts = 0; restarts < 2; ++restarts) {
+        nodes.crash(lagging);
+        REQUIRE(nodes.start(lagging));
+        nodes.run(seconds(5));
+        REQUIRE_FALSE(nodes.status(lagging).stopped);
+        CHECK(nodes.status(lagging).health == node_health::state::no_space);
+    }
+    nodes.crash(6 - leader - lagging);
+    SUBCASE("the leader offers the same snapshot") {}
+    SUBCASE("the leader has saved another snapshot") {
+        nodes.set_many(100);
+        nodes.save(leader);
+    }
+    SUBCASE("the follower restarts with enough space") {
+        nodes.crash(lagging);
+        nodes.at(lagging).is_full = false;
+        REQUIRE(nodes.start(lagging));
+    }
+    nodes.at(lagging).is_full = false;
+    REQUIRE(nodes.run_until([&] { return nodes.status(lagging).ready(); }, minutes(2)));
+    nodes.run(seconds(1));
+    CHECK(nodes.values(lagging) == nodes.values(leader));
+    CHECK_FALSE(nodes.status(lagging).install_failure);
+}
+
 TEST_CASE("a node without state keeps space for its snapshot, however often it restarts") {
     constexpr u64 window_bytes = 64U << 10, capacity = 2 * window_bytes;
     basic_cluster<failing_host> nodes(3, [](node_options& options) {

@@ -96,13 +96,20 @@ public:
     }
 
 private:
-    // The restore at startup has failed. If its snapshot is corrupt and the policy allows a repair,
-    // the node keeps voting and storing entries until the leader sends a snapshot.
+    // The restore at startup has failed. The node keeps voting and storing entries until the leader
+    // sends a snapshot if an interrupted install lacks space, or if the snapshot is corrupt and the
+    // policy allows a repair.
     error wait_for_leaders_snapshot(auto& corruption, auto& enter) noexcept {
-        if (!snapshots_->installer.startup_corruption())
-            return snapshots_->installer.startup_failure();
-        const damage found = *snapshots_->installer.startup_corruption();
+        auto& installer = snapshots_->installer;
         const bool has_source = others_vote(state_.core->members(), state_.self.self);
+        if (installer.resumed_install_lacks_space() && has_source &&
+            state_.core->wait_for_install()) {
+            installer.postpone_resumed_install();
+            enter(node_phase::needs_install);
+            return {};
+        }
+        if (!installer.startup_corruption()) return installer.startup_failure();
+        const damage found = *installer.startup_corruption();
         if (!corruption.wants_repair(found) || !has_source || !state_.core->wait_for_install())
             return corruption.reject(found, nullptr);
         snapshots_->abandon_startup_restore();

@@ -332,6 +332,17 @@ public:
         if (interrupted_ == restoring_.id) interrupted_.reset();
         shared_.actions.add(order::quarantine_snapshot{restoring_.id});
     }
+    /// Returns whether the restore of an interrupted install has failed for lack of space.
+    bool resumed_install_lacks_space() const noexcept {
+        return startup_failure_.code == errc::no_space && interrupted_ == restoring_.id;
+    }
+    /// Leaves that install to the leader's next offer. The snapshot stays for the next start.
+    void postpone_resumed_install() noexcept {
+        at_startup_ = false;
+        interrupted_.reset();
+        parts_.troubles.install_failure = std::exchange(startup_failure_, {});
+        failed_index_ = restoring_.id.at.index;
+    }
     /// Records why a snapshot is quarantined. A peer's request for chunks can reveal corruption
     /// before the restore at startup opens that snapshot, which then fails with `not_found`.
     void on_quarantine(const damage& found) {
@@ -346,7 +357,8 @@ public:
 
     void advance() {
         receiver_.advance(parts_.now, shared_.actions);
-        if (parts_.troubles.install_failure && parts_.core->applied() >= failed_index_)
+        if (parts_.troubles.install_failure && parts_.core->applied() >= failed_index_ &&
+            !parts_.core->status().needs_install)
             parts_.troubles.install_failure = {};
         if (std::exchange(has_resumed_offer_, false) && !shared_.install.runs()) quota_slot_.give();
         if (queued_offer_ && !shared_.install.runs()) resume_queued_offer();

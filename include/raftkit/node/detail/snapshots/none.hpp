@@ -22,6 +22,8 @@ struct null_snapshot_handler {
     void leadership_lost() noexcept {}
     bool restoring_at_startup() const noexcept { return false; }
     error startup_failure() const noexcept { return {}; }
+    bool resumed_install_lacks_space() const noexcept { return false; }
+    void postpone_resumed_install() noexcept {}
     std::optional<damage> startup_corruption() const noexcept { return {}; }
     void handle_chunk(node_id, const snapshot_piece&) noexcept {}
     void stable_reached(index_t) noexcept {}
