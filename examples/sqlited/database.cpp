@@ -109,6 +109,8 @@ std::shared_ptr<const state_file> database::now() const {
 
 result<void> database::check_storage() {
     if (*now()->corrupt_flag()) return error{errc::corrupt, 0, shared_->link.c_str()};
+    // SQLite's WAL would keep the space of a discarded upload, and the next snapshot may need it.
+    wal_holds_upload_ = wal_holds_upload_ && !shared_->live->try_truncate_wal();
     has_space_ = has_space_ || free_bytes_in(shared_->directory) >= free_bytes_min_;
     if (has_space_) return {};
     // SQLite's WAL keeps the size of a large transaction until the next write, which is rejected.
@@ -153,8 +155,7 @@ result<void> database::apply(const raftkit::command& next, raftkit::reply_sink& 
     if (made.why().code == errc::no_space) made = retry_with_space(next.at, *decoded);
     if (is_malformed(made.why())) return error{errc::corrupt, 0, shared_->link.c_str()};
     if (!made) return made.why();
-    // SQLite's WAL would keep the space of a discarded upload, and the next snapshot may need it.
-    if (frees_space(raftkit::as_text(next.body))) shared_->live->try_truncate_wal();
+    wal_holds_upload_ |= frees_space(raftkit::as_text(next.body));
     if (comparer_ != nullptr && step == comparison_step::mark)
         comparer_->apply_mark(next.at.index, raftkit::as_text(body), shared_->live->pin());
     if (comparer_ != nullptr && step == comparison_step::claim)

@@ -139,7 +139,8 @@ private:
     comparer* comparer_ = nullptr;
     std::function<void(const std::string&)> warn_;
     u64 free_bytes_min_ = 0;
-    bool has_space_ = false;  // Enough space was free, and no entry has been applied since.
+    bool has_space_ = false;         // Enough space was free, and no entry has been applied since.
+    bool wal_holds_upload_ = false;  // The WAL has not been truncated since a discarded upload.
 };
 
 }  // namespace sqlited

@@ -202,10 +202,11 @@ result<connection> state_file::reader(const char* vfs) const {
     return made;
 }
 
-void state_file::try_truncate_wal() const {
+bool state_file::try_truncate_wal() const {
     sqlite3_busy_timeout(writer_.get(), 0);
-    (void)writer_.run("PRAGMA wal_checkpoint(TRUNCATE)");
+    const auto is_blocked = writer_.number("PRAGMA wal_checkpoint(TRUNCATE)");
     sqlite3_busy_timeout(writer_.get(), busy_timeout_ms);
+    return is_blocked && *is_blocked == 0;
 }
 
 result<pinned_state> state_file::pin() const {

@@ -41,8 +41,8 @@ public:
     // A connection that only reads; it sees one moment while it is in a transaction. Any thread.
     raftkit::result<connection> reader(const char* vfs = nullptr) const;
     /// Frees the space of SQLite's WAL, unless a reader still needs it. Only `apply`'s thread calls
-    /// it.
-    void try_truncate_wal() const;
+    /// it. Returns false if a reader or an error has prevented the truncation.
+    bool try_truncate_wal() const;
     // For a transaction that lasts: ends after it.
     held_log hold_log() const { return {path_, long_readers_}; }
     /// Call this before a query's transaction. It may wait, but not beyond `until`.
