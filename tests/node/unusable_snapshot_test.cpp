@@ -112,7 +112,7 @@ TEST_CASE("a snapshot that could not be restored gives its space to a newer one"
     CHECK(nodes.run_until([&] { return nodes.status(lagging).ready(); }, minutes(2)));
 }
 
-TEST_CASE("a follower that lacks the space for a restore can restart, and completes a quorum") {
+TEST_CASE("a follower that lacks the space for a restore can restart, and catches up later") {
     basic_cluster<cramped_host> nodes(3);
     nodes.start_all();
     const u64 leader = nodes.elect(), lagging = nodes.follower();
@@ -140,6 +140,15 @@ TEST_CASE("a follower that lacks the space for a restore can restart, and comple
         nodes.crash(lagging);
         nodes.at(lagging).is_full = false;
         REQUIRE(nodes.start(lagging));
+    }
+    SUBCASE("the follower stops without a leader, so that a supervisor restarts it") {
+        nodes.crash(leader);
+        REQUIRE(nodes.run_until([&] { return nodes.status(lagging).stopped; }, minutes(1)));
+        CHECK(nodes.status(lagging).stop_cause.code == errc::no_space);
+        nodes.crash(lagging);
+        nodes.at(lagging).is_full = false;
+        REQUIRE(nodes.start(lagging));
+        REQUIRE(nodes.start(leader));
     }
     nodes.at(lagging).is_full = false;
     REQUIRE(nodes.run_until([&] { return nodes.status(lagging).ready(); }, minutes(2)));

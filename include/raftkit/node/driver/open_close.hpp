@@ -124,7 +124,8 @@ void driver<Parts>::start_core() noexcept {
 template <class Parts>
 void driver<Parts>::advance_phase() noexcept {
     if (parts_.failure) return;
-    const error why = recovery_.advance(corruption_, [this](node_phase next) { enter(next); });
+    const error why = recovery_.advance(corruption_, status_.leader_heard_at(),
+                                        [this](node_phase next) { enter(next); });
     if (why) fail(why);
 }
 

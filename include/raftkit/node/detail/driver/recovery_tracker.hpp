@@ -42,7 +42,7 @@ public:
 
     /// Moves the node through the recovery phases as far as their conditions hold. Returns an error
     /// if the node must stop.
-    error advance(auto& corruption, auto&& enter) noexcept {
+    error advance(auto& corruption, instant leader_heard_at, auto&& enter) noexcept {
         report_progress();
         const auto replay_after_install = [&] {
             awaits_state_ = awaits_state_ && state_.core->status().needs_install;
@@ -51,7 +51,11 @@ public:
         };
         if (snapshots_->installer.machine_lost()) return enter(node_phase::failed), error{};
         if (state_.phase == node_phase::failed) replay_after_install();
-        if (state_.core->status().needs_install) return enter(node_phase::needs_install), error{};
+        if (state_.core->status().needs_install) {
+            enter(node_phase::needs_install);
+            return check_leader_exists(leader_heard_at);
+        }
+        postponed_by_ = {};
         if (state_.phase == node_phase::needs_install) replay_after_install();
         if (state_.phase == node_phase::restoring) {
             if (snapshots_->installer.startup_failure())
@@ -104,6 +108,8 @@ private:
         const bool has_source = others_vote(state_.core->members(), state_.self.self);
         if (installer.resumed_install_lacks_space() && has_source &&
             state_.core->wait_for_install()) {
+            postponed_by_ = installer.startup_failure();
+            had_leader_at_ = state_.now;
             installer.postpone_resumed_install();
             enter(node_phase::needs_install);
             return {};
@@ -116,6 +122,14 @@ private:
         corruption.report_repair(found);
         enter(node_phase::needs_install);
         return {};
+    }
+
+    // A node without state cannot campaign, although its log may be the only one that can win. If
+    // no leader repeats a postponed install, the node stops, so that its next start retries it.
+    error check_leader_exists(instant heard_at) noexcept {
+        if (heard_at != never) had_leader_at_ = std::max(had_leader_at_, heard_at);
+        const bool is_late = state_.now > had_leader_at_ + state_.options.election_timeout_max * 10;
+        return is_late ? postponed_by_ : error{};
     }
 
     void report_progress() noexcept {
@@ -144,6 +158,8 @@ private:
     bool awaits_state_ = false;
     recovery_progress progress_;
     instant next_report_{}, phase_since_{};
+    error postponed_by_;  // Why the start has left an interrupted install to the leader.
+    instant had_leader_at_{};
 };
 
 }  // namespace detail

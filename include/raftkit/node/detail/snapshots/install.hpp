@@ -336,7 +336,7 @@ public:
     bool resumed_install_lacks_space() const noexcept {
         return startup_failure_.code == errc::no_space && interrupted_ == restoring_.id;
     }
-    /// Leaves that install to the leader's next offer. The snapshot stays for the next start.
+    /// Leaves an interrupted install to the leader's next offer. Its snapshot stays in the store.
     void postpone_resumed_install() noexcept {
         at_startup_ = false;
         interrupted_.reset();
