@@ -722,7 +722,8 @@ def test_directory_limit():
 
 
 def test_upload_that_does_not_fit():
-    """an upload that is rejected for lack of space is discarded, and writes resume"""
+    """an upload that is rejected for lack of space is discarded, and a VACUUM frees its pages"""
+    from raftctl import raftctl  # Other importers of this file have no raftctl.
     limit = 64 << 20
     with SqlCluster(1, options=["--directory-bytes-max", limit, "--segment-bytes", 1 << 20,
                                 "--snapshot-free-min", 1 << 20]) as cluster:
@@ -733,11 +734,17 @@ def test_upload_that_does_not_fit():
             file.executescript("CREATE TABLE big AS SELECT randomblob(%d)" % limit)
         with contextlib.suppress(ConnectionError):  # The server may reply before it has read the body.
             assert node.http("POST", "/db/load", pathlib.Path(path).read_bytes())[0] == 503
-        wait_until(lambda: is_accepted(node.request("POST", "/db/execute", '["INSERT INTO t VALUES(1)"]'),
-                                       ["no space left", "lacks disk space"]), "a write")
         with contextlib.closing(sqlite3.connect(f"file:{node.raft()['file']}?mode=ro", uri=True)) as file:
             uploads = "SELECT name FROM sqlite_master WHERE name = 'raftkit_load'"
             wait_until(lambda: not file.execute(uploads).fetchall(), "the upload to be discarded")
+
+        def executes(statement):
+            reply = node.request("POST", "/db/execute", json.dumps([statement]))
+            return is_accepted(reply, ["no space left", "lacks disk space"])
+        raftctl([node], "admit", 4096)  # The free pages may leave no space for a snapshot.
+        wait_until(lambda: executes("VACUUM"), "a VACUUM")
+        raftctl([node], "admit", 0)
+        wait_until(lambda: executes("INSERT INTO t VALUES(1)"), "a write")
 
 
 def test_node_that_stops_by_itself():
