@@ -13,7 +13,7 @@
 RAFTKIT_NAMESPACE_BEGIN
 namespace detail {
 
-struct copy_options {
+struct copy_mode {
     u64 bytes_max = ~u64{0};  ///< The rest of a longer file is not copied.
     bool syncs = true;
 };
@@ -21,7 +21,7 @@ struct copy_options {
 /// Copies `from` to the new file `to`. Blocks. A failure may leave a part of the copy behind.
 template <class Files>
 error copy_file_contents(Files& files, const std::string& from, const std::string& to,
-                         copy_options how = {}) {
+                         copy_mode how = {}) {
     auto source = files.open(from, {});
     if (!source) return source.why();
     auto target = files.open(to, {.write = true, .create = true, .exclusive = true});

@@ -151,7 +151,8 @@ inline std::string closing_help() {
                        "example, RAFTKIT_CLUSTER_NAME sets --cluster-name");
     text += "\nExit codes:\n";
     text += help_entry("0", "the server was asked to stop");
-    text += help_entry("1", "the server failed at run time, or lacked a resource at startup");
+    text += help_entry(
+        "1", "the server failed at run time, or its start met an I/O error or a shortage");
     text += help_entry("2", "an option is invalid");
     text += help_entry("3",
                        "the data directory is unusable: corrupt, in use, or owned by another node "
