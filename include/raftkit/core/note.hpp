@@ -122,7 +122,8 @@ struct pass_tell {
     index_t index;
     node_id leader;  ///< With `not_leader`: the current leader, or 0 if it is unknown.
     errc status = errc::ok;
-    passed_bytes reply;  ///< With `busy` and no index: "no_space" if a disk is full, or empty.
+    /// The command's reply. A rejection for lack of disk space carries the text "no_space" instead.
+    passed_bytes reply;
     friend bool operator==(const pass_tell&, const pass_tell&) = default;
 };
 

@@ -100,8 +100,8 @@ public:
     }
 
 private:
-    // The restore at startup has failed. The node keeps voting and storing entries until the leader
-    // sends a snapshot if an interrupted install lacks space, or if the snapshot is corrupt and the
+    // The restore at startup has failed. The node runs without a state until the leader sends a
+    // snapshot in two cases: an interrupted install lacks space, or the snapshot is corrupt and the
     // policy allows a repair.
     error wait_for_leaders_snapshot(auto& corruption, auto& enter) noexcept {
         auto& installer = snapshots_->installer;
