@@ -112,7 +112,7 @@ TEST_CASE("a snapshot that could not be restored gives its space to a newer one"
     CHECK(nodes.run_until([&] { return nodes.status(lagging).ready(); }, minutes(2)));
 }
 
-TEST_CASE("a follower that lacks the space for a restore can restart, and catches up later") {
+TEST_CASE("a follower that lacks the space for a restore can restart, and completes a quorum") {
     basic_cluster<cramped_host> nodes(3);
     nodes.start_all();
     const u64 leader = nodes.elect(), lagging = nodes.follower();
@@ -123,14 +123,15 @@ TEST_CASE("a follower that lacks the space for a restore can restart, and catche
     REQUIRE(nodes.start(lagging));
     REQUIRE(nodes.run_until([&] { return nodes.at(lagging).heard.failed != 0; }));
     nodes.checks_order = false;
+    nodes.crash(6 - leader - lagging);
     for (int restarts = 0; restarts < 2; ++restarts) {
         nodes.crash(lagging);
         REQUIRE(nodes.start(lagging));
         nodes.run(seconds(5));
         REQUIRE_FALSE(nodes.status(lagging).stopped);
         CHECK(nodes.status(lagging).health == node_health::state::no_space);
+        nodes.set_many(1);
     }
-    nodes.crash(6 - leader - lagging);
     SUBCASE("the leader offers the same snapshot") {}
     SUBCASE("the leader has saved another snapshot") {
         nodes.set_many(100);

@@ -72,6 +72,23 @@ TEST_CASE("compaction keeps unapplied entries even if a snapshot covers them") {
     CHECK(follower.node.status().first == index_t{4});  // the next entry to apply
 }
 
+TEST_CASE("a heartbeat below a follower's compacted entries is answered with the last of them") {
+    core::recovered found = joined(3);
+    found.hard = {{1}, {}, {10}};
+    found.last = {{20}, {1}};
+    found.term_runs = {{{1}, {1}}};
+    found.snapshot = snapshot_at(30, 1);
+    lone follower(std::move(found));
+    follower.node.advance({});
+    follower.turn();
+    REQUIRE(follower.node.wait_for_install());
+    // A leader that is sending a snapshot has no entry to ask about.
+    follower.hear(2, append_of(1, {}, {}, 40));
+    const auto reply = follower.last_sent<append_reply>();
+    REQUIRE(reply);
+    CHECK(reply->match == index_t{30});
+}
+
 TEST_CASE("a leader switches from a snapshot back to AppendEntries once the peer's log suffices") {
     // scenario D81
     leader_of_five leader;

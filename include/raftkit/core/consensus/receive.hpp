@@ -223,8 +223,8 @@ template <class Unused>
     const append_request& request, const run_view& entries, bool has_members) noexcept {
     const index_t base = log_.base().index;
     if (entries.empty() || entries.last() <= base) {
-        const index_t last = entries.empty() ? request.previous.index : entries.last();
-        reply_.on_match(std::min(last, base));
+        // A leader that is sending a snapshot learns only from this reply that the log has moved.
+        reply_.on_match(base);
         reply_.schedule();
         return;
     }
