@@ -17,6 +17,7 @@
 #include <raftkit/testing/conform/storage.hpp>
 
 #include <support/conform_checks.hpp>
+#include <support/directory_objects.hpp>
 #include <support/sqlite_log.hpp>
 #include <support/sqlite_objects.hpp>
 #include <support/waiting.hpp>
@@ -114,6 +115,20 @@ TEST_CASE("a threaded log in SQLite conforms") {
 
 TEST_CASE("an object client in SQLite conforms") {
     objects_fixture fixture;
+    conform::check_object_client(fixture, conform_support::each_check);
+}
+
+TEST_CASE("the object client in a directory, which the soak test uses, conforms") {
+    struct {
+        testing_support::directory_objects fresh() const {
+            files.wipe();
+            return again();
+        }
+        testing_support::directory_objects again() const {
+            return files.open<testing_support::directory_objects>();
+        }
+        faulty_directory files;
+    } fixture;
     conform::check_object_client(fixture, conform_support::each_check);
 }
 

@@ -59,6 +59,10 @@ NOT_FOR_CUSTOM_NODE = {
     "corrupt_state_is_remembered": NO_ROCKSDB, "corrupt_manifest": NO_ROCKSDB}
 CUSTOM_NODE_IN_CI = "power_cut", "corrupt_state_is_sent"  # CI runs these cells besides those that @case names.
 
+# A part of each store's paths, a pattern for all that it stores, and a pattern for the files that contain the state.
+SNAPSHOT_STORES = {"default": ("/snap", "snap-*", "snap-*/*"), "files": ("/objects/", "objects/*", "objects/*"),
+                   "sqlite": ("/snapshots.sqlite", "snapshots.sqlite*", "snapshots.sqlite")}
+
 MANUAL_SNAPSHOTS = {"snapshot_entries": 10**9}
 ROWS_THAT_FLUSH = 110  # These rows exceed a memtable.
 LONGER_THAN_AN_ELECTION = 3  # In seconds. The members have the default timeouts.
@@ -109,8 +113,9 @@ class Cell(Ledger):
         # Parts of the paths of the log and the snapshots.
         self.log_path = "/log.sqlite" if self.is_custom else "/wal-"
         self.log_files = "log.sqlite" if self.is_custom else "wal-*"
-        self.snapshot_path = "/snapshots.sqlite" if self.is_custom else "/snap"
-        self.state_files = "db/*.sst" if self.in_rocksdb else "snapshots.sqlite" if self.is_custom else "snap-*/*"
+        store = self.arguments.get("objects", "sqlite" if self.is_custom else "default")
+        self.snapshot_path, self.snapshot_files, contents = SNAPSHOT_STORES[store]
+        self.state_files = "db/*.sst" if self.in_rocksdb else contents
         self.start_load()
         self.wait_for_service(20)
         self.make_leader(self.victim)
@@ -752,7 +757,7 @@ def repaired_last_sector(cell):
 # ---- deleted files ----
 
 def delete_snapshots(cell):
-    assert faults.delete(cell.victim, "snapshots.sqlite*" if cell.is_custom else "snap-*")
+    assert faults.delete(cell.victim, cell.snapshot_files)
 
 
 def compact_log(cell):

@@ -4,7 +4,7 @@
 //
 //   ledger mode=serve id= directory= peers= listen= status= state=memory|rocksdb groups=
 //          snapshot_entries= segment_bytes= memtable_bytes= [join=CLUSTER] [repair=yes]
-//          [backup=DIRECTORY] [components=custom] [page_bytes=] [action=WORD,...]
+//          [backup=DIRECTORY] [components=custom] [objects=files] [page_bytes=] [action=WORD,...]
 //       Runs a member. If `groups` is 0, it is a single node that serve() starts, and `action` may
 //       name a subcommand. See obey() for its standard input.
 //       With `components`, see run_custom_node().
@@ -25,6 +25,7 @@
 #include <map>
 #include <sstream>
 #include <thread>
+#include <variant>
 
 #include <raftkit/adapters/grpc_network.hpp>
 #include <raftkit/adapters/rocksdb.hpp>
@@ -44,6 +45,7 @@
 #include <raftkit/timers.hpp>
 #include <raftkit/typed/cow.hpp>
 
+#include "../support/directory_objects.hpp"
 #include "../support/sqlite_log.hpp"
 #include "../support/sqlite_objects.hpp"
 #include "ledger.hpp"
@@ -370,8 +372,38 @@ void run_node() {
     serve_node<Ledger>(policies());
 }
 
-// Runs a node with its state in memory, its log and its snapshots in SQLite, and gRPC between the
-// members. It always has corruption::repair, because each set of policies compiles a whole node.
+// The object client that the arguments select. A type for each would compile the node twice.
+struct chosen_objects {
+    static result<chosen_objects> open(const std::string& directory) {
+        const auto wrap = [](auto opened) -> result<chosen_objects> {
+            if (!opened) return opened.why();
+            return chosen_objects{std::move(*opened)};
+        };
+        return arguments.contains("objects")
+                   ? wrap(testing_support::directory_objects::open(directory))
+                   : wrap(testing_support::sqlite_objects::open(directory));
+    }
+    result<void> put(const std::string& name, byte_span bytes) {
+        return std::visit([&](auto& each) { return each.put(name, bytes); }, client);
+    }
+    result<u64> get(const std::string& name, u64 offset, mutable_byte_span into) {
+        return std::visit([&](auto& each) { return each.get(name, offset, into); }, client);
+    }
+    result<std::vector<std::string>> list(const std::string& prefix, const std::string& after) {
+        return std::visit([&](auto& each) { return each.list(prefix, after); }, client);
+    }
+    result<void> erase(const std::string& name) {
+        return std::visit([&](auto& each) { return each.erase(name); }, client);
+    }
+    result<u64> free_bytes() {
+        return std::visit([](auto& each) { return each.free_bytes(); }, client);
+    }
+
+    std::variant<testing_support::sqlite_objects, testing_support::directory_objects> client;
+};
+
+// Runs a node with its state in memory, its log in SQLite, its snapshots in objects, and gRPC between
+// the members. It always has corruption::repair, because each set of policies compiles a whole node.
 void run_custom_node() {
     grpc_network::options channels{grpc::InsecureChannelCredentials()};
     channels.arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignores $http_proxy.
@@ -383,18 +415,18 @@ void run_custom_node() {
     const auto server = builder.RegisterService(&raft).BuildAndStart();
     RAFTKIT_ASSERT(server != nullptr);
 
-    using testing_support::sqlite_log, testing_support::sqlite_objects;
+    using testing_support::sqlite_log;
     if (arguments.contains("page_bytes"))
         testing_support::sqlite_database::page_bytes = number("page_bytes");
-    const auto combine = [&](sqlite_log log, sqlite_objects objects) {
+    const auto combine = [&](sqlite_log log, chosen_objects objects) {
         return std::tuple(byte_log::threaded(std::move(log)), object_snapshots(std::move(objects)),
                           raft.network(), node_trigger, ledger_compaction{}, corruption::repair{});
     };
-    using components = std::invoke_result_t<decltype(combine), sqlite_log, sqlite_objects>;
+    using components = std::invoke_result_t<decltype(combine), sqlite_log, chosen_objects>;
     serve_node<memory_ledger>([&](const open_options& node) -> result<components> {
         result<sqlite_log> log = sqlite_log::open(node.directory);
         if (!log) return log.why();
-        result<sqlite_objects> objects = sqlite_objects::open(node.directory);
+        result<chosen_objects> objects = chosen_objects::open(node.directory);
         if (!objects) return objects.why();
         return combine(std::move(*log), std::move(*objects));
     });

@@ -26,7 +26,7 @@ from ledger import LONG_TIMEOUT_MS, Ledger, Member, parse_listing
 from mounts import enter_mount_namespace
 from protection import DAY, Authority, openssl
 from soak_load import FIRST_LARGE_KEY, LARGE_VALUE_BYTES
-from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage
+from soak_resources import RESOURCES, compare_levels, disk_usage, live_tables, process_usage
 from support import print_line, spawn
 
 CLIENTS, ROWS_PER_SECOND, ROW_LIFETIME_S = 3, 20, 10
@@ -142,6 +142,8 @@ class Soak(table.Cell):
         shared = table.CONFIGURATIONS[options.configuration] | {
             "tls": issue_certificates(), "snapshot_entries": 0, "segment_bytes": segment_bytes,
             "memtable_bytes": 8 * segment_bytes, "page_bytes": 64 << 10}
+        if "components" in shared:  # SQLite takes longer to free a snapshot's space than to store the snapshot.
+            shared["objects"] = "files"
         super().__init__(repair="yes", **shared)
         for member in self.nodes:
             self.mount(member, DISK_PER_STATE * options.state_mb, ext4=True)
@@ -413,6 +415,7 @@ class Soak(table.Cell):
             for resource, amount in process_usage(process.pid).items() if process else ():
                 sample[resource][name] = amount
         sample["disk"] = {str(member): disk_usage(member.data) for member in self.nodes}
+        sample["tables"] = {str(member): live_tables(member.data) for member in self.nodes}
         sample["heap"] = self.heap
         self.samples.append(sample)
 

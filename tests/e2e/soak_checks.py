@@ -100,7 +100,7 @@ def test_concurrent_calls():
 
 
 def samples_of_an_hour(resource, amount_at):
-    return [{"seconds": second, "after_shrinking": second % 300 == 0}
+    return [{"seconds": second, "after_shrinking": second % 300 == 0, "tables": {"member 3": 0}}
             | {name: {"member 3": 10} for name in RESOURCES}
             | {resource: {"member 3": 10 + amount_at(second)}} for second in range(0, 3601, 10)]
 
@@ -115,7 +115,7 @@ def test_leaks():
         assert not growing(resource, lambda second: min(second, 1200))
         assert not growing(resource, lambda second: second % 300)
         assert not growing(resource, lambda second: 200 * (second > 3400))
-    check_rejected("too few samples", compare_levels, samples_of_an_hour("disk", float), ["client"])
+    check_rejected("too few samples", compare_levels, samples_of_an_hour("disk", float)[:20], ["member 3"])
 
 
 LEAKING_PROGRAM = """

@@ -1,7 +1,7 @@
 """Measures the resources of the soak test's processes, and checks that they level off.
 
 A sample is a dictionary with the time in `seconds`, the flag `after_shrinking`, and for each resource a dictionary of
-the amount that each process uses."""
+the amount that each process uses. `tables` is such a dictionary of live_tables()."""
 
 import contextlib
 import os
@@ -16,7 +16,7 @@ Resource = namedtuple("Resource", "title tolerance")
 RESOURCES = {"memory": Resource("Resident memory (MiB)", 2), "heap": Resource("Allocated heap (MiB)", 1),
              "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 1),
              "disk": Resource("Disk (MiB)", 0.5)}
-# A member's use of these resources follows the size of its state, so only the samples after shrinking are comparable.
+# These resources follow the state's size and the number of waiting calls, so only the samples after shrinking count.
 FOLLOW_THE_STATE = "memory", "heap", "disk"
 SAMPLES_MIN = 10  # In each third.
 
@@ -46,12 +46,22 @@ def disk_usage(top):
     return bytes_in(top) / (1 << 20)
 
 
+def live_tables(top: str) -> float:
+    """Returns the MiB in RocksDB's own tables, which depend on how recently it has compacted them."""
+    total = 0
+    for table in Path(top).glob("state*/db/*.sst"):
+        with contextlib.suppress(FileNotFoundError):
+            total += table.stat().st_blocks * 512
+    return total / (1 << 20)
+
+
 def levels(samples, resource, process):
     """Returns the medians of the middle third and of the last third of a run. The first third is the warm-up.
 
     Returns None if the resource follows the state, and the run had fewer than three rounds."""
-    if process != "client" and resource in FOLLOW_THE_STATE:
-        amounts = [sample[resource][process] for sample in samples if sample["after_shrinking"]]
+    if resource in FOLLOW_THE_STATE:
+        amounts = [sample[resource][process] - (sample["tables"][process] if resource == "disk" else 0)
+                   for sample in samples if sample["after_shrinking"]]
         third = len(amounts) // 3
         parts = [amounts[-2 * third:-third], amounts[-third:]]
         return [statistics.median_low(part) for part in parts] if third else None
