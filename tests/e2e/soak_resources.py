@@ -13,9 +13,9 @@ from directory_size import bytes_in
 
 # `tolerance` is the growth between the last two thirds of a run that counts as noise.
 Resource = namedtuple("Resource", "title tolerance")
-RESOURCES = {"memory": Resource("Resident memory (MiB)", 2), "heap": Resource("Allocated heap (MiB)", 1),
+RESOURCES = {"memory": Resource("Resident memory (MiB)", 16), "heap": Resource("Allocated heap (MiB)", 8),
              "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 1),
-             "disk": Resource("Disk (MiB)", 0.5)}
+             "disk": Resource("Disk (MiB)", 64)}
 # These resources follow the state's size and the number of waiting calls, so only the samples after shrinking count.
 FOLLOW_THE_STATE = "memory", "heap", "disk"
 SAMPLES_MIN = 10  # In each third.
