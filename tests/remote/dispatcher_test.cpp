@@ -319,6 +319,21 @@ TEST_CASE_FIXTURE(served_script, "the successors of a rejected command are not l
     CHECK((is_submitted("01234567890", ++number) && is_submitted("next", ++number)));
 }
 
+TEST_CASE_FIXTURE(served_script, "a client that leaves no gaps may skip its executed commands") {
+    link& client = connect();
+    send(client, protocol::gapless_marker);
+    CHECK(client.unsent.empty());
+    const auto is_submitted = [&](std::string_view text, u64 number) {
+        command(client, text, number, 1);
+        if (node.pending.empty()) return false;
+        complete();
+        return true;
+    };
+    CHECK((is_submitted("first", 1) && is_submitted("skip", 3) && is_submitted("skip", 7)));
+    CHECK((!is_submitted("invalid", 8) && !is_submitted("next", 9) && !is_submitted("skip", 11)));
+    CHECK((is_submitted("retry", 8) && is_submitted("skip", 11)));
+}
+
 TEST_CASE_FIXTURE(served_script, "a locate is a read, and its answer describes the group") {
     link& client = connect();
     node.now.cluster = 11;

@@ -813,6 +813,7 @@ TEST_CASE_FIXTURE(known_servers,
     std::string expected;
     append(expected, protocol::hello{});
     append(expected, protocol::extension_marker);
+    append(expected, protocol::gapless_marker);
     CHECK((first.unsent == expected && first.deadline == never));
     for (int tick = 0; tick < 8; ++tick) list.tick();
     CHECK_FALSE(first.is_closed());

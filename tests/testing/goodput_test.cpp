@@ -365,6 +365,28 @@ TEST_CASE("after a failover with mixed timeouts, a session continues within a se
     }
 }
 
+TEST_CASE("after a stall with mixed timeouts, a session continues within a second") {
+    // The stall leaves executed commands and commands in doubt in alternation.
+    const bottleneck distant{
+        "distant", {microseconds(200)}, 5000, {}, {.link = {0, milliseconds(3)}}};
+    const auto test = [&](scenario& cluster) {
+        load_plan plan{distant.commands, 1000, seconds(10), 3, 1, 0};
+        const auto [patient, hurried] = cluster.offer_pair(plan, seconds(2), seconds(6));
+        plan.timeout = milliseconds(500);
+        const load& hasty = cluster.offer(plan, seconds(6));
+        cluster.run(seconds(1));
+        cluster.stall_disks(seconds(3));
+        cluster.run(seconds(5));
+        double goodput = 0;
+        for (const load* each : {&patient, &hurried, &hasty})
+            goodput += each->between(cluster.now() - seconds(1), cluster.now()).goodput;
+        cluster.note("goodput", goodput);
+        CHECK(goodput >= 0.9 * 3 * plan.per_second);
+    };
+    for_each_scenario("mixed-stall", {distant}, {once_at_follower, once_in_clients}, node_or_host,
+                      test);
+}
+
 TEST_CASE("queues level off during ten minutes of overload") {
     const auto test = [](scenario& cluster) {
         const load& offered = cluster.offer(cluster.at(2), minutes(10));

@@ -143,6 +143,10 @@ private:
             sender->accepts_extensions = true;
             return true;
         }
+        if (search.group == 0 && search.unreachable == gapless_marker.unreachable) {
+            sender->leaves_no_gaps = true;
+            return true;
+        }
         if (const u64 count = search.unreachable.value - rejection_report;
             count <= reported_rejections_max) {
             if (const auto found = groups_.find(search.group); found != groups_.end())
@@ -207,9 +211,10 @@ private:
         const served_group& group = *call.group;
         served_client::last_command& last = call.sender->last_commands[call.group_id];
         const u64 number = call.key.number;
+        const bool is_next = number == last.number + 1 || call.sender->leaves_no_gaps;
         const bool may_follow = last.number == 0 ||
                                 number <= std::max(last.number, call.key.answered) ||
-                                (number == last.number + 1 && !last.was_rejected);
+                                (is_next && !last.was_rejected);
         const bool is_doomed = why || call.command.size() > group.command_bytes_max ||
                                group.calls.is_too_new(call.command, group.agreed_commands);
         last = {number, is_doomed || !may_follow};

@@ -81,7 +81,7 @@ struct served_client {
     u64 connection_id = 0, call_bytes = 0, waiting_bytes = 0, unsent_bytes = 0;
     // The expected size of the reply to a command, and the sum for the commands in progress.
     u64 reply_estimate = 0, expected_bytes = 0;
-    bool accepts_extensions = false;
+    bool accepts_extensions = false, leaves_no_gaps = false;
     struct last_command {
         u64 number = 0;
         bool was_rejected = false;

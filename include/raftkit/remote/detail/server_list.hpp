@@ -103,6 +103,7 @@ public:
         link.deadline = never;
         append(link.output(), greeting_);
         append(link.output(), extension_marker);
+        append(link.output(), gapless_marker);
         server.connection_id = link.id();
         server.silence = {};
         return link;
