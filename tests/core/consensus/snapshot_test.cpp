@@ -72,7 +72,7 @@ TEST_CASE("compaction keeps unapplied entries even if a snapshot covers them") {
     CHECK(follower.node.status().first == index_t{4});  // the next entry to apply
 }
 
-TEST_CASE("a heartbeat below a follower's compacted entries is answered with the last of them") {
+TEST_CASE("only a follower without a state answers a heartbeat with its last compacted entry") {
     core::recovered found = joined(3);
     found.hard = {{1}, {}, {10}};
     found.last = {{20}, {1}};
@@ -81,12 +81,16 @@ TEST_CASE("a heartbeat below a follower's compacted entries is answered with the
     lone follower(std::move(found));
     follower.node.advance({});
     follower.turn();
-    REQUIRE(follower.node.wait_for_install());
-    // A leader that is sending a snapshot has no entry to ask about.
+    bool has_state = true;
+    SUBCASE("the base would end a new leader's probe, and make it resend the log") {}
+    SUBCASE("a leader that is sending a snapshot has no entry to ask about") {
+        has_state = false;
+        REQUIRE(follower.node.wait_for_install());
+    }
     follower.hear(2, append_of(1, {}, {}, 40));
     const auto reply = follower.last_sent<append_reply>();
     REQUIRE(reply);
-    CHECK(reply->match == index_t{30});
+    CHECK(reply->match == index_t{has_state ? 0U : 30U});
 }
 
 TEST_CASE("a leader switches from a snapshot back to AppendEntries once the peer's log suffices") {

@@ -223,8 +223,10 @@ template <class Unused>
     const append_request& request, const run_view& entries, bool has_members) noexcept {
     const index_t base = log_.base().index;
     if (entries.empty() || entries.last() <= base) {
-        // A leader that is sending a snapshot learns only from this reply that the log has moved.
-        reply_.on_match(base);
+        // A follower without a state may have moved its log to a snapshot that the leader is still
+        // sending, and must report that. Otherwise the base would end a leader's probe too early.
+        const index_t last = entries.empty() ? request.previous.index : entries.last();
+        reply_.on_match(snapshots_.needs_install() ? base : last);
         reply_.schedule();
         return;
     }
