@@ -89,8 +89,8 @@ inline constexpr locate extension_marker{0, {~u64{0}}};
 /// reports commands that the client has rejected itself because of overload. A server before 0.6
 /// answers it like any `locate`, which the client ignores.
 inline constexpr u64 rejection_report = ~u64{0} << 24, reported_rejections_max = (1U << 24) - 2;
-/// A client sends this after `extension_marker` if it never sends a command whose predecessor is
-/// missing. It skips only the numbers of finished commands. An older server finds no such group.
+/// A client sends this after `extension_marker` if it skips only the numbers of commands that the
+/// table has passed. A server before 0.6 answers `not_member`, which the client ignores.
 inline constexpr locate gapless_marker{0, {rejection_report}};
 /// The body of a `busy` reply that does not end its query, which is blocking the server's node.
 inline constexpr std::string_view still_running = "remote: still running";
