@@ -379,7 +379,7 @@ struct chosen_objects {
             if (!opened) return opened.why();
             return chosen_objects{std::move(*opened)};
         };
-        return arguments.contains("objects")
+        return arguments.contains("objects") && arguments.at("objects") == "files"
                    ? wrap(testing_support::directory_objects::open(directory))
                    : wrap(testing_support::sqlite_objects::open(directory));
     }

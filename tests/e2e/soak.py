@@ -26,7 +26,7 @@ from ledger import LONG_TIMEOUT_MS, Ledger, Member, parse_listing
 from mounts import enter_mount_namespace
 from protection import DAY, Authority, openssl
 from soak_load import FIRST_LARGE_KEY, LARGE_VALUE_BYTES
-from soak_resources import RESOURCES, compare_levels, disk_usage, live_tables, process_usage
+from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage, table_usage
 from support import print_line, spawn
 
 CLIENTS, ROWS_PER_SECOND, ROW_LIFETIME_S = 3, 20, 10
@@ -142,7 +142,7 @@ class Soak(table.Cell):
         shared = table.CONFIGURATIONS[options.configuration] | {
             "tls": issue_certificates(), "snapshot_entries": 0, "segment_bytes": segment_bytes,
             "memtable_bytes": 8 * segment_bytes, "page_bytes": 64 << 10}
-        if "components" in shared:  # SQLite takes longer to free a snapshot's space than to store the snapshot.
+        if "components" in shared:  # SQLite stores and deletes snapshots of this size too slowly for a recovery.
             shared["objects"] = "files"
         super().__init__(repair="yes", **shared)
         for member in self.nodes:
@@ -407,6 +407,8 @@ class Soak(table.Cell):
         self.pass_time(2)  # The member deletes files in the background.
         self.measure_heap()
         self.take_sample(after_shrinking=True)
+        tables_mib = table_usage(self.survivor.data)
+        assert tables_mib < 2 * self.options.state_mb, f"{self.survivor} has kept {tables_mib:.0f} MiB of tables"
         self.set_pace(self.base_rate)
 
     def take_sample(self, after_shrinking=False):
@@ -415,7 +417,7 @@ class Soak(table.Cell):
             for resource, amount in process_usage(process.pid).items() if process else ():
                 sample[resource][name] = amount
         sample["disk"] = {str(member): disk_usage(member.data) for member in self.nodes}
-        sample["tables"] = {str(member): live_tables(member.data) for member in self.nodes}
+        sample["tables"] = {str(member): table_usage(member.data) for member in self.nodes}
         sample["heap"] = self.heap
         self.samples.append(sample)
 

@@ -1,7 +1,7 @@
 """Measures the resources of the soak test's processes, and checks that they level off.
 
 A sample is a dictionary with the time in `seconds`, the flag `after_shrinking`, and for each resource a dictionary of
-the amount that each process uses. `tables` is such a dictionary of live_tables()."""
+the amount that each process uses. `tables` is such a dictionary of table_usage()."""
 
 import contextlib
 import os
@@ -17,7 +17,8 @@ RESOURCES = {"memory": Resource("Resident memory (MiB)", 16), "heap": Resource("
              "descriptors": Resource("Descriptors", 2), "threads": Resource("Threads", 1),
              "disk": Resource("Disk (MiB)", 64)}
 # These resources follow the state's size and the number of waiting calls, so only the samples after shrinking count.
-FOLLOW_THE_STATE = "memory", "heap", "disk"
+# Each third of a run needs this many rounds. A single sample of the disk varies by more than its tolerance.
+ROUNDS_MIN = {"memory": 1, "heap": 1, "disk": 2}
 SAMPLES_MIN = 10  # In each third.
 
 
@@ -46,8 +47,8 @@ def disk_usage(top):
     return bytes_in(top) / (1 << 20)
 
 
-def live_tables(top: str) -> float:
-    """Returns the MiB in RocksDB's own tables, which depend on how recently it has compacted them."""
+def table_usage(top: str) -> float:
+    """Returns the MiB in the tables of RocksDB's directory, which depend on how recently it has compacted them."""
     total = 0
     for table in Path(top).glob("state*/db/*.sst"):
         with contextlib.suppress(FileNotFoundError):
@@ -58,13 +59,13 @@ def live_tables(top: str) -> float:
 def levels(samples, resource, process):
     """Returns the medians of the middle third and of the last third of a run. The first third is the warm-up.
 
-    Returns None if the resource follows the state, and the run had fewer than three rounds."""
-    if resource in FOLLOW_THE_STATE:
+    Returns None if the resource follows the state, and the run had too few rounds."""
+    if resource in ROUNDS_MIN:
         amounts = [sample[resource][process] - (sample["tables"][process] if resource == "disk" else 0)
                    for sample in samples if sample["after_shrinking"]]
         third = len(amounts) // 3
         parts = [amounts[-2 * third:-third], amounts[-third:]]
-        return [statistics.median_low(part) for part in parts] if third else None
+        return [statistics.median_low(part) for part in parts] if third >= ROUNDS_MIN[resource] else None
     third = samples[-1]["seconds"] / 3
     parts = [[sample[resource][process] for sample in samples
               if start < sample["seconds"] <= start + third and process in sample[resource]]
@@ -82,10 +83,11 @@ def compare_levels(samples, processes):
                 continue
             medians = levels(samples, name, process)
             if medians is None:
-                lines.append(f"{resource.title} of {process}: NOT CHECKED, because the run had fewer than three rounds")
+                lines.append(f"{resource.title} of {process}: NOT CHECKED, because the run had too few rounds")
                 continue
             middle, last = medians
             lines.append(f"{resource.title} of {process}: {middle:.4g} in the middle third, {last:.4g} in the last")
-            if last > middle + resource.tolerance:
+            # A client returns its free memory every second, so its resident memory is about its heap.
+            if last > middle + RESOURCES["heap" if (process, name) == ("client", "memory") else name].tolerance:
                 growing.append(lines[-1])
     return lines, growing
