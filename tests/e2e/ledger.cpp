@@ -402,8 +402,9 @@ struct chosen_objects {
     std::variant<testing_support::sqlite_objects, testing_support::directory_objects> client;
 };
 
-// Runs a node with its state in memory, its log in SQLite, its snapshots in objects, and gRPC between
-// the members. It always has corruption::repair, because each set of policies compiles a whole node.
+// Runs a node with its state in memory, its log in SQLite, its snapshots in objects, and gRPC
+// between the members. It always has corruption::repair, because each set of policies compiles a
+// whole node.
 void run_custom_node() {
     grpc_network::options channels{grpc::InsecureChannelCredentials()};
     channels.arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignores $http_proxy.
