@@ -19,6 +19,7 @@ struct table {
     std::map<u64, std::string> rows;
     std::optional<u32> commits_left;
     error read_error;
+    std::optional<u64> unreadable_key;
     u64 commits = 0, bytes_moved = 0;
 };
 
@@ -26,6 +27,7 @@ struct table {
 struct table_store {
     result<std::string> get(u64 key) const {
         if (data->read_error) return data->read_error;
+        if (data->unreadable_key == key) return error{errc::io};
         if (!data->rows.contains(key)) return error{errc::not_found};
         data->bytes_moved += data->rows[key].size();
         return data->rows[key];
@@ -129,6 +131,29 @@ TEST_CASE_FIXTURE(filled_table, "byte_log notices an entry that its store did no
     }
     data.rows[2] = outdated;
     CHECK(reopen().code == errc::corrupt);
+}
+
+TEST_CASE_FIXTURE(table_fixture, "byte_log erases what an interrupted compaction has left") {
+    {
+        table_user user(fresh(), *this);
+        REQUIRE((user.open() && user.append(conform::storage_run(1, 1, 10, 7))));
+        auto before = data.rows;
+        user.compact(8, 1);
+        data.rows.merge(before);
+    }
+    data.unreadable_key = 6;
+    CHECK(table_user(again(), *this).open().why().code == errc::io);
+    data.unreadable_key.reset();
+    u64 left = 2;
+    SUBCASE("down to the first key") {}
+    SUBCASE("down to a gap") {
+        data.rows.erase(4);
+        left += 3;
+    }
+    table_user user(again(), *this);
+    REQUIRE(user.open());
+    user.compact(9, 1);
+    CHECK(data.rows.size() == left);
 }
 
 TEST_CASE_FIXTURE(filled_table, "byte_log verifies the entries of a load") {

@@ -102,6 +102,126 @@ TEST_CASE_FIXTURE(blocked_log, "a threaded log keeps the order of appends, loads
     CHECK(user.seen().log_bytes == 4);
 }
 
+constexpr u32 step = byte_log::detail::compaction_job::step_rows_max;
+
+// Two commits and then the compaction of all entries are queued. The compaction needs five steps.
+struct compacting_log : blocked_log {
+    static constexpr u32 base = 5 * step;
+
+    compacting_log() {
+        append(storage_run(2, 1, base - 1, 2));
+        user.compact(base, 1);
+    }
+    u64 rows() { return testing_support::gated_store{&table}.bytes(); }
+};
+
+TEST_CASE_FIXTURE(compacting_log, "a threaded log commits an append during a large compaction") {
+    table.commits_max = 4;
+    append(storage_run(base + 1, 1, 1, 3));
+    (void)finish();  // The commit after the append fails.
+    CHECK(user.seen().upto == last);
+    user.close();
+    CHECK((table.rows.contains(base + 1) && table.rows.contains(step + 1)));
+}
+
+TEST_CASE_FIXTURE(compacting_log, "an idle threaded log completes a compaction and reports it") {
+    REQUIRE(finish());
+    CHECK(eventually([&] {
+        user.turn();
+        return user.seen().log_bytes == 1;
+    }));
+    CHECK(table.commits == 2 + 5);
+}
+
+TEST_CASE_FIXTURE(compacting_log, "a threaded log erases rows faster than it appends them") {
+    table.commits_max = 5;
+    append(storage_run(base + 1, 1, 2 * step, 3));
+    table.open_gate();
+    user.close();
+    CHECK(rows() == 1 + base - 2 * step);
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a threaded log erases large entries in smaller steps") {
+    for (u64 index = 2; index <= 12; ++index) append(storage_run(index, 1, 1, 2, 4U << 20));
+    REQUIRE(finish());
+    table.commits_max = table.commits + 1;
+    user.compact(12, 1);
+    user.close();
+    CHECK(table.rows.size() == 1 + 12 - 5);
+}
+
+TEST_CASE_FIXTURE(compacting_log, "a threaded log replaces entries during a compaction") {
+    append(storage_run(base + 1, 1, 3, 3));
+    append(storage_run(base + 2, 2, 1, 4));
+    REQUIRE(finish());
+    CHECK(user.holds(base + 1, {3, 4}));
+    user.close();
+    CHECK(rows() == 3);
+}
+
+// A log that has been opened again after a crash. The compaction had taken two of its steps.
+struct restarted_log : compacting_log {
+    restarted_log() {
+        table.commits_max = 4;
+        table.open_gate();
+        user.close();
+        REQUIRE(rows() == 1 + base - 2 * step);
+        mend();
+        REQUIRE(next.open().value().base.at.index == index_t{base});
+    }
+
+    threaded_log restarted{testing_support::gated_store{&table}};
+    conform::storage_user<threaded_log, threaded_fixture> next{restarted, *this};
+};
+
+TEST_CASE_FIXTURE(restarted_log, "a threaded log that is only read does not change its store") {
+    next.close();
+    CHECK(table.commits == 4);
+}
+
+TEST_CASE_FIXTURE(restarted_log, "a threaded log resumes a compaction after its first append") {
+    REQUIRE(next.append(storage_run(base + 1, 1, 1, 3)));
+    next.close();
+    CHECK(rows() == 2);
+}
+
+TEST_CASE_FIXTURE(restarted_log, "a threaded log resumes a compaction if it lacks space") {
+    CHECK(eventually([&] { return !restarted.ready_for(2 * table.free_bytes) && rows() == 1; }));
+}
+
+TEST_CASE_FIXTURE(restarted_log, "a step of a compaction that lacks space delays no other job") {
+    table.erasing_needs_space = true;
+    REQUIRE(next.append(storage_run(base + 1, 1, 1, 3)));
+    CHECK(next.holds(base + 1, {3}));
+    CHECK(table.commits_without_space == 1);
+    table.erasing_needs_space = false;
+    REQUIRE(next.append(storage_run(base + 2, 1, 1, 4)));
+    next.close();
+    CHECK(rows() == 3);
+}
+
+TEST_CASE_FIXTURE(compacting_log, "a reset erases the rest of a threaded log's compaction") {
+    append(storage_run(base + 1, 1, 1, 3));
+    user.compact(base + 1, 1);
+    user.begin(user.batch());  // The reset of the empty log merges with this batch.
+    const log_base snapshot{{{base + 100}, {2}}, conform::storage_members(3)};
+    persist_batch reset = user.batch();
+    reset.reset = &snapshot;
+    user.begin(reset);
+    append(storage_run(base + 101, 2, 1, 4));
+    REQUIRE(finish());
+    CHECK(user.holds(base + 101, {4}));
+    user.close();
+    CHECK(rows() == 2);
+}
+
+TEST_CASE_FIXTURE(compacting_log, "a threaded log continues a compaction to fit an append") {
+    table.rows_max = 1 + base;
+    append(storage_run(base + 1, 1, 3 * step, 3));
+    REQUIRE(finish());
+    CHECK(table.commits_without_space == 2);
+}
+
 TEST_CASE_FIXTURE(blocked_log, "a threaded log holds a reference to the entries that it queues") {
     const run entries = storage_run(2, 1, 1, 2);
     persist_batch batch = user.batch();

@@ -50,20 +50,22 @@ public:
         head_ = std::move(*stored);
         port_ = port;
         durable_ = {};
+        if (const error why = find_obsolete_rows()) return why;
         return recover(head_, store_);
     }
     persisted persist(const persist_batch& batch) noexcept {
-        if (!durable_.status) commit(apply_batch(head_, batch));
-        if (!durable_.status) durable_.upto = batch.id;
+        header head = head_;
+        if (!durable_.status && commit_batch(head, apply_batch(head, batch)))
+            durable_.upto = batch.id;
         return durable_;
     }
     void load(load_request request) noexcept {
-        // After a failed commit the header is ahead of the store, whose rows are not corrupt.
+        // After a failed commit the header may differ from the store, whose rows are not corrupt.
         port_.post(durable_.status ? loaded{request.id, durable_.status, {}}
                                    : byte_log::load(head_, store_, request));
     }
     void compact(const log_base& upto) noexcept {
-        if (!durable_.status) commit(apply_compaction(head_, upto));
+        if (!durable_.status) commit_compaction(upto, ~u64{0});
         port_.post(durable_);
     }
     void close() noexcept {}
@@ -105,29 +107,61 @@ private:
         if (who.cluster == 0 || who.group == 0 || !who.self)
             return error{errc::invalid_option, 0,
                          raftkit::detail::storage_errors.rows_need_identity};
-        head_ = {};
-        head_.owner = who;
-        if (who.incarnation == 0) head_.owner.incarnation = incarnation_from(os_random());
-        commit({});
-        return durable_.status ? result<header>(durable_.status) : head_;
+        header head{};
+        head.owner = who;
+        if (who.incarnation == 0) head.owner.incarnation = incarnation_from(os_random());
+        return commit(head, {}) ? result<header>(head) : durable_.status;
     }
-    void commit(transaction change) {
-        const std::string head = encode_header(head_);
-        change.puts.insert(change.puts.begin(), {0, head});
+
+    // A compaction that takes several commits leaves consecutive obsolete rows up to the base.
+    u64 obsolete_rows() const noexcept { return head_.base.at.index.value + 1 - first_key_; }
+    // Reads every such row, because 0.5 can have left older ones below a gap. An obsolete row that
+    // is corrupt must not keep the node from starting.
+    error find_obsolete_rows() {
+        for (first_key_ = head_.base.at.index.value + 1; first_key_ > 1; --first_key_) {
+            const error why = store_.get(first_key_ - 1).why();
+            if (why) return why.code == errc::io ? why : error{};
+        }
+        return {};
+    }
+    // Commits the results of apply_batch(). Only a reset changes the base, and it erases all rows.
+    bool commit_batch(const header& head, transaction change) {
+        const bool is_reset = head.base.at != head_.base.at;
+        if (is_reset) change.erase_begin = first_key_;
+        if (!commit(head, std::move(change))) return false;
+        if (is_reset) first_key_ = head_.base.at.index.value + 1;
+        return true;
+    }
+    // Moves the base forward to `upto`, and erases at most `rows_max` of the obsolete rows.
+    bool commit_compaction(const log_base& upto, u64 rows_max) {
+        header head = head_;
+        (void)apply_compaction(head, upto);
+        const u64 end = first_key_ + std::min(head.base.at.index.value + 1 - first_key_, rows_max);
+        if (!commit(head, {first_key_, end, {}})) return false;
+        first_key_ = end;
+        return true;
+    }
+    bool commit(const header& head, transaction change) {
+        const std::string encoded = encode_header(head);
+        change.puts.insert(change.puts.begin(), {0, encoded});
         const result<void> done = store_.commit(std::as_const(change));
         durable_.status = done.why();
         if constexpr (requires { store_.bytes(); }) durable_.log_bytes = store_.bytes();
+        if (!durable_.status) head_ = head;
+        return !durable_.status;
     }
 
     Store store_;
     header head_;
+    u64 first_key_ = 1;  // The lowest key above 0 that the store has, or else the next index.
     completion_port port_;
     persisted durable_;
 };
 
 /// A Storage that keeps its data in a `Store` without blocking the event loop. It makes all calls
 /// of the store on one thread of its own, so the store must not throw. Appends that are queued
-/// while a commit runs share the next commit. The stored data is the same as that of `adapter`.
+/// while a commit runs share the next commit. A large compaction takes several commits, which
+/// alternate with the appends. The stored data is the same as that of `adapter`.
 template <class Store>
 class threaded {
 public:
@@ -147,12 +181,20 @@ public:
         });
     }
     persisted persist(const persist_batch& batch) noexcept {
-        upto_ = batch.id;
-        submit(apply_batch(head_, batch), batch.append);
+        transaction change = apply_batch(head_, batch);
+        detail::commit_job next{.head = head_, .change = std::move(change), .upto = batch.id};
+        for (const run_view& each : batch.append) {
+            next.entries.emplace_back(each);
+            next.bytes += each.bytes;
+        }
+        worker_->submit(std::move(next));
         return {};
     }
-    void load(load_request request) noexcept { worker_->submit(request); }
-    void compact(const log_base& upto) noexcept { submit(apply_compaction(head_, upto), {}); }
+    void load(load_request request) noexcept { worker_->enqueue(request); }
+    void compact(const log_base& upto) noexcept {
+        (void)apply_compaction(head_, upto);
+        worker_->enqueue(detail::compaction_job{upto});
+    }
     /// Waits for the queued commits.
     void close() noexcept {
         if (worker_ != nullptr) worker_->stop();
@@ -167,18 +209,8 @@ public:
 private:
     using inner = adapter<Store>;
 
-    void submit(transaction change, std::span<const run_view> entries) {
-        detail::commit_job next{.head = head_, .change = std::move(change), .upto = upto_};
-        for (const run_view& each : entries) {
-            next.entries.emplace_back(each);
-            next.bytes += each.bytes;
-        }
-        worker_->submit(std::move(next));
-    }
-
     std::unique_ptr<detail::worker<inner>> worker_;
     header head_;  // Includes the queued changes.
-    ticket upto_;
 };
 
 }  // namespace byte_log

@@ -38,12 +38,24 @@ struct commit_job {
     }
     bool erases() const noexcept { return change.erase_begin != change.erase_end; }
 };
+// One transaction for all rows would block the appends for a time that grows with the log. This job
+// only moves the base and takes the first step. Further steps follow each append, and run while the
+// queue is empty.
+struct compaction_job {
+    static constexpr u64 step_rows_max = 4096, step_bytes = u64{16} << 20;
+
+    log_base upto{};
+};
+// Takes a further step of a compaction, and erases `extra_rows` beyond the usual limit.
+struct step_job {
+    u64 extra_rows = 0;
+};
 // Measures the free space. If there is a function, it runs first, and its caller is waiting.
 struct call_job {
     void (*function)(void* context) = nullptr;
     void* context = nullptr;
 };
-using job = std::variant<commit_job, load_request, call_job>;
+using job = std::variant<commit_job, compaction_job, step_job, load_request, call_job>;
 
 template <class Adapter>
 class worker {
@@ -70,9 +82,9 @@ public:
         changed_.wait(hold, [this] { return !has_waiting_caller_; });
         return std::move(*outcome);
     }
-    void submit(load_request request) {
+    void enqueue(job next) {
         const std::lock_guard hold(guard_);
-        jobs_.emplace_back(request);
+        jobs_.push_back(std::move(next));
         changed_.notify_all();
     }
     void submit(commit_job next) {
@@ -107,6 +119,7 @@ private:
     // Waits for the next job. Returns nothing when the thread must exit.
     std::optional<job> take() {
         std::unique_lock hold(guard_);
+        if (jobs_.empty() && can_take_step()) return step_job{};
         // While space is short, the measurements must keep up with a save on the same disk.
         const bool is_short =
             !Adapter::searches_free_bytes && measured_at_ < short_at_.load() + seconds(2);
@@ -122,38 +135,79 @@ private:
     }
     void execute(const load_request& request) { log_.load(request); }
     void execute(const call_job& next) {
-        if (next.function == nullptr) return measure_space();
+        if (next.function == nullptr) {
+            // A node that lacks space commits nothing, and may need that of the obsolete rows.
+            allows_steps_ |= measured_at_ < short_at_.load() + seconds(2);
+            return measure_space();
+        }
+        allows_steps_ = false;
         next.function(next.context);
         measure_space();
         const std::lock_guard hold(guard_);
         has_waiting_caller_ = false;
         changed_.notify_all();
     }
-    void execute(commit_job& next) {
-        persisted& durable = log_.durable_;
-        const bool erases = next.erases();
+    void execute(const commit_job& next) {
         const instant began = monotonic_now();
-        log_.head_ = std::move(next.head);
-        if (!durable.status) commit_when_space_allows(next.change);
-        if (!durable.status) durable.upto = next.upto;
-        durable.sync = monotonic_now() - began;
+        if (commit_when_space_allows([&] { log_.commit_batch(next.head, next.change); }))
+            log_.durable_.upto = next.upto;
+        persisted done = log_.durable_;
+        done.sync = monotonic_now() - began;
+        const u64 steps_before = committed_bytes_ / compaction_job::step_bytes;
         committed_bytes_ += next.bytes;
-        if (erases || committed_bytes_ > measure_after_bytes_) measure_space();
-        log_.port_.post(durable);
+        if (committed_bytes_ / compaction_job::step_bytes != steps_before)
+            step_ends_.push_back(next.head.last.index.value + 1);
+        if (next.erases() || committed_bytes_ > measure_after_bytes_) measure_space();
+        log_.port_.post(done);
+        // Erasing more rows than were appended completes the compaction under any load.
+        if (can_take_step()) execute(step_job{next.change.puts.size()});
+    }
+    void execute(const compaction_job& next) {
+        const instant began = monotonic_now();
+        commit_when_space_allows([&] { log_.commit_compaction(next.upto, step_rows()); });
+        report_step(began);
+    }
+    // The log is valid without this step, so a lack of space must not delay the queued jobs.
+    void execute(const step_job& next) {
+        const instant began = monotonic_now();
+        allows_steps_ = log_.commit_compaction({}, step_rows() + next.extra_rows);
+        if (log_.durable_.status.code != errc::no_space) return report_step(began);
+        log_.durable_.status = {};
+    }
+    bool can_take_step() const noexcept {
+        return allows_steps_ && !log_.durable_.status && log_.obsolete_rows() != 0;
+    }
+    u64 step_rows() {
+        while (!step_ends_.empty() && step_ends_.front() <= log_.first_key_) step_ends_.pop_front();
+        if (step_ends_.empty()) return compaction_job::step_rows_max;
+        return std::min(step_ends_.front() - log_.first_key_, compaction_job::step_rows_max);
+    }
+    void report_step(instant began) {
+        persisted done = log_.durable_;
+        done.compact = monotonic_now() - began;
+        if (!Adapter::searches_free_bytes || !can_take_step()) measure_space();
+        log_.port_.post(done);
     }
     // The disk can fill up after the latest measurement. A failed commit has changed nothing, so it
     // is repeated. Meanwhile has_space_for() is false, which makes the node reject new entries.
-    void commit_when_space_allows(const transaction& change) {
-        log_.commit(change);
-        while (need::storage_ready_for<Adapter> && log_.durable_.status.code == errc::no_space) {
+    bool commit_when_space_allows(const auto& commit) {
+        const error& status = log_.durable_.status;
+        if (status) return false;
+        commit();
+        while (need::storage_ready_for<Adapter> && status.code == errc::no_space) {
             bytes_limit_ = 0;
             measure_after_bytes_ = 0;
-            std::unique_lock hold(guard_);
-            if (changed_.wait_for(hold, std::chrono::milliseconds(100), [&] { return stopping_; }))
-                return;
-            hold.unlock();
-            log_.commit(change);
+            const bool has_erased =
+                log_.obsolete_rows() != 0 && log_.commit_compaction({}, step_rows());
+            if (!has_erased && (status.code != errc::no_space || !pause_unless_stopping())) break;
+            commit();
         }
+        allows_steps_ = !status;
+        return !status;
+    }
+    bool pause_unless_stopping() {
+        std::unique_lock hold(guard_);
+        return !changed_.wait_for(hold, std::chrono::milliseconds(100), [&] { return stopping_; });
     }
     // The event loop cannot call the store, so the thread measures the free space after each
     // commit. A search with ready_for() is expensive, and waits until an eighth of it is used.
@@ -167,6 +221,8 @@ private:
     Adapter log_;
     u64 committed_bytes_ = 0, measure_after_bytes_ = 0;
     instant measured_at_ = monotonic_now();
+    std::deque<u64> step_ends_;  // The keys that divide the log into parts of about step_bytes.
+    bool allows_steps_ = false;  // Stays false for a tool that only reads the log.
 
     u64 submitted_bytes_ = 0;          // Event loop only.
     std::atomic<u64> bytes_limit_{0};  // The store is full when submitted_bytes_ reaches this.
