@@ -107,8 +107,9 @@ public:
     u64 free_on_disk() const { return measure_disk(directory_); }
     /// Returns the space into which the database can grow. It may shrink the file first, but keeps
     /// free pages of `kept_bytes`. A step needs space in the journal, and costs several syncs.
-    u64 free_bytes(u64 kept_bytes) {
-        while (!count_pages() && reusable_bytes() > kept_bytes + free_on_disk() / 64) {
+    u64 free_bytes(u64 kept_bytes, u64 steps_max = ~u64{0}) {
+        while (!count_pages() && steps_max-- != 0 &&
+               reusable_bytes() > kept_bytes + free_on_disk() / 64) {
             const u64 surplus = (reusable_bytes() - kept_bytes + page_bytes - 1) / page_bytes;
             const u64 step_max = std::clamp<u64>(free_on_disk() / 8, 256 << 10, 32 << 20);
             const std::string step = std::to_string(std::min(surplus, step_max / page_bytes));

@@ -2,6 +2,7 @@
 // A store of bytes for byte_log::threaded, in the SQLite database log.sqlite.
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -32,6 +33,7 @@ public:
     }
     raftkit::result<void> commit(const raftkit::byte_log::transaction& change) {
         if (const raftkit::error why = refill_reserve()) return why;
+        if (change.erase_begin != change.erase_end) erased_at_ = clock::now();
         raftkit::error why = db_.run("begin");
         if (!why) {
             why = db_.execute("delete from log where key >= ? and key < ?", change.erase_begin,
@@ -46,18 +48,26 @@ public:
         return why ? why : db_.count_pages();
     }
     u64 bytes() const { return db_.used_bytes(); }
-    /// A compaction can copy the whole log to the journal.
+    /// Leaves space to copy the whole log to the journal, which a reset of the log can do.
     raftkit::result<u64> free_bytes() {
-        const u64 free = db_.free_bytes(reserve_bytes);
+        const u64 free = db_.free_bytes(reserve_bytes, shrinking_steps_max());
         return free - std::min(free, bytes() + margin_bytes);
     }
 
 private:
+    using clock = std::chrono::steady_clock;
     static constexpr u64 reserve_bytes = 512 << 10;
     // Entries leave this much to the reserve and to the next snapshot.
     static constexpr u64 margin_bytes = 2 * reserve_bytes;
 
     explicit sqlite_log(sqlite_database db) : db_(std::move(db)) {}
+
+    // Shrinking the file delays the commits, and during a compaction it moves rows that are about
+    // to be erased. Both are only worth it if the disk is nearly full.
+    u64 shrinking_steps_max() const {
+        if (db_.free_on_disk() < (u64{256} << 20)) return ~u64{0};
+        return clock::now() < erased_at_ + std::chrono::milliseconds(500) ? 0 : 1;
+    }
 
     // Keeps free pages in the database, and space in its journal. Terms and votes then
     // still fit after another process has filled the disk.
@@ -73,6 +83,7 @@ private:
     }
 
     sqlite_database db_;
+    clock::time_point erased_at_;
 };
 
 }  // namespace testing_support
