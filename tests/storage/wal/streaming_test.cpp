@@ -179,6 +179,27 @@ TEST_CASE("a streaming log uses a spare if it cannot allocate a segment") {
     log.check_recovery();
 }
 
+TEST_CASE("a rotation takes another file if its file is deleted just before the rename") {
+    streamed_log log;
+    const char* deleted = "/spare-";
+    SUBCASE("an allocated file") {
+        log.grow(2, large_frame);
+        deleted = ".tmp";
+    }
+    SUBCASE("a spare") { log.interval = seconds(1); }
+    log.disk.fail(disk_call::rename, 1, ENOENT, 2, deleted);
+    log.grow(2, large_frame);
+    log.check_recovery();
+}
+
+TEST_CASE("a log stops if no file keeps its name until the rotation") {
+    streamed_log log;
+    log.disk.fail(disk_call::rename, 1, ENOENT, 1000, "/spare-");
+    log.node.ask(append(1, 1, 1, 2 * stream_segment_bytes));
+    CHECK(log.node.commit().status.code == errc::io);
+    CHECK(log.disk.count(disk_call::rename) < 50);
+}
+
 TEST_CASE("recovery distinguishes corruption from a torn write in an allocated segment") {
     streamed_log log;
     log.grow(2, large_frame);

@@ -377,6 +377,24 @@ TEST_CASE("a busy log rotates in the background with every threaded runner") {
     run_with_threads<adaptive_runner>();
 }
 
+TEST_CASE("a busy log continues if its spares are deleted at any step of a rotation") {
+    for (int steps = 0; steps < 30; ++steps) {
+        CAPTURE(steps);
+        sim_disk disk(1);
+        busy_log log(disk);
+        for (int step = 0; step < steps; ++step) {
+            REQUIRE_FALSE(log.commit().status);
+            log.node.work_in_background(1);
+        }
+        for (const std::string& path : disk.paths())
+            if (path.find("/spare-") != std::string::npos) REQUIRE(disk.files().remove(path));
+        log.node.work_in_background(1);
+        while (!disk.exists(wal_path(5))) log.write();
+        disk.power_cut({0, 0});
+        check_last(disk, log.last());
+    }
+}
+
 TEST_CASE("a log leaves its sparse first segment for a spare, but not for the reserve") {
     constexpr std::size_t payload_bytes = 100'000;
     for (const u32 spares : {1U, 2U}) {

@@ -50,7 +50,7 @@ public:
     }
     // Performs the next step, which either writes the placeholder header or renames the file, and
     // costs one sync. After any error other than a lack of file descriptors, it is unknown which
-    // name the file has on disk.
+    // name the file has on disk. A deleted spare is no error.
     result<void> step() noexcept;
 
 private:
@@ -126,6 +126,10 @@ result<void> segment_successor<Files>::rename_spare() noexcept {
     name_file(to_, options_->directory, {file_kind::segment, placeholder_.seq});
     const result<void> renamed = files_.rename(from_, to_);
     if (!renamed && detail::lacks_descriptor(renamed.why())) return renamed;
+    if (renamed.why().os == ENOENT) {  // The spare was deleted, so the rotation takes another.
+        stage_ = stage::none;
+        return {};
+    }
     stage_ = stage::renamed;
     failed_ = renamed.why();
     if (failed_) return failed_;

@@ -151,6 +151,7 @@ private:
     result<void> zero_ahead(u64 end) noexcept;
     result<u64> make_file(u64 bytes) noexcept;
     u64 make_allocated_file() noexcept;
+    result<void> name_unused_file(segment_header next, u64 frame_bytes) noexcept;
     result<void> name_next(u64 number, bool taken, segment_header next) noexcept;
     result<void> write_next(bool taken) noexcept;
     result<void> put_next_header() noexcept;
@@ -265,7 +266,11 @@ result<void> segment_writer<Files>::name_next(u64 number, bool taken,
     name_file(path_, options_->directory, {kind, number});
     next_file_.name = {file_kind::segment, next_.seq};
     name_file(other_path_, options_->directory, next_file_.name);
-    if (auto done = files_.rename(path_, other_path_); !done) return spoil(done);
+    if (auto done = files_.rename(path_, other_path_); !done) {
+        if (done.why().os != ENOENT) return spoil(done);
+        next_file_ = {};  // The file has been deleted, so no name has changed.
+        return done;
+    }
     next_named_ = true;
     return {};
 }
@@ -356,12 +361,23 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
         next_.filled = next_named_ = next_has_placeholder_ = true;
         return enter_next();
     }
+    // An operator or a cleaner may delete any file before it has the name of a segment. The limit
+    // ends the attempts if the whole directory is gone.
+    result<void> done = name_unused_file(next, frame_bytes);
+    for (u32 left = spares_->ready() + 8; left != 0 && done.why().os == ENOENT && !spoilt_; --left)
+        done = name_unused_file(next, frame_bytes);
+    return done ? enter_next() : done;
+}
+
+// Makes a spare or a new file the segment `next`.
+template <files Files>
+result<void> segment_writer<Files>::name_unused_file(segment_header next,
+                                                     u64 frame_bytes) noexcept {
     const bool oversize = frame_bytes > frame_room(next.bytes) + frame_header_bytes;
     if (streaming_ && !oversize && spares_->ready() <= 1) {  // The last spare is the reserve.
         if (const u64 allocated = make_allocated_file(); allocated != 0) {
             RAFTKIT_MARK(wal_rotated_allocated);
-            const result<void> done = name_next(allocated, false, next);
-            return done ? enter_next() : done;
+            return name_next(allocated, false, next);
         }
     }
     u64 number = oversize ? 0 : spares_->take();
@@ -372,10 +388,7 @@ result<void> segment_writer<Files>::rotate(const segment_header& checkpoint,
         if (!made) return made.why();
         number = *made;
     }
-    const result<void> done = name_next(number, taken, next);
-    if (!done && taken && !spoilt_ && done.why().os == ENOENT)
-        return rotate(checkpoint, frame_bytes);
-    return done ? enter_next() : done;
+    return name_next(number, taken, next);
 }
 
 // Before `bytes` are written. The copy goes with the first write after the header is durable: from
