@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <raftkit/base/error_text.hpp>
+
 #include <functional>
 
 using namespace wal_test;
@@ -181,6 +183,46 @@ TEST_CASE("one bad sector in a log that was opened again is never a silent loss"
 
 TEST_CASE("one bad sector in a busy log that lost power loses at most the last group") {
     damage_everything(ending::busy, 1);
+}
+
+namespace {
+
+// Deletes all files of the log just before the first rename to segment 2.
+struct cleaned_files : sim_files {
+    explicit cleaned_files(sim_disk& on) : sim_files(on), disk(&on) {}
+    result<void> rename(const std::string& from, const std::string& to) noexcept {
+        if (to == wal_path(2) && disk->exists(wal_path(1))) {
+            for (const std::string& path : disk->paths()) (void)remove(path);
+        }
+        return sim_files::rename(from, to);
+    }
+    bool is_deleted(handle& /*file*/, const std::string& path) const noexcept {
+        return !disk->exists(path);
+    }
+
+    sim_disk* disk;
+};
+
+}  // namespace
+
+TEST_CASE("a log stops if its files are deleted during a rotation") {
+    sim_disk disk(1);
+    mailbox box;
+    basic_wal<cleaned_files, inline_runner> log(small_options(), cleaned_files(disk));
+    REQUIRE(log.open(who, {&box}));
+    persisted done;
+    for (u64 index = 1; disk.exists(wal_path(1)); ++index) {
+        REQUIRE_FALSE(done.status);
+        const run entry = make_run(index, 1, 1, 1100, 1);
+        const hard_state hard{{1}, {}, {}};
+        persist_batch batch;
+        batch.id = {index};
+        batch.hard = &hard;
+        batch.append = {&entry.view(), 1};
+        log.persist(batch);
+        done = log.flush();
+    }
+    CHECK(to_string(done.status).find("was deleted") != std::string::npos);
 }
 
 TEST_CASE("a deleted file is never a silent loss") {

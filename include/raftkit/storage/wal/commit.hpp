@@ -415,7 +415,7 @@ template <files Files, class Clock>
 result<void> wal_engine<Files, Clock>::rotate(u64 frame_bytes) noexcept {
     RAFTKIT_MARK(wal_rotated);
     if (spares_.ready() == 0) RAFTKIT_MARK(wal_rotated_without_spare);
-    if (const error why = writer_.check_not_deleted(clock_, true)) return why;
+    if (const error why = writer_.check_not_deleted()) return why;
     if (!writer_.all_durable()) {
         if (auto done = writer_.sync(); !done) return done;
     }

@@ -82,7 +82,7 @@ instant wal_engine<Files, Clock>::prepare_step(instant now) noexcept {
 // failed in the background.
 template <files Files, class Clock>
 void wal_engine<Files, Clock>::check_background() noexcept {
-    if (!failed_) failed_ = writer_.check_not_deleted(clock_);
+    if (!failed_) failed_ = writer_.poll_for_deletion(clock_);
     if (!queue_.has_background_failure() || failed_) return;
     RAFTKIT_MARK(wal_failed);
     failed_ = queue_.background_failure();

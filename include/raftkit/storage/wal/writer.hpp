@@ -89,19 +89,23 @@ public:
         unsynced_page_ = false;
         return {};
     }
-    /// Fails if the current segment has been deleted, which no write or sync would report. Looks at
-    /// the file at most four times a second, unless the log `is_leaving` the segment.
-    error check_not_deleted([[maybe_unused]] const auto& clock,
-                            [[maybe_unused]] bool is_leaving = false) noexcept {
-        if constexpr (requires { files_.is_deleted(file_.handle, path_); }) {
-            const instant now = clock.now();
-            if (now < next_deletion_check_ && !is_leaving) return {};
-            next_deletion_check_ = now + milliseconds(250);
+    /// Fails if the current segment has been deleted, which no write or sync would report.
+    error check_not_deleted() noexcept {
+        if constexpr (can_check_deletion) {
             name_file(path_, options_->directory, {file_kind::segment, header_.seq});
             if (files_.is_deleted(file_.handle, path_))
                 return detail::about({errc::io, 0, detail::io_errors.log_deleted}, path_);
         }
         return {};
+    }
+    /// Calls check_not_deleted() at most four times a second.
+    error poll_for_deletion([[maybe_unused]] const auto& clock) noexcept {
+        if constexpr (can_check_deletion) {
+            const instant now = clock.now();
+            if (now < next_deletion_check_) return {};
+            next_deletion_check_ = now + milliseconds(250);
+        }
+        return check_not_deleted();
     }
     // A sync or a change of names has failed, and proves nothing if it is tried again.
     bool spoilt() const noexcept { return spoilt_; }
@@ -126,6 +130,11 @@ public:
     }
 
 private:
+    static constexpr bool can_check_deletion =
+        requires(Files& system, typename Files::handle& file, const std::string& path) {
+            system.is_deleted(file, path);
+        };
+
     u64 room_below(u64 end) const noexcept {
         const u64 used = at_.offset + footer_bytes() + frame_header_bytes;
         return end > used && !next_named_ ? end - used : 0;
@@ -325,6 +334,8 @@ result<void> segment_writer<Files>::enter_next() noexcept {
         if (auto done = write_note(frame_kind::seal, next_.hard, next_.last); !done) return done;
         if (auto done = sync(); !done) return done;
     }
+    // A deletion during the rotation may have spared the next segment, and no later check sees it.
+    if (const error why = header_.seq != 0 ? check_not_deleted() : error{}) return spoil(why);
     unsynced_page_ = std::exchange(sealed_early_, false);
     copy_stands_ = was_named_ahead(next_, header_);
     file_ = std::move(next_file_);
