@@ -159,6 +159,13 @@ TEST_CASE_FIXTURE(compacting_log, "a threaded log replaces entries during a comp
     CHECK(rows() == 3);
 }
 
+TEST_CASE_FIXTURE(compacting_log, "a threaded log appends although it lacks the space to erase") {
+    table.erasing_needs_space = true;
+    append(storage_run(base + 1, 1, 1, 3));
+    REQUIRE(finish());
+    CHECK(user.load(base, base).status.code == errc::compacted);
+}
+
 // A log that has been opened again after a crash. The compaction had taken two of its steps.
 struct restarted_log : compacting_log {
     restarted_log() {

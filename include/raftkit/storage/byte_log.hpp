@@ -120,7 +120,7 @@ private:
     error find_obsolete_rows() {
         for (first_key_ = head_.base.at.index.value + 1; first_key_ > 1; --first_key_) {
             const error why = store_.get(first_key_ - 1).why();
-            if (why) return why.code == errc::io ? why : error{};
+            if (why) return why.code == errc::io || why.code == errc::busy ? why : error{};
         }
         return {};
     }

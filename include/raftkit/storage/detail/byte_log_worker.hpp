@@ -119,12 +119,12 @@ private:
     // Waits for the next job. Returns nothing when the thread must exit.
     std::optional<job> take() {
         std::unique_lock hold(guard_);
-        if (jobs_.empty() && can_take_step()) return step_job{};
         // While space is short, the measurements must keep up with a save on the same disk.
         const bool is_short =
             !Adapter::searches_free_bytes && measured_at_ < short_at_.load() + seconds(2);
         const duration pause = is_short ? milliseconds(10) : seconds(1);
         const bool is_due = monotonic_now() >= measured_at_ + seconds(1);
+        if (!is_due && jobs_.empty() && can_take_step()) return step_job{};
         if (is_due || !changed_.wait_for(hold, std::chrono::nanoseconds(pause.ns),
                                          [this] { return stopping_ || !jobs_.empty(); }))
             return call_job{};
@@ -164,7 +164,11 @@ private:
     }
     void execute(const compaction_job& next) {
         const instant began = monotonic_now();
-        commit_when_space_allows([&] { log_.commit_compaction(next.upto, step_rows()); });
+        commit_when_space_allows([&] {
+            log_.commit_compaction(next.upto, step_rows());
+            // Erasing may need space that is missing. The new base alone lets other jobs continue.
+            if (log_.durable_.status.code == errc::no_space) log_.commit_compaction(next.upto, 0);
+        });
         report_step(began);
     }
     // The log is valid without this step, so a lack of space must not delay the queued jobs.
