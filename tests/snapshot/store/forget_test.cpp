@@ -43,6 +43,21 @@ TEST_CASE("what is written again under a name that waits to be removed is not re
     CHECK_FALSE(has_left_over(disk));
 }
 
+TEST_CASE("a store removes the files of a failed writer once it has descriptors again") {
+    testing::sim_disk disk(1);
+    store made = opened(disk);
+    u64 held = 0;
+    auto writer = begun(made, offered(9), held);
+    for (const place& each : frames()) REQUIRE(put(writer.value(), each));
+    for (const auto call : {testing::disk_call::open, testing::disk_call::list})
+        disk.fail(call, 1, EMFILE, 1000);
+    REQUIRE_FALSE(writer->publish());
+    disk.clear_faults();
+    REQUIRE(staged(disk) == 1);
+    REQUIRE(made.free_bytes());
+    CHECK(staged(disk) == 0);
+}
+
 TEST_CASE("a store that is told to forgets what is staged, but not what is being written") {
     testing::sim_disk disk(1);
     store made = opened(disk);

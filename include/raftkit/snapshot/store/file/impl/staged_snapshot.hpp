@@ -421,7 +421,9 @@ void staged_snapshot<Files>::discard() noexcept {
         // Remove the manifest first, so that no later writer resumes from this directory if
         // deleting the other files fails.
         (void)files().remove(directory_ + "/" + manifest_name);
-        (void)remove_tree(files(), directory_);  // on failure, the next recover() removes it
+        // The cause of the writer's failure, such as a lack of descriptors, may also fail this.
+        if (!remove_tree(files(), directory_))
+            catalog_->trash.push_back(std::make_shared<stored_place>(std::move(directory_)));
     }
     catalog_->release(id());
     catalog_.reset();
