@@ -259,6 +259,31 @@ TEST_CASE("a new snapshot delays the next save only if its predecessor frees eno
     CHECK(saves(stored, false));
 }
 
+TEST_CASE("a full node saves once the deletes pause, or after half the time of a save") {
+    constexpr u64 stored = 16U << 20;
+    modelled_log log;
+    u64 free = 4 * stored, growth = stored / 32;
+    const auto fits = [&](u64 bytes) { return bytes <= free; };
+    const auto waits_after = [&](duration pause, u64 deleted) {
+        log.now = log.now + pause;
+        growth += deleted;
+        log.space.compare_reserve({.own = {stored, growth}, .may_shrink = true}, fits);
+        return log.space.awaits_more_deletes(growth, milliseconds(1600));
+    };
+    CHECK_FALSE(waits_after({}, 1));
+    free = stored;
+    CHECK(waits_after({}, 1));
+    CHECK(log.space.deadline() == log.now + milliseconds(100));
+    CHECK((waits_after(milliseconds(99), 0) && !log.space.take_delayed_save()));
+    CHECK((!waits_after(milliseconds(1), 0) && log.space.take_delayed_save()));
+    CHECK((!waits_after({}, 0) && log.space.deadline() == never));
+
+    log.space.set_saving(true);
+    log.space.set_saving(false);
+    for (int step = 0; step < 16; ++step) CHECK(waits_after(milliseconds(50), 1));
+    CHECK_FALSE(waits_after(milliseconds(50), 1));
+}
+
 TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {
     modelled_log log;
     u64 free = 0;

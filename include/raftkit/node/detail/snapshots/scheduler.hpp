@@ -113,6 +113,7 @@ public:
         const bool is_short = parts_.space.must_free_reserve();
         if (std::exchange(was_short_, is_short) != is_short && is_short) reconsider_log();
         if (parts_.space.take_new_rejection()) reconsider_log();
+        if (parts_.space.take_delayed_save()) pending_.defer(decision::trigger);
         if (parts_.space.take_state_compaction()) {
             shared_.saves.request_renewal();
             request_urgent_save(false);
@@ -343,7 +344,9 @@ private:
         const duration age =
             parts_.now - (newest != nullptr ? newest->published_at : core::long_ago);
         const u64 growth = shared_.cost.replay_bytes(shared_.saves.newest());
-        return parts_.space.must_save(log, growth, age, shared_.fits());
+        const duration save_time = newest != nullptr ? newest->manifest.took : duration{};
+        return parts_.space.must_save(log, growth, age, shared_.fits()) &&
+               !parts_.space.awaits_more_deletes(growth, save_time);
     }
 
     // ---- Compaction at the state machine's durable index ----

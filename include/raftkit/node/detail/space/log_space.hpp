@@ -180,6 +180,7 @@ public:
     void set_saving(bool is_saving) noexcept {
         is_saving_ = is_saving;
         allowance_awaits_save_ = false;
+        save_deadline_ = never;
     }
     /// Returns the free space below which is_short() is true.
     u64 wanted_bytes() const noexcept { return wanted_bytes_; }
@@ -256,9 +257,10 @@ public:
     bool is_shrinking(const log_extent& log) const noexcept {
         return shrink_upto_ && log.first <= shrink_upto_;
     }
-    /// Returns when a deferred request_shrink() would be followed.
+    /// Returns when a deferred request_shrink() would be followed, or a delayed save is due.
     instant deadline() const noexcept {
-        return shrink_is_deferred_ && now_ < next_shrink_at_ ? next_shrink_at_ : never;
+        const bool defers_shrink = shrink_is_deferred_ && now_ < next_shrink_at_;
+        return earliest(defers_shrink ? next_shrink_at_ : never, save_delayed_until_);
     }
 
     // ---- Does an entry fit? ----
@@ -312,6 +314,24 @@ public:
         // grown since the last one. It then rejects commands only because its followers are full.
         if (allowance_awaits_save_ && is_quorum_full_ && !snapshot_needs_space()) return true;
         return shrinking_needs_save(log) || reserve_needs_save();
+    }
+    /// Returns true if a save that must_save() has asked for should wait. At the margin, the log
+    /// grows by deletes. A save after the first of them would write the whole old state, and delay
+    /// the save that helps. The last save took `save_time`.
+    bool awaits_more_deletes(u64 growth, duration save_time) noexcept {
+        if (!is_at_margin_) return false;
+        if (std::exchange(growth_at_last_delay_, growth) != growth) {
+            const duration unit = std::min(save_time / 16, seconds(1));
+            save_deadline_ = earliest(save_deadline_, now_ + unit * 8);
+            save_delayed_until_ = earliest(save_deadline_, now_ + unit);
+        }
+        return save_delayed_until_ != never && now_ < save_delayed_until_;
+    }
+    /// Returns true once when the time of awaits_more_deletes() has passed.
+    bool take_delayed_save() noexcept {
+        if (now_ < save_delayed_until_) return false;
+        save_delayed_until_ = never;
+        return true;
     }
     bool reserve_needs_save() const noexcept { return is_low_ && shares_disk_.value_or(false); }
     /// Decides whether the next save is urgent, which lets it use nearly all of the disk.
@@ -383,6 +403,8 @@ private:
     bool is_at_margin_ = false, is_disk_small_ = false, awaits_release_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
+    u64 growth_at_last_delay_ = 0;
+    instant save_delayed_until_ = never, save_deadline_ = never;
     bool is_allowance_open_ = false, allowance_awaits_save_ = false;
     bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false;
     leader_report leader_;
