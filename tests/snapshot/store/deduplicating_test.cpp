@@ -88,6 +88,19 @@ TEST_CASE("removal gives back what no other snapshot has") {
     CHECK(pool_bytes(disk) < 100);
 }
 
+TEST_CASE("a pack whose removal has lacked a descriptor is removed by the next sweep") {
+    sim_disk disk(1);
+    pooled store = opened(disk);
+    REQUIRE(conform::save(store, at(5), noise(100'000, 1), 5000));
+    disk.fail(testing::disk_call::sync_directory, 1, EMFILE, 1000, "pool");
+    REQUIRE(store.remove(id_at(5)));
+    disk.clear_faults();
+    REQUIRE(pool_bytes(disk) > 100'000);
+    REQUIRE(conform::save(store, at(7), noise(1000, 2), 5000));
+    REQUIRE(store.remove(id_at(7)));
+    CHECK(pool_bytes(disk) < 100);
+}
+
 TEST_CASE("a dropped save leaves no chunks, also of a full disk") {
     sim_disk disk(1);
     pooled store = opened(disk);

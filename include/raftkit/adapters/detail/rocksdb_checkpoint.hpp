@@ -44,8 +44,10 @@ public:
           position_(source.position()),
           sequence_(source.engine().GetLatestSequenceNumber()) {}
     ~rocksdb_checkpoint() {
+        // Listing the directory would need a descriptor, whose lack may have failed the checkpoint.
         std::error_code ignored;  // The next start removes what is left.
-        std::filesystem::remove_all(staging_, ignored);
+        for (const std::string& path : staged_) std::filesystem::remove(path, ignored);
+        std::filesystem::remove(staging_, ignored);
     }
 
     /// Waits for the flush and fills the staging directory. Later calls do nothing.
@@ -109,9 +111,9 @@ private:
         return about({errc::busy, 0, rocksdb_errors.early_flush}, source_->directory());
     }
 
-    error stage(const rocksdb::LiveFileStorageInfo& file) const {
+    error stage(const rocksdb::LiveFileStorageInfo& file) {
         const std::string from = file.directory + '/' + file.relative_filename;
-        const std::string to = staging_ + '/' + file.relative_filename;
+        const std::string& to = staged_.emplace_back(staging_ + '/' + file.relative_filename);
         if (!file.replacement_contents.empty()) {
             rocksdb::Env* const env = source_->engine().GetEnv();
             return source_->error_of(
@@ -137,6 +139,7 @@ private:
     std::mutex mutex_;
     rocksdb_database* source_;  // Null after collect().
     std::string staging_;
+    std::vector<std::string> staged_;  // The paths of the files that may exist in `staging_`.
     log_id position_;
     rocksdb::SequenceNumber sequence_;
     error failure_;

@@ -88,6 +88,7 @@ private:
     result<void> fetch(const place& of, mutable_byte_span into, bool from_disk) noexcept;
     void forget_pack(u64 serial) noexcept;
     void remove_pack(u64 serial) noexcept;
+    void empty_trash() noexcept;
     void compact_packs(const std::vector<u64>& packs) noexcept;
 
     Files files_;
@@ -96,6 +97,7 @@ private:
     mutable std::mutex guard_;  // of what follows: readers are elsewhere
     std::unordered_map<digest128, place, by_name> places_;
     flat_map<u64, u64> packs_;  // serial -> bytes of chunks
+    std::vector<u64> trash_;    // The serials of the packs that await deletion.
     std::optional<builder> open_;
     u64 last_serial_ = 0;
     struct {

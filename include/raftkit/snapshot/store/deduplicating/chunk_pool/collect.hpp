@@ -45,6 +45,7 @@ std::vector<u64> chunk_pool<Files>::sweep(u32 users) noexcept {
             if (bytes < small_pack_bytes) small.push_back(serial);
         }
     }
+    empty_trash();
     for (const u64 serial : unused) remove_pack(serial);
     if (open_ && !used.contains(open_->serial())) {
         const u64 serial = open_->serial();
@@ -72,9 +73,19 @@ void chunk_pool<Files>::remove_pack(u64 serial) noexcept {
     const std::string trash = path_of(chunk_pack::trash_prefix, serial);
     if (!files_.rename(path_of(chunk_pack::pack_prefix, serial), trash)) return;
     forget_pack(serial);
-    if (!files_.sync_directory(directory_)) return;  // the next recover() deletes the file
-    snapshot_disk::shrink_file(files_, trash);
-    (void)files_.remove(trash);
+    trash_.push_back(serial);
+    empty_trash();
+}
+
+// If the sync fails, for example for lack of a descriptor, the next sweep repeats it.
+template <class Files>
+void chunk_pool<Files>::empty_trash() noexcept {
+    if (trash_.empty() || !files_.sync_directory(directory_)) return;
+    for (const u64 serial : std::exchange(trash_, {})) {
+        const std::string trash = path_of(chunk_pack::trash_prefix, serial);
+        snapshot_disk::shrink_file(files_, trash);
+        (void)files_.remove(trash);
+    }
 }
 
 // Copies the marked chunks of `packs` into one new pack, and deletes the old packs. Lookups switch
