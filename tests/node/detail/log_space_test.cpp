@@ -262,13 +262,15 @@ TEST_CASE("a new snapshot delays the next save only if its predecessor frees eno
 TEST_CASE("a full node saves once the deletes pause, or after half the time of a save") {
     constexpr u64 stored = 16U << 20;
     modelled_log log;
-    u64 free = 4 * stored, growth = stored / 32;
+    u64 free = 4 * stored, growth = stored / 32, other_disk = 0;
+    duration save_time = milliseconds(1600);
     const auto fits = [&](u64 bytes) { return bytes <= free; };
     const auto waits_after = [&](duration pause, u64 deleted) {
         log.now = log.now + pause;
         growth += deleted;
         log.space.compare_reserve({.own = {stored, growth}, .may_shrink = true}, fits);
-        return log.space.awaits_more_deletes(growth, milliseconds(1600));
+        log.space.on_store_measured(free + other_disk, fits);
+        return log.space.awaits_more_deletes(growth, save_time);
     };
     CHECK_FALSE(waits_after({}, 1));
     free = stored;
@@ -282,6 +284,16 @@ TEST_CASE("a full node saves once the deletes pause, or after half the time of a
     log.space.set_saving(false);
     for (int step = 0; step < 16; ++step) CHECK(waits_after(milliseconds(50), 1));
     CHECK_FALSE(waits_after(milliseconds(50), 1));
+
+    other_disk = u64{1} << 40;
+    free = 4 * stored;
+    CHECK_FALSE(waits_after({}, 1));
+    free = stored;
+    CHECK_FALSE(waits_after({}, 1));  // The node still admits ordinary commands.
+    other_disk = 0;
+    save_time = minutes(10);
+    CHECK(waits_after({}, 1));
+    CHECK(log.space.deadline() == log.now + seconds(1));
 }
 
 TEST_CASE("a leader that stepped down for space may lead again once its rejected command fits") {

@@ -334,7 +334,7 @@ result<void> segment_writer<Files>::enter_next() noexcept {
         if (auto done = write_note(frame_kind::seal, next_.hard, next_.last); !done) return done;
         if (auto done = sync(); !done) return done;
     }
-    // A deletion during the rotation may have spared the next segment, and no later check sees it.
+    // Later checks only look at the next segment, which a deletion of this one may have spared.
     if (const error why = header_.seq != 0 ? check_not_deleted() : error{}) return spoil(why);
     unsynced_page_ = std::exchange(sealed_early_, false);
     copy_stands_ = was_named_ahead(next_, header_);

@@ -153,6 +153,7 @@ public:
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
         is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
         if (!is_short_) shares_disk_.reset();
+        if (!is_at_margin_) save_deadline_ = never;
         host_ = next.host;
         if (host_ == nullptr) return;
         host_->is_at_margin = is_at_margin_;
@@ -315,11 +316,11 @@ public:
         if (allowance_awaits_save_ && is_quorum_full_ && !snapshot_needs_space()) return true;
         return shrinking_needs_save(log) || reserve_needs_save();
     }
-    /// Returns true if a save that must_save() has asked for should wait. At the margin, the log
-    /// grows by deletes. A save after the first of them would write the whole old state, and delay
-    /// the save that helps. The last save took `save_time`.
+    /// Returns true if a save that must_save() has asked for should wait. At the margin, only
+    /// deletes and timers are admitted. A save after the first delete would write the whole old
+    /// state, and delay the save that helps. The last save took `save_time`.
     bool awaits_more_deletes(u64 growth, duration save_time) noexcept {
-        if (!is_at_margin_) return false;
+        if (!is_at_margin_ || !snapshot_needs_space()) return false;
         if (std::exchange(growth_at_last_delay_, growth) != growth) {
             const duration unit = std::min(save_time / 16, seconds(1));
             save_deadline_ = earliest(save_deadline_, now_ + unit * 8);
@@ -327,7 +328,7 @@ public:
         }
         return save_delayed_until_ != never && now_ < save_delayed_until_;
     }
-    /// Returns true once when the time of awaits_more_deletes() has passed.
+    /// Returns true once when the delay of a save has ended.
     bool take_delayed_save() noexcept {
         if (now_ < save_delayed_until_) return false;
         save_delayed_until_ = never;
