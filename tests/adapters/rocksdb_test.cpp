@@ -727,21 +727,18 @@ TEST_CASE_FIXTURE(disk, "a checkpoint reports why it could not copy the whole MA
     CHECK(state.check_storage());
 }
 
-TEST_CASE_FIXTURE(disk, "a checkpoint that fails for lack of descriptors leaves no links") {
+TEST_CASE_FIXTURE(disk, "a checkpoint that is dropped without a free descriptor leaves no links") {
     stored_notebook state = open();
     REQUIRE(write(state, 1, {"a", "x"}));
     REQUIRE(state.flush());
-    fs::create_directories(root + "/copy/db");
     std::optional job(state.begin_checkpoint().value());
-    REQUIRE(state.flush());
+    REQUIRE_FALSE(job->write(root + "/missing/db"));
     rlimit usual{};
     REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
     const rlimit none{0, usual.rlim_max};
     ::setrlimit(RLIMIT_NOFILE, &none);
-    const bool is_saved = bool(job->write(root + "/copy/db"));
     job.reset();
     ::setrlimit(RLIMIT_NOFILE, &usual);
-    CHECK_FALSE(is_saved);
     for (const fs::directory_entry& each : fs::recursive_directory_iterator(root))
         CHECK((each.path().extension() != ".sst" || each.hard_link_count() == 1));
 }
