@@ -47,13 +47,15 @@ public:
         sqlite_database db(handle, directory, name);
         if (code != SQLITE_OK) return db.failure(code);
         // Debian enables secure_delete, which copies every deleted page to the journal. The cache
-        // is small, so that reads meet the faults of the disk.
+        // is small, so that reads meet the faults of the disk. Large pages need one for the path to
+        // a row, because reading that path again for each row would be slower than appending.
         const std::string settings =
             "pragma page_size = " + std::to_string(page_bytes) +
+            "; pragma cache_size = " + std::to_string(page_bytes / 8192) +
             "; pragma auto_vacuum = incremental; pragma journal_size_limit = 1048576;"
             "pragma locking_mode = exclusive; pragma journal_mode = persist;"
             "pragma synchronous = full; pragma secure_delete = off; pragma temp_store = memory;"
-            "pragma cache_size = 0; pragma cache_spill = off; pragma cell_size_check = on";
+            "pragma cache_spill = off; pragma cell_size_check = on";
         if (const raftkit::error why = db.run(settings.c_str())) return why;
         if (const raftkit::error why = db.run(schema)) return why;
         if (const raftkit::error why = db.run("pragma user_version = 1")) return why;

@@ -24,7 +24,9 @@ public:
             "create table if not exists log(key integer primary key, bytes blob)");
         if (!db) return db.why();
         sqlite_log log(std::move(*db));
-        if (const raftkit::error why = log.refill_reserve()) return why;
+        log.has_reserve_ = bool(log.db_.value("select rowid from reserve"));
+        if (const raftkit::error why = log.adjust_reserve()) return why;
+        if (const raftkit::error why = log.db_.count_pages()) return why;
         return log;
     }
 
@@ -32,7 +34,7 @@ public:
         return db_.value("select bytes from log where key = ?", key);
     }
     raftkit::result<void> commit(const raftkit::byte_log::transaction& change) {
-        if (const raftkit::error why = refill_reserve()) return why;
+        if (const raftkit::error why = adjust_reserve()) return why;
         if (change.erase_begin != change.erase_end) erased_at_ = clock::now();
         raftkit::error why = db_.run("begin");
         if (!why) {
@@ -47,7 +49,9 @@ public:
         if (why) (void)db_.run("rollback");  // This fails if SQLite has rolled back already.
         return why ? why : db_.count_pages();
     }
-    u64 bytes() const { return db_.used_bytes(); }
+    u64 bytes() const {
+        return db_.used_bytes() - std::min(db_.used_bytes(), has_reserve_ ? reserve_bytes : 0);
+    }
     /// Leaves space to copy the whole log to the journal, which a reset of the log can do.
     raftkit::result<u64> free_bytes() {
         const u64 free = db_.free_bytes(reserve_bytes, shrinking_steps_max());
@@ -69,21 +73,27 @@ private:
         return clock::now() < erased_at_ + std::chrono::milliseconds(500) ? 0 : 1;
     }
 
-    // Keeps free pages in the database, and space in its journal. Terms and votes then
-    // still fit after another process has filled the disk.
-    raftkit::error refill_reserve() {
-        raftkit::error why = db_.count_pages();
-        if (why || db_.reusable_bytes() >= reserve_bytes / 2 || db_.free_on_disk() < margin_bytes)
-            return why;
-        why =
-            db_.execute("replace into reserve(rowid, bytes) values(1, zeroblob(?))", reserve_bytes);
-        if (!why) why = db_.execute("update reserve set bytes = randomblob(?)", reserve_bytes);
-        if (!why) why = db_.run("delete from reserve");
+    // Keeps a row of `reserve_bytes` while the disk has space, and otherwise deletes it. Terms and
+    // votes then fit into its pages after another process has filled the disk. Free pages would be
+    // no reserve, because a growing log uses them up.
+    raftkit::error adjust_reserve() {
+        const bool has_space = db_.free_on_disk() >= margin_bytes;
+        if (has_space == has_reserve_) return {};
+        raftkit::error why = has_space ? store_reserve() : db_.run("delete from reserve");
+        if (!why) has_reserve_ = has_space;
         return why && why.code != raftkit::errc::no_space ? why : db_.count_pages();
+    }
+    // The update copies the row to the journal, which then keeps that space too.
+    raftkit::error store_reserve() {
+        const raftkit::error why =
+            db_.execute("replace into reserve(rowid, bytes) values(1, zeroblob(?))", reserve_bytes);
+        has_reserve_ = !why;
+        return why ? why : db_.execute("update reserve set bytes = randomblob(?)", reserve_bytes);
     }
 
     sqlite_database db_;
     clock::time_point erased_at_;
+    bool has_reserve_ = false;
 };
 
 }  // namespace testing_support
