@@ -25,6 +25,7 @@
 namespace sqlite_components_test {
 
 using namespace raftkit;
+using testing_support::sqlite_database;
 using testing_support::sqlite_log;
 using testing_support::sqlite_objects;
 
@@ -160,11 +161,14 @@ TEST_CASE_FIXTURE(faulty_directory, "a SQLite commit on a full disk fails, and c
     CHECK(log.get(2).value_or("") == "new");
 }
 
-TEST_CASE_FIXTURE(faulty_directory, "a SQLite log has space for small commits in its files") {
+TEST_CASE_FIXTURE(faulty_directory, "a SQLite log has space for small commits on a full disk") {
     auto log = open<sqlite_log>();
+    const auto measure_real_disk =
+        std::exchange(sqlite_database::measure_disk, [](const std::string&) { return u64{0}; });
     const u64 before = bytes_used();
     const std::string entry(3000, 'e');
-    for (u64 key = 1; key <= 20; ++key) REQUIRE(log.commit({0, 0, {{key, entry}}}));
+    for (u64 key = 1; key <= 20; ++key) CHECK(log.commit({0, 0, {{key, entry}}}));
+    sqlite_database::measure_disk = measure_real_disk;
     CHECK(bytes_used() == before);
     CHECK(log.bytes() > 20 * entry.size());
 }

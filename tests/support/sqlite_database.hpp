@@ -47,8 +47,8 @@ public:
         sqlite_database db(handle, directory, name);
         if (code != SQLITE_OK) return db.failure(code);
         // Debian enables secure_delete, which copies every deleted page to the journal. The cache
-        // is small, so that reads meet the faults of the disk. Large pages need one for the path to
-        // a row, because reading that path again for each row would be slower than appending.
+        // holds no pages of 4 KiB, so that reads meet the faults of the disk. It holds eight pages
+        // of 64 KiB, because a replay that reads the path to each row again is too slow.
         const std::string settings =
             "pragma page_size = " + std::to_string(page_bytes) +
             "; pragma cache_size = " + std::to_string(page_bytes / 8192) +

@@ -24,7 +24,9 @@ public:
             "create table if not exists log(key integer primary key, bytes blob)");
         if (!db) return db.why();
         sqlite_log log(std::move(*db));
-        log.has_reserve_ = bool(log.db_.value("select rowid from reserve"));
+        const auto reserves = log.db_.value("select count(*) from reserve");
+        if (!reserves) return reserves.why();
+        log.has_reserve_ = *reserves != "0";
         if (const raftkit::error why = log.adjust_reserve()) return why;
         if (const raftkit::error why = log.db_.count_pages()) return why;
         return log;
