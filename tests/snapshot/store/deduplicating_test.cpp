@@ -96,8 +96,7 @@ TEST_CASE("a pack whose removal has lacked a descriptor is removed by the next s
     REQUIRE(store.remove(id_at(5)));
     disk.clear_faults();
     REQUIRE(pool_bytes(disk) > 100'000);
-    REQUIRE(conform::save(store, at(7), noise(1000, 2), 5000));
-    REQUIRE(store.remove(id_at(7)));
+    REQUIRE(store.free_bytes());
     CHECK(pool_bytes(disk) < 100);
 }
 

@@ -251,7 +251,7 @@ void deduplicating<Files>::collect() noexcept {
     const std::vector<u64> alone = in.pool.sweep(users);
     for (std::size_t at = 0; at < taken.size(); ++at) taken[at].second += alone[at];
     in.sizes.replace(std::move(taken));
-    in.garbage = false;
+    in.garbage = in.pool.has_trash();
 }
 
 template <class Files>

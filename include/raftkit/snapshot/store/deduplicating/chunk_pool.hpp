@@ -65,6 +65,8 @@ public:
     // Returns for each user the bytes that nobody else uses. What can't be given back now costs
     // space until a later call.
     std::vector<u64> sweep(u32 users) noexcept;
+    // Returns true if a sweep has left packs that the next one must delete.
+    bool has_trash() const noexcept { return !trash_.empty(); }
 
 private:
     using builder = chunk_pack::builder<Files>;
