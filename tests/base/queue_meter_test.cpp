@@ -69,6 +69,36 @@ TEST_CASE_FIXTURE(pipeline, "a stall shows no capacity") {
     CHECK(predicted_ms() == 0);
 }
 
+TEST_CASE_FIXTURE(pipeline, "a long stall before a few slow steps does not predict many minutes") {
+    SUBCASE("the round continues") { add(10); }
+    SUBCASE("the round ends with the second step") { add(5); }
+    add(20'000);
+    pass(seconds(25), 4, 0);
+    for (int each = 0; each < 3; ++each) {
+        pass(seconds(2), 1, 0);
+        CHECK(meter.predict(backlog, 1, now).total < seconds(200));
+    }
+}
+
+TEST_CASE_FIXTURE(pipeline, "a long stall stops limiting the prediction after a shorter round") {
+    add(4);
+    pass(seconds(9), 1, 3);
+    for (int each = 0; each < 6; ++each) pass(seconds(1), 1, 0);
+    REQUIRE(meter.capacity(now).time > seconds(9));
+    CHECK(meter.predict(1'000'000, 1, now).total == meter.capacity(now).time * 16);
+}
+
+TEST_CASE_FIXTURE(pipeline, "a long wait in every round lowers the capacity") {
+    add(1000);
+    for (int each = 1; each <= 1000; ++each) pass(microseconds(200), 1, each == 1000 ? 4000 : 0);
+    REQUIRE(predicted_ms() == 200);
+    for (int round = 0; round < 6; ++round) {
+        pass(milliseconds(2900), 1, 0);
+        pass(milliseconds(100), 3999, 4000);
+    }
+    CHECK(predicted_ms() >= 700);  // The true value is 750.
+}
+
 TEST_CASE_FIXTURE(pipeline, "one stall does not lower a measured capacity, but two in a row do") {
     add(100);
     for (int each = 1; each <= 100; ++each) pass(milliseconds(1), 1, each == 100 ? 1 : 0);

@@ -72,9 +72,11 @@ public:
         // A batch that is still under way may be about to end, so only half of it counts.
         if (!is_saturated(now)) backlog -= std::min(backlog, batch_) / 2;
         const duration own = rate.time_for(units);
-        // A short measurement says little about a delay that is many times as long.
-        const duration measured = rate.time + (now - progress_at_);
-        return {std::min(rate.time_for(backlog + units), measured * 16), own, (latency_ + own) * 2};
+        // A short measurement says little about a delay that is many times as long, and a long
+        // stall within the measurement says even less.
+        const duration stall = long_stall_ <= rate.time ? long_stall_ : duration{};
+        const duration limit = (rate.time - stall + (now - progress_at_)) * 16 + stall * 2;
+        return {std::min(rate.time_for(backlog + units), limit), own, (latency_ + own) * 2};
     }
 
 private:
@@ -100,6 +102,9 @@ private:
 
     void add(work_sample progress, instant now) noexcept {
         round_ = round_ + progress;
+        const duration expected = std::max(capacity_.time, capacity_.time_for(progress.units));
+        if (progress.time > std::max({memory, long_stall_, expected * 4}))
+            long_stall_ = progress.time;
         if (progress.time > longest_wait_.time) longest_wait_ = progress;
         const work_sample steady = round_ - longest_wait_;
         if (is_saturated(now) && round_.time > long_round()) mark_saturated(now);
@@ -148,6 +153,7 @@ private:
     void end_round(instant now) noexcept {
         update_capacity();
         last_round_ = round_;
+        if (round_.time < long_stall_) long_stall_ = {};
         const bool is_calm = now >= saturated_until_ + memory * 10;
         // Rejections have left so little work that the pipeline itself must have become slower.
         const bool is_starved = round_.units <= small_backlog_;
@@ -163,6 +169,7 @@ private:
     bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
     duration latency_ = milliseconds(10);
+    duration long_stall_;  // An unexplained wait in this round or the last one, or 0.
     instant added_at_{}, round_added_at_{};  // When the newest unit, and the round's, was added.
     instant progress_at_{}, completed_at_{}, saturated_since_{}, saturated_until_{-memory.ns * 10};
 };
