@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <bit>
 #include <optional>
 #include <thread>
 
@@ -103,6 +104,7 @@ TEST_CASE_FIXTURE(blocked_log, "a threaded log keeps the order of appends, loads
 }
 
 constexpr u32 step = byte_log::detail::compaction_job::step_rows_max;
+constexpr u64 halvings_to_one_row = std::countr_zero(step);
 
 // Two commits and then the compaction of all entries are queued. The compaction needs five steps.
 struct compacting_log : blocked_log {
@@ -160,7 +162,7 @@ TEST_CASE_FIXTURE(compacting_log, "a threaded log replaces entries during a comp
 }
 
 TEST_CASE_FIXTURE(compacting_log, "a threaded log appends although it lacks the space to erase") {
-    table.erasing_needs_space = true;
+    table.erased_max = 0;
     append(storage_run(base + 1, 1, 1, 3));
     REQUIRE(finish());
     CHECK(user.load(base, base).status.code == errc::compacted);
@@ -197,14 +199,32 @@ TEST_CASE_FIXTURE(restarted_log, "a threaded log resumes a compaction if it lack
 }
 
 TEST_CASE_FIXTURE(restarted_log, "a step of a compaction that lacks space delays no other job") {
-    table.erasing_needs_space = true;
+    table.erased_max = 0;
     REQUIRE(next.append(storage_run(base + 1, 1, 1, 3)));
     CHECK(next.holds(base + 1, {3}));
-    CHECK(table.commits_without_space == 1);
-    table.erasing_needs_space = false;
+    CHECK(table.commits_without_space <= halvings_to_one_row + 1);
+    table.erased_max = ~u64{0};
     REQUIRE(next.append(storage_run(base + 2, 1, 1, 4)));
     next.close();
     CHECK(rows() == 3);
+}
+
+TEST_CASE_FIXTURE(restarted_log, "a threaded log halves a step that lacks space") {
+    table.erased_max = step / 5;
+    REQUIRE(next.append(storage_run(base + 1, 1, 1, 3)));
+    next.close();
+    CHECK(rows() == 2);
+}
+
+TEST_CASE_FIXTURE(restarted_log, "a threaded log enlarges its steps again once they fit") {
+    table.erased_max = 0;
+    REQUIRE(next.append(storage_run(base + 1, 1, 1, 3)));
+    REQUIRE(eventually([&] { return table.commits_without_space == halvings_to_one_row + 1; }));
+    table.erased_max = ~u64{0};
+    REQUIRE(next.append(storage_run(base + 2, 1, 1, 4)));
+    next.close();
+    CHECK(rows() == 3);
+    CHECK(table.commits < 30);
 }
 
 TEST_CASE_FIXTURE(compacting_log, "a reset erases the rest of a threaded log's compaction") {

@@ -34,7 +34,8 @@ struct gated_table {
     std::atomic<bool> is_blocked = false;
     std::atomic<bool> is_full = false;  // Fails the commits, although ready_for() does not know.
     std::atomic<raftkit::u64> rows_max = ~raftkit::u64{0};  // A commit beyond it lacks space.
-    std::atomic<bool> erasing_needs_space = false;          // Fails only the commits that erase.
+    // A commit that erases more rows than this lacks space.
+    std::atomic<raftkit::u64> erased_max = ~raftkit::u64{0};
     std::atomic<raftkit::u64> commits_without_space = 0;
     std::atomic<raftkit::u64> commits = 0, commits_max = ~raftkit::u64{0};
     std::atomic<raftkit::u64> bytes_moved = 0, free_bytes = raftkit::u64{1} << 40;
@@ -61,7 +62,7 @@ struct gated_store {
         table->is_blocked = false;
         if (table->commits >= table->commits_max) return raftkit::error{raftkit::errc::io};
         const raftkit::u64 erased = change.erase_end - change.erase_begin;
-        if (table->is_full || (table->erasing_needs_space && erased != 0) ||
+        if (table->is_full || erased > table->erased_max ||
             table->rows.size() - erased + change.puts.size() - 1 > table->rows_max) {
             ++table->commits_without_space;
             return raftkit::error{raftkit::errc::no_space};

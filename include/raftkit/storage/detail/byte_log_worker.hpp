@@ -165,7 +165,7 @@ private:
     void execute(const compaction_job& next) {
         const instant began = monotonic_now();
         commit_when_space_allows([&] {
-            log_.commit_compaction(next.upto, step_rows());
+            commit_step(next.upto);
             // Erasing may need space that is missing. The new base alone lets other jobs continue.
             if (log_.durable_.status.code == errc::no_space) log_.commit_compaction(next.upto, 0);
         });
@@ -174,12 +174,27 @@ private:
     // The log is valid without this step, so a lack of space must not delay the queued jobs.
     void execute(const step_job& next) {
         const instant began = monotonic_now();
-        allows_steps_ = log_.commit_compaction({}, step_rows() + next.extra_rows);
+        const u64 limit_before = rows_that_fit_;
+        allows_steps_ = commit_step({}, next.extra_rows) || rows_that_fit_ < limit_before;
         if (log_.durable_.status.code != errc::no_space) return report_step(began);
         log_.durable_.status = {};
     }
     bool can_take_step() const noexcept {
         return allows_steps_ && !log_.durable_.status && log_.obsolete_rows() != 0;
+    }
+    // A store may need space to erase rows, for example in a journal. After a step has lacked it,
+    // the next one is half as large.
+    bool commit_step(const log_base& upto, u64 extra_rows = 0) {
+        const index_t base = std::max(upto.at.index, log_.head_.base.at.index);
+        const u64 obsolete = base.value + 1 - log_.first_key_;
+        const u64 rows = std::min({step_rows() + extra_rows, rows_that_fit_, obsolete});
+        if (log_.commit_compaction(upto, rows)) {
+            rows_that_fit_ = std::max(rows_that_fit_, 2 * rows);
+            return true;
+        }
+        if (log_.durable_.status.code == errc::no_space)
+            rows_that_fit_ = std::max<u64>(rows / 2, 1);
+        return false;
     }
     u64 step_rows() {
         while (!step_ends_.empty() && step_ends_.front() <= log_.first_key_) step_ends_.pop_front();
@@ -201,8 +216,7 @@ private:
         while (need::storage_ready_for<Adapter> && status.code == errc::no_space) {
             bytes_limit_ = 0;
             measure_after_bytes_ = 0;
-            const bool has_erased =
-                log_.obsolete_rows() != 0 && log_.commit_compaction({}, step_rows());
+            const bool has_erased = log_.obsolete_rows() != 0 && commit_step({});
             if (!has_erased && (status.code != errc::no_space || !pause_unless_stopping())) break;
             commit();
         }
@@ -226,6 +240,7 @@ private:
     u64 committed_bytes_ = 0, measure_after_bytes_ = 0;
     instant measured_at_ = monotonic_now();
     std::deque<u64> step_ends_;  // The keys that divide the log into parts of about step_bytes.
+    u64 rows_that_fit_ = ~u64{0};
     bool allows_steps_ = false;  // Stays false for a tool that only reads the log.
 
     u64 submitted_bytes_ = 0;          // Event loop only.
