@@ -19,6 +19,19 @@ struct endless_log : test_policies {
     compaction::min_of<compaction::trailing, compaction::none> compaction{};
 };
 
+struct store_with_outage : memory_snapshots {
+    result<writer> create(const snapshot_manifest& asked) {
+        if (*is_down) return error{errc::io};
+        return memory_snapshots::create(asked);
+    }
+    const bool* is_down;
+};
+struct host_with_outage : plain_log_host<> {
+    store_with_outage make_store() const { return {shelf, &is_store_down}; }
+    memory_snapshots shelf;
+    bool is_store_down = false;
+};
+
 }  // namespace
 
 TEST_CASE("a full disk stores nothing, stops nobody, and catches up when there is room") {
@@ -136,6 +149,24 @@ TEST_CASE("a full log has the state saved, lets go what that covers, and takes e
     }
     CHECK(c.status(1).snapshots_saved >= 9);
     CHECK(c.status(1).snapshots_saved <= 11);
+}
+
+TEST_CASE("a full log accepts entries soon after its snapshot store has recovered") {
+    basic_cluster<host_with_outage> c(1);
+    c.prepare = [](auto& each) { each.policies().compaction = {}; };
+    c.start_all();
+    c.elect();
+    c.at(1).disk.entries_max = 100;
+    c.at(1).is_store_down = true;
+    for (u32 second = 0; second < 400; ++second) {
+        (void)testing_support::succeeded(c.set(1, second), {errc::busy});
+        c.run(seconds(1));
+    }
+    REQUIRE(c.set(1, 1).code == errc::busy);
+    CHECK(c.status(1).snapshots_failed < 100);
+    c.at(1).is_store_down = false;
+    c.run(seconds(5));
+    CHECK(c.set(1, 1).code == errc::ok);
 }
 
 TEST_CASE("a full log goes on without what an older snapshot would need, if nothing else is left") {

@@ -113,6 +113,9 @@ public:
         const bool is_short = parts_.space.must_free_reserve();
         if (std::exchange(was_short_, is_short) != is_short && is_short) reconsider_log();
         if (parts_.space.take_new_rejection()) reconsider_log();
+        // Writes wait for this save, and no event shows when a store has recovered from its fault.
+        if (shared_.saves.has_other_failure() && parts_.space.lacks_space())
+            shared_.saves.retry_by(parts_.now + parts_.options.snapshot_backoff_min * 4);
         if (parts_.space.take_delayed_save()) pending_.defer(decision::trigger);
         if (parts_.space.take_state_compaction()) {
             shared_.saves.request_renewal();
