@@ -81,11 +81,9 @@ def full_leader(soak):
 
 
 def all_disks_full(soak):
-    goal = len(soak.history.update().positions) + 200 * len(soak.groups)
     with faults.full_disk(*soak.nodes):
         soak.check_logs(soak.victim, "space")
-        soak.wait(lambda: soak.writes_within(table.LONGER_THAN_AN_ELECTION) == 0 or len(soak.history.positions) > goal,
-                  "the writes to stop, or to continue in reused space")
+        soak.wait_for_writes_or_their_end()  # They may continue in reused space.
     soak.check_recovery()
 
 
@@ -254,8 +252,13 @@ class Soak(table.Cell):
     # ---- differences from the fault table ----
 
     def check_snapshots_continue(self) -> None:
-        """The default trigger waits for minutes, and a member without a descriptor accepts no request to save."""
-        self.wait_for_service(200)
+        """Each snapshot needs new files here, so the writes continue only until the logs fill the disks."""
+        self.wait_for_writes_or_their_end()
+
+    def wait_for_writes_or_their_end(self) -> None:
+        goal = len(self.history.update().positions) + 200 * len(self.groups)
+        self.wait(lambda: self.writes_within(table.LONGER_THAN_AN_ELECTION) == 0 or len(self.history.positions) > goal,
+                  "the writes to stop, or to continue")
 
     def compact_logs_without(self, absent: Member) -> None:
         present = [member for member in self.nodes if member is not absent]
