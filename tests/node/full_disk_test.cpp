@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <node/support/cluster.hpp>
+#include <node/support/store_with_outage.hpp>
 
 #include <raftkit/policy/compaction/combine.hpp>
 #include <support/retrying.hpp>
@@ -17,19 +18,6 @@ void keep_long_log(test_node& each) { each.policies().compaction = {}; }
 
 struct endless_log : test_policies {
     compaction::min_of<compaction::trailing, compaction::none> compaction{};
-};
-
-struct store_with_outage : memory_snapshots {
-    result<writer> create(const snapshot_manifest& asked) {
-        if (*is_down) return error{errc::io};
-        return memory_snapshots::create(asked);
-    }
-    const bool* is_down;
-};
-struct host_with_outage : plain_log_host<> {
-    store_with_outage make_store() const { return {shelf, &is_store_down}; }
-    memory_snapshots shelf;
-    bool is_store_down = false;
 };
 
 }  // namespace
@@ -152,19 +140,20 @@ TEST_CASE("a full log has the state saved, lets go what that covers, and takes e
 }
 
 TEST_CASE("a full log accepts entries soon after its snapshot store has recovered") {
-    basic_cluster<host_with_outage> c(1);
+    basic_cluster<host_with_outage<memory_host<>>> c(1);
     c.prepare = [](auto& each) { each.policies().compaction = {}; };
     c.start_all();
     c.elect();
     c.at(1).disk.entries_max = 100;
-    c.at(1).is_store_down = true;
+    SUBCASE("the store fails") { c.at(1).outage = errc::io; }
+    SUBCASE("the store is full, but cannot measure that") { c.at(1).outage = errc::no_space; }
     for (u32 second = 0; second < 400; ++second) {
         (void)testing_support::succeeded(c.set(1, second), {errc::busy});
         c.run(seconds(1));
     }
     REQUIRE(c.set(1, 1).code == errc::busy);
     CHECK(c.status(1).snapshots_failed < 100);
-    c.at(1).is_store_down = false;
+    c.at(1).outage = errc::ok;
     c.run(seconds(5));
     CHECK(c.set(1, 1).code == errc::ok);
 }

@@ -8,6 +8,7 @@
 #include <raftkit/node/group_resources.hpp>
 
 #include <node/support/cluster.hpp>
+#include <node/support/store_with_outage.hpp>
 
 namespace hosted_node_tests {
 
@@ -290,6 +291,20 @@ TEST_CASE("a save that a shared log requests waits neither for free space nor fo
     group.node(leader).storage().over_budget = true;
     group.run(milliseconds(50));
     CHECK(group.at(leader).disk.entries.empty());
+}
+
+TEST_CASE("an idle group shrinks its log soon after its snapshot store has recovered") {
+    basic_cluster<host_with_outage<group_host>> group(1);
+    group.start_all();
+    group.elect();
+    group.set_many(5);
+    group.at(1).outage = errc::io;
+    group.node(1).storage().over_budget = true;
+    group.run(seconds(400));
+    REQUIRE_FALSE(group.at(1).disk.entries.empty());
+    group.at(1).outage = errc::ok;
+    group.run(seconds(5));
+    CHECK(group.at(1).disk.entries.empty());
 }
 
 TEST_CASE("a group replaces the entries that a shared log has lost by a snapshot") {

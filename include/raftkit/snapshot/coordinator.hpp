@@ -99,8 +99,6 @@ public:
     void retry_for_space_by(instant at) noexcept {
         if (lacked_space_) retry_by(at);
     }
-    /// Returns true if the last save failed for another reason than a lack of disk space.
-    bool has_other_failure() const noexcept { return counts_.failures != 0 && !lacked_space_; }
     /// Ends the back-off no later than `at`.
     void retry_by(instant at) noexcept { retry_at_ = std::min(retry_at_, at); }
 

@@ -169,7 +169,7 @@ private:
     bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
     duration latency_ = milliseconds(10);
-    duration long_stall_;  // An unexplained wait in this round or the last one, or 0.
+    duration long_stall_;  // An unexplained wait, which is kept until a shorter round has ended.
     instant added_at_{}, round_added_at_{};  // When the newest unit, and the round's, was added.
     instant progress_at_{}, completed_at_{}, saturated_since_{}, saturated_until_{-memory.ns * 10};
 };

@@ -113,9 +113,7 @@ public:
         const bool is_short = parts_.space.must_free_reserve();
         if (std::exchange(was_short_, is_short) != is_short && is_short) reconsider_log();
         if (parts_.space.take_new_rejection()) reconsider_log();
-        // Writes wait for this save, and no event shows when a store has recovered from its fault.
-        if (shared_.saves.has_other_failure() && parts_.space.lacks_space())
-            shared_.saves.retry_by(parts_.now + parts_.options.snapshot_backoff_min * 4);
+        if (shared_.saves.counts().failures != 0) limit_back_off();
         if (parts_.space.take_delayed_save()) pending_.defer(decision::trigger);
         if (parts_.space.take_state_compaction()) {
             shared_.saves.request_renewal();
@@ -290,6 +288,14 @@ private:
         const duration wait = is_repeated ? parts_.options.snapshot_backoff_min * 10 : duration{};
         shared_.saves.retry_for_space_by(parts_.now + wait);
         reconsider_log();
+    }
+    // Writes may be waiting for the next save, and no event shows that a store has recovered from
+    // its fault. Only the return of space can be measured, if the store supports that.
+    [[gnu::cold]] void limit_back_off() noexcept {
+        if (shared_.saves.lacks_space() && store_capabilities_of(parts_.snapshots).measures_space)
+            return;
+        if (parts_.space.lacks_space() || parts_.space.is_shrinking(extent()))
+            shared_.saves.retry_by(parts_.now + parts_.options.snapshot_backoff_min * 4);
     }
     // A durable state machine shrinks in place, which takes less space than an install, so its
     // followers keep their entries.
