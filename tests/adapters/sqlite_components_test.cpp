@@ -173,6 +173,17 @@ TEST_CASE_FIXTURE(faulty_directory, "a SQLite log has space for small commits on
     CHECK(log.bytes() > 20 * entry.size());
 }
 
+TEST_CASE_FIXTURE(faulty_directory, "a SQLite log erases only the given range of its entries") {
+    auto log = open<sqlite_log>();
+    REQUIRE(log.commit({0, 0, {{0, "header"}, {1, "a"}, {2, "b"}, {3, "c"}}}));
+    REQUIRE(log.commit({1, 2, {{0, "header"}}}));
+    REQUIRE(log.commit({3, 4, {{0, "header"}}}));
+    CHECK(log.get(2).value_or("") == "b");
+    REQUIRE(log.commit({2, 3, {{0, "new header"}}}));
+    CHECK(log.get(0).value_or("") == "new header");
+    CHECK(log.get(2).why().code == errc::not_found);
+}
+
 TEST_CASE_FIXTURE(faulty_directory, "a SQLite log does not open if it is in use or corrupt") {
     {
         const auto first = open<sqlite_log>();

@@ -113,7 +113,7 @@ public:
         while (!count_pages() && steps_max-- != 0 &&
                reusable_bytes() > kept_bytes + free_on_disk() / 64) {
             const u64 surplus = (reusable_bytes() - kept_bytes + page_bytes - 1) / page_bytes;
-            const u64 step_max = std::clamp<u64>(free_on_disk() / 8, 256 << 10, 32 << 20);
+            const u64 step_max = std::clamp<u64>(free_on_disk() / 8, 256 << 10, 8 << 20);
             const std::string step = std::to_string(std::min(surplus, step_max / page_bytes));
             if (run(("pragma incremental_vacuum(" + step + ")").c_str())) break;
         }

@@ -39,10 +39,7 @@ public:
         if (const raftkit::error why = adjust_reserve()) return why;
         if (change.erase_begin != change.erase_end) erased_at_ = clock::now();
         raftkit::error why = db_.run("begin");
-        if (!why) {
-            why = db_.execute("delete from log where key >= ? and key < ?", change.erase_begin,
-                              change.erase_end);
-        }
+        if (!why) why = erase_rows(change);
         for (const auto& [key, bytes] : change.puts) {
             if (!why)
                 why = db_.execute("replace into log values(?, ?)", key, raftkit::as_bytes(bytes));
@@ -54,10 +51,10 @@ public:
     u64 bytes() const {
         return db_.used_bytes() - std::min(db_.used_bytes(), has_reserve_ ? reserve_bytes : 0);
     }
-    /// Leaves space to copy the whole log to the journal, which a reset of the log can do.
+    /// Leaves space to copy the rows that one commit erases to the journal.
     raftkit::result<u64> free_bytes() {
         const u64 free = db_.free_bytes(reserve_bytes, shrinking_steps_max());
-        return free - std::min(free, bytes() + margin_bytes);
+        return free - std::min(free, std::min(bytes(), erased_bytes_max) + margin_bytes);
     }
 
 private:
@@ -65,8 +62,25 @@ private:
     static constexpr u64 reserve_bytes = 512 << 10;
     // Entries leave this much to the reserve and to the next snapshot.
     static constexpr u64 margin_bytes = 2 * reserve_bytes;
+    // This is twice a step of a compaction.
+    static constexpr u64 erased_bytes_max = 32 << 20;
 
     explicit sqlite_log(sqlite_database db) : db_(std::move(db)) {}
+
+    // A reset erases all entries and replaces the header. SQLite frees a whole table without
+    // copying its pages to the journal, but only if the statement has no condition.
+    raftkit::error erase_rows(const raftkit::byte_log::transaction& change) {
+        const u64 begin = change.erase_begin, end = change.erase_end;
+        if (begin == end) return {};
+        const auto keeps_entries = db_.value(
+            "select exists(select 1 from log where key > 0 and key < ?) or"
+            " exists(select 1 from log where key >= ?)",
+            begin, end);
+        if (!keeps_entries) return keeps_entries.why();
+        if (*keeps_entries == "0" && !change.puts.empty() && change.puts.front().key == 0)
+            return db_.run("delete from log");
+        return db_.execute("delete from log where key >= ? and key < ?", begin, end);
+    }
 
     // Shrinking the file delays the commits, and during a compaction it moves rows that are about
     // to be erased. Both are only worth it if the disk is nearly full.
