@@ -83,7 +83,7 @@ def full_leader(soak):
 def all_disks_full(soak):
     with faults.full_disk(*soak.nodes):
         soak.check_logs(soak.victim, "space")
-        soak.wait_for_writes_or_their_end()  # They may continue in reused space.
+        soak.wait_for_writes(may_stop=lambda: True)  # They may continue in reused space.
     soak.check_recovery()
 
 
@@ -252,13 +252,15 @@ class Soak(table.Cell):
     # ---- differences from the fault table ----
 
     def check_snapshots_continue(self) -> None:
-        """Each snapshot needs new files here, so the writes continue only until the logs fill the disks."""
-        self.wait_for_writes_or_their_end()
+        """Each snapshot needs new files here, so the writes may stop once a quorum has failed to save one."""
+        def has_quorum_failed() -> bool:
+            return sum(bool(re.search("snapshot failed.*Too many open", each.recent_log())) for each in self.nodes) >= 2
+        self.wait_for_writes(may_stop=has_quorum_failed)
 
-    def wait_for_writes_or_their_end(self) -> None:
+    def wait_for_writes(self, may_stop: Callable[[], bool]) -> None:
         goal = len(self.history.update().positions) + 200 * len(self.groups)
-        self.wait(lambda: self.writes_within(table.LONGER_THAN_AN_ELECTION) == 0 or len(self.history.positions) > goal,
-                  "the writes to stop, or to continue")
+        self.wait(lambda: (self.writes_within(table.LONGER_THAN_AN_ELECTION) == 0 and may_stop())
+                  or len(self.history.positions) > goal, "the writes to continue, or to stop for lack of space")
 
     def compact_logs_without(self, absent: Member) -> None:
         present = [member for member in self.nodes if member is not absent]
