@@ -30,6 +30,7 @@ using testing_support::sqlite_log;
 using testing_support::sqlite_objects;
 
 std::atomic<int> read_errno = 0, write_errno = 0;
+std::atomic<int> spared_writes = 0;  // These succeed before `write_errno` applies.
 
 ssize_t faulty_read(int fd, void* into, std::size_t size, off_t at) {
     if (read_errno == 0) return pread(fd, into, size, at);
@@ -37,7 +38,12 @@ ssize_t faulty_read(int fd, void* into, std::size_t size, off_t at) {
     return -1;
 }
 ssize_t faulty_write(int fd, const void* from, std::size_t size, off_t at) {
-    if (write_errno == 0) return pwrite(fd, from, size, at);
+    if (write_errno == 0 || spared_writes-- > 0) return pwrite(fd, from, size, at);
+    errno = write_errno;
+    return -1;
+}
+int faulty_truncate(int fd, off_t size) {
+    if (write_errno == 0) return ftruncate(fd, size);
     errno = write_errno;
     return -1;
 }
@@ -53,6 +59,7 @@ struct faulty_directory {
         };
         for (const char* name : {"pread", "pread64"}) replace(name, faulty_read);
         for (const char* name : {"pwrite", "pwrite64"}) replace(name, faulty_write);
+        replace("ftruncate", faulty_truncate);
     }
     faulty_directory(faulty_directory&&) = delete;
     faulty_directory& operator=(faulty_directory&&) = delete;
@@ -63,7 +70,7 @@ struct faulty_directory {
 
     static void fail() { write_errno = EIO; }
     static void fail_reads() { read_errno = EIO; }
-    static void mend() { read_errno = write_errno = 0; }
+    static void mend() { read_errno = write_errno = spared_writes = 0; }
     u64 bytes_used() const {
         u64 sum = 0;
         for (const auto& file : std::filesystem::directory_iterator(path)) sum += file.file_size();
@@ -159,6 +166,22 @@ TEST_CASE_FIXTURE(faulty_directory, "a SQLite commit on a full disk fails, and c
     CHECK(log.get(2).why().code == errc::not_found);
     CHECK(log.commit(change));
     CHECK(log.get(2).value_or("") == "new");
+}
+
+TEST_CASE_FIXTURE(faulty_directory, "a SQLite log reports no_space if its rollback lacks space") {
+    auto log = open<sqlite_log>();
+    const std::string entry(20'000, 'e');
+    u64 key = 1;
+    for (;; ++key) {  // The disk becomes full one write later in each commit.
+        const byte_log::transaction change{0, 0, {{key, entry}}};
+        spared_writes = static_cast<int>(key);
+        write_errno = ENOSPC;
+        if (log.commit(change)) break;
+        CHECK(log.commit(change).why().code == errc::no_space);
+        mend();
+        REQUIRE(log.commit(change));
+    }
+    CHECK(key > 10);
 }
 
 TEST_CASE_FIXTURE(faulty_directory, "a SQLite log has space for small commits on a full disk") {

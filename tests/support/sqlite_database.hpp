@@ -153,6 +153,8 @@ private:
             case SQLITE_CANTOPEN: {
                 // SQLite does not record the errno of a failed commit.
                 const int number = sqlite3_system_errno(handle_.get());
+                // Only a write reports SQLITE_FULL. A rollback also resizes the file.
+                if (number == ENOSPC) return {errc::no_space, ENOSPC, name_};
                 return {errc::io, number != 0 ? number : EIO, name_};
             }
             default: return {errc::io, 0, name_};
