@@ -84,6 +84,33 @@ TEST_CASE("the space that a save is about to release does not start the next sav
     }
 }
 
+TEST_CASE("a shortage that the removal of the older snapshot ends does not start a save") {
+    constexpr u32 large_state = 10 * state_bytes;
+    swarm plan = finite_disks(4 * large_state);
+    plan.image_weight = large_state;
+    network_cluster nodes(plan, 16U << 10,
+                          [](node_options& options) { options.snapshot_chunk_bytes = 4096; });
+    const auto write = [&](int count) {
+        for (; count != 0; --count) REQUIRE(write_succeeds(nodes));
+    };
+    // Two snapshots that are close together leave enough space until the log has grown.
+    const node_id id = nodes.leader();
+    snapshot_ticket ticket;
+    ticket.finish = [](operation&, error why, byte_span) noexcept { CHECK_FALSE(why); };
+    for (u64 saves = 1; saves <= 2; ++saves) {
+        write(1);
+        nodes.seat(id).node().snapshot_now(ticket);
+        nodes.seat(id).nudge();
+        REQUIRE(nodes.run_until([&] { return nodes.status(id).snapshots_saved == saves; }));
+        nodes.run(seconds(1));
+    }
+    write(90);
+    CHECK(nodes.status(id).first > index_t{2});
+    CHECK(nodes.status(id).snapshots_saved == 2);
+    write(60);
+    CHECK(nodes.status(id).snapshots_saved == 3);
+}
+
 // Three nodes with disks of four times their state, whose saves take many steps.
 struct saving_cluster : network_cluster {
     static swarm plan_of(u64 seed) {

@@ -259,6 +259,23 @@ TEST_CASE("a new snapshot delays the next save only if its predecessor frees eno
     CHECK(saves(stored, false));
 }
 
+TEST_CASE("a shortage awaits the removal of an older snapshot only while the reserve fits") {
+    constexpr u64 stored = 16U << 20, growth = stored / 4, reserve = stored + stored / 8 + growth;
+    modelled_log log;
+    const auto saves = [&](u64 free, bool is_giving_up_older) {
+        const auto fits = [&](u64 bytes) { return bytes <= free; };
+        log.space.compare_reserve({.own = {stored, growth, 0, stored},
+                                   .may_shrink = true,
+                                   .is_giving_up_older = is_giving_up_older},
+                                  fits);
+        log.space.on_store_measured(free, fits);
+        return log.space.must_save(log.extent(), growth, minutes(1), fits);
+    };
+    CHECK_FALSE(saves(reserve, true));
+    CHECK(saves(reserve, false));
+    CHECK(saves(reserve - 1, true));
+}
+
 TEST_CASE("a full node saves once the deletes pause, or after half the time of a save") {
     constexpr u64 stored = 16U << 20;
     modelled_log log;

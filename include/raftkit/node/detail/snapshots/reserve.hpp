@@ -138,10 +138,11 @@ private:
         const u64 growth = shared_.cost.replay_bytes(covered) + unapplied_bytes(log);
         const u64 padding = (log.commit.value - covered.value) * commit_padding_max;
         u64 stored = 0, saved = 0;
+        duration removal_time{};
         bool is_just_saved = false;
         if (const snapshot_move* save = shared_.progress.find(bulk_use::save)) saved = save->bytes;
         if (const kept_snapshots::entry* newest = shared_.saves.kept().newest()) {
-            const duration removal_time = std::min(newest->manifest.took, seconds(2));
+            removal_time = std::min(newest->manifest.took, seconds(2));
             is_just_saved = parts_.now < newest->published_at + removal_time;
             const u64 plain = std::max<u64>(newest->manifest.meta.bytes, 1);
             stored = shared_.stored_bytes(newest->manifest);
@@ -154,13 +155,19 @@ private:
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
         const u64 log_bytes = shared_.is_store_elsewhere ? 0 : parts_.log_bytes;
-        const u64 releasable =
-            older_snapshot_bytes(covered) + log_bytes - std::min(log_bytes, growth);
+        const u64 older_bytes = older_snapshot_bytes(covered);
+        const u64 releasable = older_bytes + log_bytes - std::min(log_bytes, growth);
+        if (!parts_.space.is_short()) {
+            short_since_ = parts_.now;
+            had_older_ = older_bytes != 0;
+        }
+        const bool is_giving_up_older = had_older_ && parts_.now < short_since_ + removal_time;
         hold({stored, shared_.is_store_elsewhere ? 0 : growth, saved, releasable,
               shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
         snapshot_ledger* const host = is_hosted ? &disk : nullptr;
-        return {held_, disk.total(), disk.largest(), padding, may_shrink, host, is_just_saved};
+        return {held_,      disk.total(), disk.largest(), padding,
+                may_shrink, host,         is_just_saved,  is_giving_up_older};
     }
     u64 older_snapshot_bytes(index_t covered) const noexcept {
         u64 bytes = 0;
@@ -191,6 +198,8 @@ private:
     instant check_at_{}, measured_at_{};
     u64 check_at_bytes_ = 0;
     index_t newest_;
+    instant short_since_{};       // The start of the current shortage.
+    bool had_older_ = false;      // An older snapshot existed at that time.
     u64 written_with_state_ = 0;  // The log position at which the node last had a state.
 };
 

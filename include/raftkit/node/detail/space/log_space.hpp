@@ -33,6 +33,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/node/detail/space/save_delay.hpp>
 #include <raftkit/node/detail/space/snapshot_ledger.hpp>
 #include <raftkit/node/detail/space/space_rejections.hpp>
 #include <raftkit/node/options.hpp>
@@ -72,6 +73,7 @@ struct snapshot_forecast {
     bool may_shrink = false;   ///< A new snapshot would cover more of the log.
     snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
     bool is_just_saved = false;       ///< The removals after the last save may still be running.
+    bool is_giving_up_older = false;  ///< A new shortage may still remove an older snapshot.
 };
 
 class log_space : public space_rejections {
@@ -137,10 +139,12 @@ public:
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
         // Under load, that shortage would start the next save, and the node would save forever.
-        // The wait continues after the removal, because a store may free the space later.
+        // A later shortage removes that snapshot too, and a save would only take its place. The
+        // wait continues after the removal, because a store may free the space later.
         const u64 after_release = wanted_bytes_ - std::min(wanted_bytes_, next.own.releasable);
-        awaits_release_ =
-            is_short_ && next.is_just_saved && (awaits_release_ || fits(after_release));
+        awaits_release_ = is_short_ &&
+                          (next.is_just_saved || (next.is_giving_up_older && fits(reserve))) &&
+                          (awaits_release_ || fits(after_release));
         const bool lacks_margin = is_short_ && next.largest != 0 &&
                                   (is_at_margin() || grown > next.own.stored / 64) &&
                                   !fits(unwritten(needed + next.all.stored / 16));
@@ -153,7 +157,7 @@ public:
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
         is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
         if (!is_short_) shares_disk_.reset();
-        if (!is_at_margin_) save_deadline_ = never;
+        if (!is_at_margin_) delay_.reset_limit();
         host_ = next.host;
         if (host_ == nullptr) return;
         host_->is_at_margin = is_at_margin_;
@@ -181,7 +185,7 @@ public:
     void set_saving(bool is_saving) noexcept {
         is_saving_ = is_saving;
         allowance_awaits_save_ = false;
-        save_deadline_ = never;
+        delay_.reset_limit();
     }
     /// Returns the free space below which is_short() is true.
     u64 wanted_bytes() const noexcept { return wanted_bytes_; }
@@ -261,7 +265,7 @@ public:
     /// Returns when a deferred request_shrink() would be followed, or a delayed save is due.
     instant deadline() const noexcept {
         const bool defers_shrink = shrink_is_deferred_ && now_ < next_shrink_at_;
-        return earliest(defers_shrink ? next_shrink_at_ : never, save_delayed_until_);
+        return earliest(defers_shrink ? next_shrink_at_ : never, delay_.deadline());
     }
 
     // ---- Does an entry fit? ----
@@ -317,23 +321,12 @@ public:
         return shrinking_needs_save(log) || reserve_needs_save();
     }
     /// Returns true if a save that must_save() has asked for should wait. At the margin, only
-    /// deletes and timers are admitted. A save after the first delete would write the whole old
-    /// state, and delay the save that helps. The last save took `save_time`.
+    /// deletes and timers are admitted. The last save took `save_time`.
     bool awaits_more_deletes(u64 growth, duration save_time) noexcept {
-        if (!is_at_margin_ || !snapshot_needs_space()) return false;
-        if (std::exchange(growth_at_last_delay_, growth) != growth) {
-            const duration unit = std::min(save_time / 16, seconds(1));
-            save_deadline_ = earliest(save_deadline_, now_ + unit * 8);
-            save_delayed_until_ = earliest(save_deadline_, now_ + unit);
-        }
-        return save_delayed_until_ != never && now_ < save_delayed_until_;
+        return is_at_margin_ && snapshot_needs_space() && delay_.applies(growth, save_time, now_);
     }
     /// Returns true once when the delay of a save has ended.
-    bool take_delayed_save() noexcept {
-        if (now_ < save_delayed_until_) return false;
-        save_delayed_until_ = never;
-        return true;
-    }
+    bool take_delayed_save() noexcept { return delay_.take_end(now_); }
     bool reserve_needs_save() const noexcept { return is_low_ && shares_disk_.value_or(false); }
     /// Decides whether the next save is urgent, which lets it use nearly all of the disk.
     void update_urgency(const log_extent& log, bool replaces_corrupt_entries) noexcept {
@@ -404,8 +397,7 @@ private:
     bool is_at_margin_ = false, is_disk_small_ = false, awaits_release_ = false;
     u64 freeing_bytes_ = 0, granted_bytes_ = 0;
     instant granted_until_;
-    u64 growth_at_last_delay_ = 0;
-    instant save_delayed_until_ = never, save_deadline_ = never;
+    save_delay delay_;
     bool is_allowance_open_ = false, allowance_awaits_save_ = false;
     bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false;
     leader_report leader_;
