@@ -139,22 +139,24 @@ TEST_CASE("a full log has the state saved, lets go what that covers, and takes e
     CHECK(c.status(1).snapshots_saved <= 11);
 }
 
-TEST_CASE("a full log accepts entries soon after its snapshot store has recovered") {
-    basic_cluster<host_with_outage<memory_host<>>> c(1);
+TEST_CASE_TEMPLATE("a full log accepts entries soon after its snapshot store has recovered", Store,
+                   store_with_outage, store_on_own_disk) {
+    basic_cluster<host_with_outage<memory_host<>, Store>> c(1);
     c.prepare = [](auto& each) { each.policies().compaction = {}; };
     c.start_all();
     c.elect();
     c.at(1).disk.entries_max = 100;
     SUBCASE("the store fails") { c.at(1).outage = errc::io; }
-    SUBCASE("the store is full, but cannot measure that") { c.at(1).outage = errc::no_space; }
+    SUBCASE("the store is full") { c.at(1).outage = errc::no_space; }
+    const u32 delay_seconds = c.at(1).outage == errc::io ? 4 : 10;
     for (u32 second = 0; second < 400; ++second) {
         (void)testing_support::succeeded(c.set(1, second), {errc::busy});
         c.run(seconds(1));
     }
     REQUIRE(c.set(1, 1).code == errc::busy);
-    CHECK(c.status(1).snapshots_failed < 100);
+    CHECK(c.status(1).snapshots_failed < 400 / delay_seconds);
     c.at(1).outage = errc::ok;
-    c.run(seconds(5));
+    c.run(seconds(delay_seconds + 1));
     CHECK(c.set(1, 1).code == errc::ok);
 }
 

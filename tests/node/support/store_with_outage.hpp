@@ -23,10 +23,16 @@ struct store_with_outage {
     const raftkit::errc* outage;
 };
 
+/// A store on a disk other than the log's, whose free space is too little for a snapshot during an
+/// outage.
+struct store_on_own_disk : store_with_outage {
+    raftkit::result<raftkit::u64> free_bytes() const { return raftkit::u64{3} << 30; }
+};
+
 /// Replaces the store of `Host`, which must keep its snapshots in `shelf`.
-template <class Host>
+template <class Host, class Store = store_with_outage>
 struct host_with_outage : Host {
-    store_with_outage make_store() const { return {this->shelf, &outage}; }
+    Store make_store() const { return Store{store_with_outage{this->shelf, &outage}}; }
     raftkit::errc outage = raftkit::errc::ok;
 };
 

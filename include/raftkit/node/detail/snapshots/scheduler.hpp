@@ -282,20 +282,20 @@ private:
         if (reserve_.update(save_can_shrink_log()))
             request_urgent_save(parts_.space.is_save_urgent());
     }
-    // An urgent save may use more of the disk than the one that failed. If it fails too, a
-    // compaction or another group may soon free the space that it needs.
+    // An urgent save may use more of the disk than the one that failed, so its first attempt does
+    // not wait. limit_back_off() times the later ones.
     void request_urgent_save(bool is_repeated) noexcept {
-        const duration wait = is_repeated ? parts_.options.snapshot_backoff_min * 10 : duration{};
-        shared_.saves.retry_for_space_by(parts_.now + wait);
+        if (!is_repeated) shared_.saves.retry_for_space_by(parts_.now);
         reconsider_log();
     }
-    // Writes may be waiting for the next save, and no event shows that a store has recovered from
-    // its fault. Only the return of space can be measured, if the store supports that.
+    // Writes may be waiting for the next save, and no event shows that a store has recovered or
+    // has space again. A save that fills a disk is costly, so it is repeated less often.
     [[gnu::cold]] void limit_back_off() noexcept {
-        if (shared_.saves.lacks_space() && store_capabilities_of(parts_.snapshots).measures_space)
+        const log_space& space = parts_.space;
+        if (!space.lacks_space() && !space.reserve_needs_save() && !space.is_shrinking(extent()))
             return;
-        if (parts_.space.lacks_space() || parts_.space.is_shrinking(extent()))
-            shared_.saves.retry_by(parts_.now + parts_.options.snapshot_backoff_min * 4);
+        const int factor = shared_.saves.lacks_space() ? 10 : 4;
+        shared_.saves.retry_by(parts_.now + parts_.options.snapshot_backoff_min * factor);
     }
     // A durable state machine shrinks in place, which takes less space than an install, so its
     // followers keep their entries.
