@@ -176,12 +176,26 @@ TEST_CASE_FIXTURE(faulty_directory, "a SQLite log reports no_space if its rollba
         const byte_log::transaction change{0, 0, {{key, entry}}};
         spared_writes = static_cast<int>(key);
         write_errno = ENOSPC;
-        if (log.commit(change)) break;
+        const result<void> first = log.commit(change);
+        if (first) break;
+        CHECK(first.why().code == errc::no_space);
         CHECK(log.commit(change).why().code == errc::no_space);
         mend();
         REQUIRE(log.commit(change));
     }
     CHECK(key > 10);
+    spared_writes = 0;
+    fail();
+    CHECK(log.commit({0, 0, {{key + 1, entry}}}).why().code == errc::io);
+}
+
+TEST_CASE_FIXTURE(faulty_directory, "a reset of a SQLite log does not copy it to the journal") {
+    auto log = open<sqlite_log>();
+    const std::string entry(1000, 'e');
+    for (u64 key = 0; key < 2000; ++key) REQUIRE(log.commit({0, 0, {{key, entry}}}));
+    spared_writes = 100;
+    write_errno = ENOSPC;
+    CHECK(log.commit({1, 2000, {{0, "new header"}}}));
 }
 
 TEST_CASE_FIXTURE(faulty_directory, "a SQLite log has space for small commits on a full disk") {

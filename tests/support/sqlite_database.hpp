@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -66,12 +67,14 @@ public:
     raftkit::error run(const char* sql) {
         return failure(sqlite3_exec(handle_.get(), sql, nullptr, nullptr, nullptr));
     }
-    /// Runs one statement, and passes the first column of each row to `on_row`.
+    /// Runs one statement, and passes the first column of each row to `on_row`. `sql` must be a
+    /// string literal, because its address identifies the prepared statement.
     raftkit::error query(const char* sql, auto on_row, const auto&... parameters) {
-        sqlite3_stmt* prepared = nullptr;
-        int code = sqlite3_prepare_v2(handle_.get(), sql, -1, &prepared, nullptr);
-        const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> owner(prepared,
-                                                                          sqlite3_finalize);
+        const auto found = prepare(sql);
+        if (!found) return found.why();
+        sqlite3_stmt* const prepared = *found;
+        const statement running(prepared, sqlite3_reset);
+        int code = SQLITE_OK;
         [[maybe_unused]] int position = 0;
         ((code = code == SQLITE_OK ? bind(prepared, ++position, parameters) : code), ...);
         if (code != SQLITE_OK) return failure(code);
@@ -121,8 +124,20 @@ public:
     }
 
 private:
+    using statement = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
+
     sqlite_database(sqlite3* handle, std::string directory, const char* name)
-        : handle_(handle, sqlite3_close), directory_(std::move(directory)), name_(name) {}
+        : handle_(handle, sqlite3_close_v2), directory_(std::move(directory)), name_(name) {}
+
+    raftkit::result<sqlite3_stmt*> prepare(const char* sql) {
+        if (const auto known = statements_.find(sql); known != statements_.end())
+            return known->second.get();
+        sqlite3_stmt* made = nullptr;
+        const int code = sqlite3_prepare_v2(handle_.get(), sql, -1, &made, nullptr);
+        if (code != SQLITE_OK) return failure(code);
+        statements_.emplace(sql, statement(made, sqlite3_finalize));
+        return made;
+    }
 
     // Keys and offsets above 2^63 become negative. Log indexes never get that far.
     static int bind(sqlite3_stmt* statement, int position, raftkit::u64 number) {
@@ -153,9 +168,12 @@ private:
             case SQLITE_CANTOPEN: {
                 // SQLite does not record the errno of a failed commit.
                 const int number = sqlite3_system_errno(handle_.get());
-                // Only a write reports SQLITE_FULL. A rollback also resizes the file.
-                if (number == ENOSPC) return {errc::no_space, ENOSPC, name_};
-                return {errc::io, number != 0 ? number : EIO, name_};
+                // Only a write reports SQLITE_FULL, but a rollback also resizes the file. After a
+                // failed write or sync, ENOSPC may be left over from an earlier error.
+                const int step = sqlite3_extended_errcode(handle_.get());
+                if (number == ENOSPC && step != SQLITE_IOERR_WRITE && step != SQLITE_IOERR_FSYNC)
+                    return {errc::no_space, ENOSPC, name_};
+                return {errc::io, number != 0 && number != ENOSPC ? number : EIO, name_};
             }
             default: return {errc::io, 0, name_};
         }
@@ -167,6 +185,7 @@ private:
     }
 
     std::unique_ptr<sqlite3, int (*)(sqlite3*)> handle_;
+    std::map<const char*, statement> statements_;
     std::string directory_;
     const char* name_;
     u64 pages_ = 0, free_pages_ = 0;
