@@ -254,13 +254,14 @@ class Soak(table.Cell):
     def check_snapshots_continue(self) -> None:
         """Each snapshot needs new files here, so the writes may stop once a quorum has failed to save one."""
         def has_quorum_failed() -> bool:
-            return sum(bool(re.search("snapshot failed.*Too many open", each.recent_log())) for each in self.nodes) >= 2
+            failed_save = re.compile(r"snapshot failed index=\d+ why=.*Too many open")
+            return sum(bool(failed_save.search(each.recent_log())) for each in self.nodes) >= 2
         self.wait_for_writes(may_stop=has_quorum_failed)
 
     def wait_for_writes(self, may_stop: Callable[[], bool]) -> None:
         goal = len(self.history.update().positions) + 200 * len(self.groups)
         self.wait(lambda: (self.writes_within(table.LONGER_THAN_AN_ELECTION) == 0 and may_stop())
-                  or len(self.history.positions) > goal, "the writes to continue, or to stop for lack of space")
+                  or len(self.history.positions) > goal, "the writes to continue, or to stop for the expected cause")
 
     def compact_logs_without(self, absent: Member) -> None:
         present = [member for member in self.nodes if member is not absent]
