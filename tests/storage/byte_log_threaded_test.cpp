@@ -103,6 +103,23 @@ TEST_CASE_FIXTURE(blocked_log, "a threaded log keeps the order of appends, loads
     CHECK(user.seen().log_bytes == 4);
 }
 
+TEST_CASE_FIXTURE(blocked_log, "a threaded log shortens slow loads, but not below its appends") {
+    constexpr u32 entry_bytes = 1000, bytes_max = 1U << 20;
+    const auto load_entries = [&](bool is_slow) {
+        table.delays_next_get = is_slow;
+        const loaded read = user.load(2, 1001, bytes_max);
+        REQUIRE_FALSE(read.status);
+        return read.entries.back().view().last().value - 1;
+    };
+    append(storage_run(2, 1, 1000, 2, entry_bytes));
+    REQUIRE(finish());
+    CHECK(load_entries(true) == 1000);
+    for (const u64 limit : {512U, 256U, 128U}) CHECK(load_entries(true) <= limit);
+    REQUIRE(user.append(storage_run(1002, 1, 300, 2, entry_bytes)));
+    CHECK(load_entries(true) >= 600);
+    CHECK(eventually([&] { return load_entries(false) == 1000; }));
+}
+
 constexpr u32 step = byte_log::detail::compaction_job::step_rows_max;
 constexpr u64 halvings_to_one_row = std::countr_zero(step);
 

@@ -32,6 +32,7 @@ struct gated_table {
     }
 
     std::atomic<bool> is_blocked = false;
+    std::atomic<bool> delays_next_get = false;  // Makes one get() take 60 ms.
     std::atomic<bool> is_full = false;  // Fails the commits, although ready_for() does not know.
     std::atomic<raftkit::u64> rows_max = ~raftkit::u64{0};  // A commit beyond it lacks space.
     // A commit that erases more rows than this lacks space.
@@ -50,6 +51,8 @@ struct gated_table {
 // Also checks what byte_log::transaction promises to a store.
 struct gated_store {
     raftkit::result<std::string> get(raftkit::u64 key) const {
+        if (table->delays_next_get.exchange(false))
+            std::this_thread::sleep_for(std::chrono::milliseconds(60));
         const auto hold = table->enter();
         if (!table->rows.contains(key)) return raftkit::error{raftkit::errc::not_found};
         table->bytes_moved += table->rows[key].size();

@@ -112,6 +112,9 @@ public:
     }
 
 private:
+    static constexpr duration load_time_max = milliseconds(50);
+    static constexpr u64 load_bytes_min = 16U << 10;
+
     void run_jobs() noexcept {
         while (std::optional<job> next = take())
             std::visit([this](auto& each) { this->execute(each); }, *next);
@@ -133,7 +136,18 @@ private:
         jobs_.pop_front();
         return next;
     }
-    void execute(const load_request& request) { log_.load(request); }
+    // Appends wait behind a load, so loads get smaller if the store reads slowly. Reading twice as
+    // much as was appended since the last load lets a follower catch up under any load.
+    void execute(load_request request) {
+        const u64 appended = committed_bytes_ - std::exchange(loaded_at_bytes_, committed_bytes_);
+        const u64 bytes = std::min<u64>(request.bytes_max, std::max(load_bytes_, 2 * appended));
+        request.bytes_max = static_cast<u32>(bytes);
+        const instant began = monotonic_now();
+        log_.load(request);
+        const duration took = monotonic_now() - began;
+        if (took > load_time_max) load_bytes_ = std::max(bytes / 2, load_bytes_min);
+        if (took < load_time_max / 2) load_bytes_ = std::max(load_bytes_, 2 * bytes);
+    }
     void execute(const call_job& next) {
         if (next.function == nullptr) {
             // A node that lacks space commits nothing, and may need that of the obsolete rows.
@@ -241,6 +255,8 @@ private:
     instant measured_at_ = monotonic_now();
     std::deque<u64> step_ends_;  // The keys that divide the log into parts of about step_bytes.
     u64 rows_that_fit_ = ~u64{0};
+    u64 load_bytes_ = ~u64{0};
+    u64 loaded_at_bytes_ = 0;    // The value of committed_bytes_ at the last load.
     bool allows_steps_ = false;  // Stays false for a tool that only reads the log.
 
     u64 submitted_bytes_ = 0;          // Event loop only.
