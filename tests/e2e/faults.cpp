@@ -15,16 +15,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/futex.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
+#include <array>
+#include <atomic>
 #include <string>
 
 namespace {
@@ -277,6 +281,28 @@ extern "C" int clock_gettime(clockid_t clock, timespec* now) {
         if (strcmp(found.name, "clock") == 0) now->tv_sec += found.number;
     }
     return done;
+}
+
+// The kernel does not know the shifted clock, so it gets deadlines of the real one. Otherwise the
+// timed waits of gRPC would spin while the clock is behind, and never end while it is ahead.
+extern "C" long syscall(long number, ...) {
+    // A guarded initialization could itself wait through this function.
+    static std::atomic<long (*)(long, ...)> next{nullptr};
+    if (next == nullptr) next = real<long (*)(long, ...)>("syscall");
+    va_list list;
+    va_start(list, number);
+    std::array<void*, 6> words{};
+    for (void*& each : words) each = va_arg(list, void*);
+    va_end(list);
+    timespec deadline{};
+    const auto operation = reinterpret_cast<intptr_t>(words[1]);
+    if (number == SYS_futex && (operation & FUTEX_CLOCK_REALTIME) != 0 && words[3] != nullptr) {
+        const fault found = current_fault();
+        deadline = *static_cast<const timespec*>(words[3]);
+        if (strcmp(found.name, "clock") == 0) deadline.tv_sec -= found.number;
+        words[3] = &deadline;
+    }
+    return next.load()(number, words[0], words[1], words[2], words[3], words[4], words[5]);
 }
 
 // What a shrinking file loses stands behind its new end: it is kept like what a write covers.
