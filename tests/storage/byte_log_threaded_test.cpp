@@ -104,20 +104,32 @@ TEST_CASE_FIXTURE(blocked_log, "a threaded log keeps the order of appends, loads
 }
 
 TEST_CASE_FIXTURE(blocked_log, "a threaded log shortens slow loads, but not below its appends") {
-    constexpr u32 entry_bytes = 1000, bytes_max = 1U << 20;
-    const auto load_entries = [&](bool is_slow) {
+    constexpr u32 entries = 100, entry_bytes = 10'000;
+    u64 next = 2;
+    // Returns the number of entries in a load that follows `appended` new ones.
+    const auto load_after = [&](u32 appended, bool is_slow) {
+        if (appended != 0) REQUIRE(user.append(storage_run(next, 1, appended, 2, entry_bytes)));
+        next += appended;
         table.delays_next_get = is_slow;
-        const loaded read = user.load(2, 1001, bytes_max);
+        const loaded read = user.load(2, entries + 1, 1U << 20);
         REQUIRE_FALSE(read.status);
         return read.entries.back().view().last().value - 1;
     };
-    append(storage_run(2, 1, 1000, 2, entry_bytes));
     REQUIRE(finish());
-    CHECK(load_entries(true) == 1000);
-    for (const u64 limit : {512U, 256U, 128U}) CHECK(load_entries(true) <= limit);
-    REQUIRE(user.append(storage_run(1002, 1, 300, 2, entry_bytes)));
-    CHECK(load_entries(true) >= 600);
-    CHECK(eventually([&] { return load_entries(false) == 1000; }));
+    CHECK(load_after(entries, true) == entries);
+    for (const u64 limit : {52U, 26U, 13U}) CHECK(load_after(1, true) <= limit);
+    CHECK(load_after(0, true) == 6);
+    CHECK(load_after(0, true) == 6);  // No append has waited for the previous load.
+    CHECK(load_after(30, true) == 60);
+    CHECK(eventually([&] { return load_after(0, false) == entries; }));
+}
+
+TEST_CASE_FIXTURE(blocked_log, "a load that its first entry fills reads no second one") {
+    append(storage_run(2, 1, 2, 2, 1000));
+    REQUIRE(finish());
+    table.bytes_moved = 0;
+    CHECK_FALSE(user.load(2, 3, 500).status);
+    CHECK(table.bytes_moved < 2000);
 }
 
 constexpr u32 step = byte_log::detail::compaction_job::step_rows_max;

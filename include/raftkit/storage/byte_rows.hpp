@@ -188,6 +188,7 @@ loaded load(const header& head, Store& store, const load_request& request) {
             return fail(entry.why());
         if (!records.empty() && records.size() + value.size() > request.bytes_max) break;
         records += value;
+        if (records.size() >= request.bytes_max) break;
     }
     loaded answer{request.id, {}, {}};
     const byte_span all = as_bytes(records);

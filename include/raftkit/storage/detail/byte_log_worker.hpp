@@ -136,8 +136,8 @@ private:
         jobs_.pop_front();
         return next;
     }
-    // Appends wait behind a load, so loads get smaller if the store reads slowly. Reading twice as
-    // much as was appended since the last load lets a follower catch up under any load.
+    // Appends wait behind a load, so loads get smaller if the store reads slowly. A load may still
+    // read twice as much as was appended since the last one, so that its reader gains on the log.
     void execute(load_request request) {
         const u64 appended = committed_bytes_ - std::exchange(loaded_at_bytes_, committed_bytes_);
         const u64 bytes = std::min<u64>(request.bytes_max, std::max(load_bytes_, 2 * appended));
@@ -145,7 +145,8 @@ private:
         const instant began = monotonic_now();
         log_.load(request);
         const duration took = monotonic_now() - began;
-        if (took > load_time_max) load_bytes_ = std::max(bytes / 2, load_bytes_min);
+        if (took > load_time_max && appended != 0)
+            load_bytes_ = std::max(bytes / 2, load_bytes_min);
         if (took < load_time_max / 2) load_bytes_ = std::max(load_bytes_, 2 * bytes);
     }
     void execute(const call_job& next) {
