@@ -62,7 +62,7 @@ private:
     static constexpr u64 reserve_bytes = 512 << 10;
     // Entries leave this much to the reserve and to the next snapshot.
     static constexpr u64 margin_bytes = 2 * reserve_bytes;
-    // This is twice compaction_job::step_bytes. A truncation of more entries must wait for space.
+    // This is twice compaction_job::step_bytes. A larger truncation may have to wait for space.
     static constexpr u64 erased_bytes_max = 32 << 20;
 
     explicit sqlite_log(sqlite_database db) : db_(std::move(db)) {}

@@ -1,10 +1,11 @@
 #pragma once
-// A snapshot store that can be told to reject saves. Like a bucket, it cannot measure its space.
+// Snapshot stores that can be told to reject saves.
 
 #include <raftkit/snapshot/store/memory.hpp>
 
 namespace node_tests {
 
+/// Like a bucket, this store cannot measure its space.
 struct store_with_outage {
     using writer = raftkit::memory_snapshots::writer;
     using reader = raftkit::memory_snapshots::reader;
@@ -23,8 +24,7 @@ struct store_with_outage {
     const raftkit::errc* outage;
 };
 
-/// A store on a disk other than the log's, whose free space is too little for a snapshot during an
-/// outage.
+/// This store measures its free space, which differs from that of the log's disk.
 struct store_on_own_disk : store_with_outage {
     raftkit::result<raftkit::u64> free_bytes() const { return raftkit::u64{3} << 30; }
 };

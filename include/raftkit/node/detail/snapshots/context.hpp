@@ -97,6 +97,13 @@ public:
         if constexpr (sized_store<store>) return parts_.snapshots.stored_bytes(manifest);
         return 0;
     }
+    /// Returns true if a shortage may remove an older snapshot. That excludes one that is in use,
+    /// and one that the retention policy keeps regardless of later saves.
+    bool is_expendable(const kept_snapshots::entry& older) const noexcept {
+        const snapshot_meta& meta = older.manifest.meta;
+        const kept_snapshot oldest{meta.id, meta.bytes, 1U << 30, older.published_at, meta.origin};
+        return !pins.pinned(meta.id) && !parts_.policies.retention.keeps(oldest, parts_.now);
+    }
     /// Returns a function that checks whether the log has free space for a number of bytes.
     auto fits() const noexcept {
         return [&]([[maybe_unused]] u64 bytes) {

@@ -155,19 +155,22 @@ private:
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
         const u64 log_bytes = shared_.is_store_elsewhere ? 0 : parts_.log_bytes;
-        const u64 older_bytes = older_snapshot_bytes(covered);
-        const u64 releasable = older_bytes + log_bytes - std::min(log_bytes, growth);
-        if (!parts_.space.is_short()) {
-            short_since_ = parts_.now;
-            had_older_ = older_bytes != 0;
-        }
-        const bool is_giving_up_older = had_older_ && parts_.now < short_since_ + removal_time;
+        const u64 releasable =
+            older_snapshot_bytes(covered) + log_bytes - std::min(log_bytes, growth);
+        if (!parts_.space.is_short())
+            removal_ends_at_ = parts_.now + (has_expendable(covered) ? removal_time : duration{});
+        const bool is_giving_up_older = parts_.now < removal_ends_at_;
         hold({stored, shared_.is_store_elsewhere ? 0 : growth, saved, releasable,
               shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
         snapshot_ledger* const host = is_hosted ? &disk : nullptr;
         return {held_,      disk.total(), disk.largest(), padding,
                 may_shrink, host,         is_just_saved,  is_giving_up_older};
+    }
+    bool has_expendable(index_t covered) const noexcept {
+        return std::ranges::any_of(shared_.saves.kept().entries(), [&](const auto& each) {
+            return each.manifest.meta.id.at.index < covered && shared_.is_expendable(each);
+        });
     }
     u64 older_snapshot_bytes(index_t covered) const noexcept {
         u64 bytes = 0;
@@ -198,8 +201,7 @@ private:
     instant check_at_{}, measured_at_{};
     u64 check_at_bytes_ = 0;
     index_t newest_;
-    instant short_since_{};       // The start of the current shortage.
-    bool had_older_ = false;      // An older snapshot existed at that time.
+    instant removal_ends_at_{};   // When the current shortage should have freed older snapshots.
     u64 written_with_state_ = 0;  // The log position at which the node last had a state.
 };
 

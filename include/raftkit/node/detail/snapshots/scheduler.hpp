@@ -333,12 +333,9 @@ private:
         if (!serving_ || current == nullptr) return;
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             const snapshot_meta& meta = each.manifest.meta;
-            const kept_snapshot oldest{meta.id, meta.bytes, 1U << 30, each.published_at,
-                                       meta.origin};
             const bool is_renewed = meta.id.at == current->manifest.meta.id.at;
             if (each.leaving || (meta.id.at.index >= index && !is_renewed) ||
-                !older(meta.id, current->manifest.meta.id) || shared_.pins.pinned(meta.id) ||
-                parts_.policies.retention.keeps(oldest, parts_.now))
+                !older(meta.id, current->manifest.meta.id) || !shared_.is_expendable(each))
                 continue;
             shared_.saves.leaves(meta.id);
             shared_.actions.add(order::remove_snapshot{meta.id});

@@ -139,8 +139,9 @@ public:
         is_short_ = !fits(wanted_bytes_);
         // Just after a save, the previous snapshot still takes space that is about to be freed.
         // Under load, that shortage would start the next save, and the node would save forever.
-        // A later shortage removes that snapshot too, and a save would only take its place. The
-        // wait continues after the removal, because a store may free the space later.
+        // A new shortage also removes the older snapshot first, and the save waits for that while
+        // the reserve still fits. Both waits continue after the removal, because a store may free
+        // the space later.
         const u64 after_release = wanted_bytes_ - std::min(wanted_bytes_, next.own.releasable);
         awaits_release_ = is_short_ &&
                           (next.is_just_saved || (next.is_giving_up_older && fits(reserve))) &&
