@@ -26,7 +26,7 @@ from ledger import LONG_TIMEOUT_MS, Ledger, Member, parse_listing
 from mounts import enter_mount_namespace
 from protection import DAY, Authority, openssl
 from soak_load import FIRST_LARGE_KEY, LARGE_VALUE_BYTES
-from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage, table_usage
+from soak_resources import RESOURCES, compare_levels, disk_usage, grpc_usage, process_usage, table_usage
 from support import print_line, spawn
 
 CLIENTS, ROWS_PER_SECOND, ROW_LIFETIME_S = 3, 20, 10
@@ -424,6 +424,8 @@ class Soak(table.Cell):
                 sample[resource][name] = amount
         sample["disk"] = {str(member): disk_usage(member.data) for member in self.nodes}
         sample["tables"] = {str(member): table_usage(member.data) for member in self.nodes}
+        has_grpc = "components" in table.CONFIGURATIONS[self.options.configuration]
+        sample["grpc"] = {str(self.survivor): grpc_usage(self.survivor.process.pid)} if has_grpc else {}
         sample["heap"] = self.heap
         self.samples.append(sample)
 

@@ -12,7 +12,7 @@ import soak
 import soak_chart
 from ledger import History
 from soak_load import Reports
-from soak_resources import RESOURCES, compare_levels, disk_usage, process_usage
+from soak_resources import RESOURCES, compare_levels, disk_usage, grpc_usage, process_usage
 from support import folder, run, spawn, tests_of
 
 
@@ -100,7 +100,7 @@ def test_concurrent_calls():
 
 
 def samples_of_an_hour(resource, amount_at):
-    return [{"seconds": second, "after_shrinking": second % 300 == 0, "tables": {"member 3": 0}}
+    return [{"seconds": second, "after_shrinking": second % 300 == 0, "tables": {"member 3": 0}, "grpc": {}}
             | {name: {"member 3": 10} for name in RESOURCES}
             | {resource: {"member 3": 10 + amount_at(second)}} for second in range(0, 3601, 10)]
 
@@ -116,6 +116,21 @@ def test_leaks():
         assert not growing(resource, lambda second: second % 300)
         assert not growing(resource, lambda second: 200 * (second > 3400))
     check_rejected("too few samples", compare_levels, samples_of_an_hour("disk", float)[:20], ["member 3"])
+
+
+def test_grpc_connections():
+    """a gRPC connection that opens late is accepted, whereas more connections than the peers need are rejected"""
+    def growing(connections):
+        program = f"import socket; kept = [socket.socketpair() for _ in range({connections})]; print(); input()"
+        child = spawn([sys.executable, "-uc", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        child.stdout.readline()
+        samples = samples_of_an_hour("descriptors", lambda second: 3 * connections * (second > 2400))
+        usage = {"descriptors": grpc_usage(child.pid)["descriptors"]}
+        for sample in samples:
+            sample["grpc"] = {"member 3": usage} if sample["seconds"] > 2400 else {}
+        return compare_levels(samples, ["member 3"])[1]
+    assert not growing(8)
+    assert len(growing(9)) == 1
 
 
 LEAKING_PROGRAM = """

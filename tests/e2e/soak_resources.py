@@ -1,7 +1,7 @@
 """Measures the resources of the soak test's processes, and checks that they level off.
 
 A sample is a dictionary with the time in `seconds`, the flag `after_shrinking`, and for each resource a dictionary of
-the amount that each process uses. `tables` is such a dictionary of table_usage()."""
+the amount that each process uses. `tables` is such a dictionary of table_usage(), and `grpc` one of grpc_usage()."""
 
 import contextlib
 import os
@@ -20,6 +20,9 @@ RESOURCES = {"memory": Resource("Resident memory (MiB)", 16), "heap": Resource("
 # Each third of a run needs this many rounds. A single sample of the disk varies by more than its tolerance.
 ROUNDS_MIN = {"memory": 1, "heap": 1, "disk": 2}
 SAMPLES_MIN = 10  # In each third.
+# A member dials and accepts a control and a bulk connection for each of its two peers.
+GRPC_CONNECTIONS_MAX, GRPC_THREADS_MAX = 8, 24
+GRPC_THREAD_NAMES = "grpc", "default-execut", "resolver-execut", "event_engine", "timer_manager"
 
 
 def is_open_table(descriptor: Path) -> bool:
@@ -40,6 +43,24 @@ def process_usage(pid):
         return {}
     return {"memory": int(status["RssAnon"].split()[0]) / 1024, "descriptors": descriptors,
             "threads": int(status["Threads"])}
+
+
+def grpc_usage(pid: int) -> dict[str, int]:
+    """Returns the descriptors and threads of a member's gRPC connections and of gRPC's pools, up to their limits.
+
+    They may grow late in a run, because a bulk connection opens at the first snapshot transfer. Each connection has a
+    TCP socket, a pair of Unix sockets and two threads."""
+    process = Path(f"/proc/{pid}")
+    unix_sockets = {f"socket:[{line.split()[6]}]" for line in (process / "net/unix").read_text().splitlines()[1:]}
+    sockets = pooled = 0
+    for descriptor in (process / "fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            sockets += os.readlink(descriptor) in unix_sockets
+    for thread in (process / "task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            pooled += (thread / "comm").read_text().startswith(GRPC_THREAD_NAMES)
+    connections = min(sockets // 2, GRPC_CONNECTIONS_MAX)
+    return {"descriptors": 3 * connections, "threads": 2 * connections + min(pooled, GRPC_THREADS_MAX)}
 
 
 def disk_usage(top):
@@ -67,7 +88,7 @@ def levels(samples, resource, process):
         parts = [amounts[-2 * third:-third], amounts[-third:]]
         return [statistics.median_low(part) for part in parts] if third >= ROUNDS_MIN[resource] else None
     third = samples[-1]["seconds"] / 3
-    parts = [[sample[resource][process] for sample in samples
+    parts = [[sample[resource][process] - sample["grpc"].get(process, {}).get(resource, 0) for sample in samples
               if start < sample["seconds"] <= start + third and process in sample[resource]]
              for start in (third, 2 * third)]
     assert min(map(len, parts)) >= SAMPLES_MIN, f"the run has too few samples of the {resource} of {process}"
