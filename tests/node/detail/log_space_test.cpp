@@ -276,6 +276,24 @@ TEST_CASE("a shortage awaits the removal of an older snapshot only while the res
     CHECK(saves(reserve - 1, true));
 }
 
+TEST_CASE("a new shortage relies on the last measurement of the store until the next one") {
+    constexpr u64 stored = 16U << 20;
+    modelled_log log;
+    u64 free = 0;
+    const auto fits = [&](u64 bytes) { return bytes <= free; };
+    const auto rejects_with = [&](u64 bytes) {
+        free = bytes;
+        log.space.compare_reserve({.own = {stored, stored / 4}, .may_shrink = true}, fits);
+        return log.space.rejects_commands();
+    };
+    for (const bool is_shared : {true, false}) {
+        rejects_with(stored);
+        log.space.on_store_measured(is_shared ? free : u64{1} << 40, fits);
+        CHECK_FALSE(rejects_with(4 * stored));
+        CHECK(rejects_with(stored) == is_shared);
+    }
+}
+
 TEST_CASE("a full node saves once the deletes pause, or after half the time of a save") {
     constexpr u64 stored = 16U << 20;
     modelled_log log;

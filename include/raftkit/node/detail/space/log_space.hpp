@@ -173,6 +173,7 @@ public:
     /// Records the store's free space, if it is known. Returns true if that changes the decisions.
     bool on_store_measured(std::optional<u64> free, auto fits) noexcept {
         const bool shares = free && *free / 2 < wanted_bytes_ && may_share_disk(*free, fits);
+        was_shared_ = shares;
         return std::exchange(shares_disk_, shares) != shares;
     }
     /// Returns true if a store with `free` bytes may be on the log's disk. Components do not
@@ -272,10 +273,11 @@ public:
     // ---- Does an entry fit? ----
 
     /// Returns true if ordinary entries must be rejected even though the storage has space. A
-    /// running save may delay the measurement of the store, so that save is protected meanwhile.
+    /// save or a removal may delay the measurement of the store. Until then, a running save is
+    /// protected, and the previous measurement holds.
     bool snapshot_needs_space() const noexcept {
-        return has_state_shortage_ ||
-               ((is_reached_ || is_at_margin()) && shares_disk_.value_or(is_saving_));
+        return has_state_shortage_ || ((is_reached_ || is_at_margin()) &&
+                                       shares_disk_.value_or(is_saving_ || was_shared_));
     }
     /// Returns true if a batch of `bytes`, which the last comparison has not seen, would take the
     /// space of the next snapshot. Its entries need space in the log, and may enlarge the snapshot.
@@ -404,6 +406,7 @@ private:
     leader_report leader_;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> shares_disk_;
+    bool was_shared_ = false;  // The result of the last measurement, also of an earlier shortage.
 
     index_t shrink_upto_;  // The last entry that a shared log has asked to discard, or 0.
     instant next_shrink_at_;
