@@ -30,7 +30,8 @@ using testing_support::sqlite_log;
 using testing_support::sqlite_objects;
 
 std::atomic<int> read_errno = 0, write_errno = 0;
-std::atomic<int> spared_writes = 0;  // These succeed before `write_errno` applies.
+std::atomic<int> spared_writes = 0;    // These succeed before `write_errno` applies.
+std::atomic<bool> fails_once = false;  // The next failed write clears `write_errno`.
 
 ssize_t faulty_read(int fd, void* into, std::size_t size, off_t at) {
     if (read_errno == 0) return pread(fd, into, size, at);
@@ -40,6 +41,7 @@ ssize_t faulty_read(int fd, void* into, std::size_t size, off_t at) {
 ssize_t faulty_write(int fd, const void* from, std::size_t size, off_t at) {
     if (write_errno == 0 || spared_writes-- > 0) return pwrite(fd, from, size, at);
     errno = write_errno;
+    if (fails_once.exchange(false)) write_errno = 0;
     return -1;
 }
 int faulty_truncate(int fd, off_t size) {
@@ -181,12 +183,15 @@ TEST_CASE_FIXTURE(faulty_directory, "a SQLite log reports no_space if its rollba
         CHECK(first.why().code == errc::no_space);
         CHECK(log.commit(change).why().code == errc::no_space);
         mend();
+        REQUIRE(log.commit({0, 0, {{0, std::to_string(key)}}}));
+        spared_writes = static_cast<int>(key * 3 / 4);
+        fails_once = true;
+        fail();  // SQLite may still hold the errno of the full disk.
+        CHECK(log.commit(change).why().code == errc::io);
+        mend();
         REQUIRE(log.commit(change));
     }
     CHECK(key > 10);
-    spared_writes = 0;
-    fail();
-    CHECK(log.commit({0, 0, {{key + 1, entry}}}).why().code == errc::io);
 }
 
 TEST_CASE_FIXTURE(faulty_directory, "a reset of a SQLite log does not copy it to the journal") {
