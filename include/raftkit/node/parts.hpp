@@ -52,9 +52,9 @@ struct node_parts : detail::node_state {
 
     /// Reports to the throttle policy that background work, such as a snapshot transfer, has
     /// processed `bytes`. Returns the time at which that work may continue.
-    instant admitted(bulk_use use, u64 bytes) noexcept {
+    instant admitted(bulk_use use, u64 bytes, bool ignores_log = false) noexcept {
         const u32 bounded = static_cast<u32>(std::min<u64>(bytes, 1U << 30));
-        return policies.throttle.admit({use, bounded, log_busy()}, now);
+        return policies.throttle.admit({use, bounded, log_busy() && !ignores_log}, now);
     }
     bool saves_deltas() const noexcept {
         return detail::capabilities_of(machine).captures_deltas &&

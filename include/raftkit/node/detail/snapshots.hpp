@@ -154,6 +154,7 @@ public:
     void job_stepped(const snapshot_step& step) {
         --shared_.running_steps;
         stalls_at_ = never;
+        if (saver_.record_progress(step.job)) scheduler.recheck_late_save();
         if (saver_.try_continue(step.job) || installer.try_continue(step.job) ||
             shipper.try_continue(step.job) || store_.try_continue(step.job))
             return;

@@ -47,7 +47,7 @@ public:
     /// Runs the next step of `job` once the throttle has admitted `job.bytes`.
     void run_throttled(work_job& job) {
         if (job.bytes != 0 && !job.cancelled()) {
-            const instant at = parts_.admitted(job.use, job.bytes);
+            const instant at = parts_.admitted(job.use, job.bytes, is_late_save(job));
             if (at > parts_.now && !closing()) return throttled.add(job, at);
         }
         run_now(job);
@@ -57,7 +57,7 @@ public:
         job.running = true;
         ++running_steps;
         job.low_priority = detail::adapts_to_log_latency(parts_.policies.throttle) &&
-                           parts_.log_busy() && !closing() &&
+                           parts_.log_busy() && !closing() && !is_late_save(job) &&
                            !detail::allows_large_steps(parts_.policies.throttle);
         if (job.needs_apply_thread) return parts_.run_on_apply_thread(parts_.apply_executor, job);
         parts_.policies.work_on.run(job);
@@ -157,6 +157,11 @@ private:
         std::optional<image> old_image;
         std::vector<writer> writers;
     };
+
+    // Such a job does not yield to the log, which would otherwise have to reject commands.
+    bool is_late_save(const work_job& job) const noexcept {
+        return job.use == bulk_use::save && parts_.space.is_save_late();
+    }
 
     Parts& parts_;
     lean_vector<owned<destroy_job>> destroy_jobs_;

@@ -56,6 +56,8 @@ public:
         check_at_bytes_ = written + (is_hosted ? 1 : parts_.space.comparison_step());
         return has_state && parts_.space.reserve_needs_save();
     }
+    /// Makes the next update() compare, however recent the last comparison is.
+    void invalidate() noexcept { check_at_ = {}; }
     /// Returns true, once, if the caller must pass the store's free space to measured().
     bool take_measurement_request() noexcept {
         if (measurement_ != measurement::wanted) return false;
@@ -75,7 +77,7 @@ public:
             if (is_elsewhere != shared_.is_store_elsewhere) hold({});  // The ledger changes.
             shared_.is_store_elsewhere = is_elsewhere;
         } else if (parts_.space.is_short() && parts_.space.on_store_measured(free, fits)) {
-            check_at_ = {};
+            invalidate();
         }
         const bool has_share = held_.stored != 0 || shared_.is_store_elsewhere;
         if (!free || !has_share || parts_.phase != node_phase::serving) return true;
@@ -99,6 +101,11 @@ public:
 
 private:
     enum class measurement : u8 { none, wanted, running };
+    // The space of the snapshots before the newest one.
+    struct older_snapshots {
+        u64 bytes = 0;
+        std::optional<u64> expendable;  // The space of those that a shortage may remove, if any.
+    };
     using storage = typename Parts::storage_type;
 
     static constexpr bool is_hosted = need::storage_ready_despite_budget<storage>;
@@ -155,32 +162,31 @@ private:
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
         const u64 log_bytes = shared_.is_store_elsewhere ? 0 : parts_.log_bytes;
-        const u64 releasable =
-            older_snapshot_bytes(covered) + log_bytes - std::min(log_bytes, growth);
+        const older_snapshots older = measure_older(covered);
+        const u64 releasable = older.bytes + log_bytes - std::min(log_bytes, growth);
         if (!parts_.space.is_short())
-            removal_ends_at_ = parts_.now + (has_expendable(covered) ? removal_time : duration{});
+            removal_ends_at_ = parts_.now + (older.expendable ? removal_time : duration{});
         const bool is_giving_up_older = parts_.now < removal_ends_at_;
         hold({stored, shared_.is_store_elsewhere ? 0 : growth, saved, releasable,
               shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
         snapshot_ledger* const host = is_hosted ? &disk : nullptr;
-        return {held_,      disk.total(), disk.largest(), padding,
-                may_shrink, host,         is_just_saved,  is_giving_up_older};
+        const u64 superseded = is_just_saved ? std::min(older.expendable.value_or(0), stored) : 0;
+        return {held_, disk.total(),  disk.largest(),     padding,   may_shrink,
+                host,  is_just_saved, is_giving_up_older, superseded};
     }
-    bool has_expendable(index_t covered) const noexcept {
-        return std::ranges::any_of(shared_.saves.kept().entries(), [&](const auto& each) {
-            return each.manifest.meta.id.at.index < covered && shared_.is_expendable(each);
-        });
-    }
-    u64 older_snapshot_bytes(index_t covered) const noexcept {
-        u64 bytes = 0;
+    older_snapshots measure_older(index_t covered) const noexcept {
+        older_snapshots older;
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             if (each.manifest.meta.id.at.index >= covered) continue;
             const u64 stored = shared_.stored_bytes(each.manifest);
             const u64 whole = stored != 0 ? stored : each.manifest.meta.bytes;
-            bytes += whole - std::min(whole, shared_.shared_bytes);
+            const u64 unshared = whole - std::min(whole, shared_.shared_bytes);
+            older.bytes += unshared;
+            if (shared_.is_expendable(each))
+                older.expendable = older.expendable.value_or(0) + unshared;
         }
-        return bytes;
+        return older;
     }
 
     // A leader's uncommitted entries count twice. If a later leader overwrites them, the log needs

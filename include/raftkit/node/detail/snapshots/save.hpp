@@ -107,6 +107,12 @@ public:
         parts_.notify(snapshot_failed{bulk_use::save, at, why, cause, {}});
     }
 
+    /// Records the progress after a step of `job`. Returns false unless it is an unfinished save.
+    bool record_progress(const operation* job) {
+        if (!job_ || job != &*job_ || job_->done) return false;
+        shared_.progress.update(bulk_use::save, job_->saved_bytes());
+        return true;
+    }
     /// Continues after a step of `job`. Returns false if the job belongs to another object.
     bool try_continue(const operation* job) {
         if constexpr (may_merge) {
@@ -191,7 +197,6 @@ private:
             if (!shared_.saves.may_publish()) job_->cancel();
             parts_.space.set_saving(shared_.saves.phase() == save_phase::saving);
         }
-        shared_.progress.update(bulk_use::save, job_->saved_bytes());
         shared_.run_throttled(*job_);
     }
 

@@ -105,6 +105,13 @@ public:
         reconsider_log();
     }
 
+    /// Lets a late save yield to the log again as soon as it has caught up.
+    void recheck_late_save() noexcept {
+        if (!parts_.space.is_save_late()) return;
+        reserve_.invalidate();
+        update_reserve();
+    }
+
     /// Consults the policies whose inputs have changed or whose wake_at() time has come.
     void advance() {
         if (serving_) wake_policies();

@@ -33,6 +33,7 @@
 #include <optional>
 #include <utility>
 
+#include <raftkit/base/prng.hpp>
 #include <raftkit/node/detail/space/save_delay.hpp>
 #include <raftkit/node/detail/space/snapshot_ledger.hpp>
 #include <raftkit/node/detail/space/space_rejections.hpp>
@@ -74,6 +75,14 @@ struct snapshot_forecast {
     snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
     bool is_just_saved = false;       ///< The removals after the last save may still be running.
     bool is_giving_up_older = false;  ///< A new shortage may still remove an older snapshot.
+    u64 superseded = 0;               ///< The bytes that the removals after the last save free.
+
+    /// Returns the free space beyond the reserve that the log needs during the rest of a save. The
+    /// headroom falls from 5/8 to 1/8 of `all.growth` as the save proceeds.
+    u64 headroom_for_save() const noexcept {
+        const u64 total = std::max<u64>(largest, 1), unsaved = total - std::min(total, all.written);
+        return all.growth / 8 + static_cast<u64>(detail_u128{all.growth / 2} * unsaved / total);
+    }
 };
 
 class log_space : public space_rejections {
@@ -146,15 +155,23 @@ public:
         awaits_release_ = is_short_ &&
                           (next.is_just_saved || (next.is_giving_up_older && fits(reserve))) &&
                           (awaits_release_ || fits(after_release));
-        const bool lacks_margin = is_short_ && next.largest != 0 &&
-                                  (is_at_margin() || grown > next.own.stored / 64) &&
-                                  !fits(unwritten(needed + next.all.stored / 16));
+        // Commands do not wait for the removal of the previous snapshot. Its bytes may briefly
+        // count twice, so only space that is really free lets a node leave the margin.
+        const auto will_fit = [&](u64 bytes) {
+            return fits(unwritten(bytes - std::min(bytes, next.superseded)));
+        };
+        const u64 with_margin = needed + next.all.stored / 16;
+        const bool lacks_margin =
+            is_short_ && next.largest != 0 &&
+            (is_at_margin() ? !fits(unwritten(with_margin))
+                            : grown > next.own.stored / 64 && !will_fit(with_margin));
         // During a save, the measurement may not include all that has been written.
         is_at_margin_ = lacks_margin || (is_short_ && is_at_margin() && next.all.written != 0);
         const bool has_grown = is_short_ && next.may_shrink && grown > next.own.stored / 8 &&
                                next.all.growth + next.padding > next.all.stored / 8;
         is_low_ = has_grown || is_at_margin_;
-        is_reached_ = has_grown && !fits(unwritten(reserve));
+        is_reached_ = has_grown && !will_fit(reserve);
+        is_save_late_ = is_low_ && !will_fit(reserve + next.headroom_for_save());
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
         is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
         if (!is_short_) shares_disk_.reset();
@@ -337,6 +354,10 @@ public:
                      has_state_shortage_;
     }
     bool is_save_urgent() const noexcept { return is_urgent_; }
+    /// Returns true if a save is running, and the log would reach the reserve before it completes.
+    bool is_save_late() const noexcept {
+        return is_saving_ && is_save_late_ && reserve_needs_save();
+    }
     /// Returns the space that a save must leave free. If only the save can free space, that is
     /// just enough for writing votes.
     u64 free_bytes_min(auto fits) const noexcept {
@@ -402,7 +423,7 @@ private:
     instant granted_until_;
     save_delay delay_;
     bool is_allowance_open_ = false, allowance_awaits_save_ = false;
-    bool is_saving_ = false, is_urgent_ = false, is_quorum_full_ = false;
+    bool is_saving_ = false, is_urgent_ = false, is_save_late_ = false, is_quorum_full_ = false;
     leader_report leader_;
     // Whether the store is short of the same space as the log. Empty until it has been measured.
     std::optional<bool> shares_disk_;
