@@ -51,7 +51,8 @@ struct node_parts : detail::node_state {
     ~node_parts() { core.reset(); }
 
     /// Reports to the throttle policy that background work, such as a snapshot transfer, has
-    /// processed `bytes`. Returns the time at which that work may continue.
+    /// processed `bytes`. Returns the time at which that work may continue. With `ignores_log`, the
+    /// policy is told that the log is idle.
     instant admitted(bulk_use use, u64 bytes, bool ignores_log = false) noexcept {
         const u32 bounded = static_cast<u32>(std::min<u64>(bytes, 1U << 30));
         return policies.throttle.admit({use, bounded, log_busy() && !ignores_log}, now);

@@ -158,9 +158,11 @@ private:
         std::vector<writer> writers;
     };
 
-    // Such a job does not yield to the log, which would otherwise have to reject commands.
+    // A late save does not yield to the log, which would otherwise have to reject commands. A
+    // hosted group cannot decide that alone, because it shares the log and the throttle.
     bool is_late_save(const work_job& job) const noexcept {
-        return job.use == bulk_use::save && parts_.space.is_save_late();
+        return job.use == bulk_use::save && parts_.space.is_save_late() &&
+               progress.find(bulk_use::save) != nullptr && parts_.options.resources == nullptr;
     }
 
     Parts& parts_;

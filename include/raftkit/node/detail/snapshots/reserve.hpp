@@ -45,9 +45,10 @@ public:
             return false;
         }
         if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
+        const bool has_new_snapshot = std::exchange(newest_, newest) != newest;
+        if (has_new_snapshot) appended_at_save_ = parts_.appended_bytes;
         parts_.space.compare_reserve(has_state ? forecast_save() : forecast_install(written),
                                      shared_.snapshot_fits());
-        const bool has_new_snapshot = std::exchange(newest_, newest) != newest;
         if (has_new_snapshot) parts_.space.renew_allowance();
         if (measurement_ == measurement::none && needs_measurement(has_new_snapshot))
             measurement_ = measurement::wanted;
@@ -171,7 +172,10 @@ private:
               shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
         snapshot_ledger* const host = is_hosted ? &disk : nullptr;
-        const u64 superseded = is_just_saved ? std::min(older.expendable.value_or(0), stored) : 0;
+        // A slow or failed removal must not let the log take more than half of the margin.
+        const bool trusts_removal =
+            is_just_saved && parts_.appended_bytes - appended_at_save_ < stored / 64;
+        const u64 superseded = trusts_removal ? std::min(older.expendable.value_or(0), stored) : 0;
         return {held_, disk.total(),  disk.largest(),     padding,   may_shrink,
                 host,  is_just_saved, is_giving_up_older, superseded};
     }
@@ -208,6 +212,7 @@ private:
     u64 check_at_bytes_ = 0;
     index_t newest_;
     instant removal_ends_at_{};   // When the current shortage should have freed older snapshots.
+    u64 appended_at_save_ = 0;    // The bytes that had been appended before the newest snapshot.
     u64 written_with_state_ = 0;  // The log position at which the node last had a state.
 };
 

@@ -155,8 +155,8 @@ public:
         awaits_release_ = is_short_ &&
                           (next.is_just_saved || (next.is_giving_up_older && fits(reserve))) &&
                           (awaits_release_ || fits(after_release));
-        // Commands do not wait for the removal of the previous snapshot. Its bytes may briefly
-        // count twice, so only space that is really free lets a node leave the margin.
+        // Commands do not wait for the removal of the previous snapshot. The bytes that it has
+        // freed so far count twice, so only space that is really free lets a node leave the margin.
         const auto will_fit = [&](u64 bytes) {
             return fits(unwritten(bytes - std::min(bytes, next.superseded)));
         };
@@ -354,10 +354,8 @@ public:
                      has_state_shortage_;
     }
     bool is_save_urgent() const noexcept { return is_urgent_; }
-    /// Returns true if a save is running, and the log would reach the reserve before it completes.
-    bool is_save_late() const noexcept {
-        return is_saving_ && is_save_late_ && reserve_needs_save();
-    }
+    /// Returns true if the log would reach the reserve before a save completes.
+    bool is_save_late() const noexcept { return is_save_late_ && reserve_needs_save(); }
     /// Returns the space that a save must leave free. If only the save can free space, that is
     /// just enough for writing votes.
     u64 free_bytes_min(auto fits) const noexcept {
