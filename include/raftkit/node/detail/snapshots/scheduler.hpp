@@ -107,7 +107,9 @@ public:
 
     /// Lets a late save yield to the log again as soon as it has caught up.
     void recheck_late_save() noexcept {
-        if (!parts_.space.is_save_late()) return;
+        if (!parts_.space.is_save_late() ||
+            !detail::adapts_to_log_latency(parts_.policies.throttle))
+            return;
         reserve_.invalidate();
         update_reserve();
     }
