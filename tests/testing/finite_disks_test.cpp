@@ -65,22 +65,40 @@ TEST_CASE("a disk for two snapshots suffices, because the older one is given up"
     for (const node_id id : nodes.all) CHECK(nodes.status(id).snapshots_saved > 10);
 }
 
-TEST_CASE("the space that a save is about to release does not start the next save") {
-    constexpr u32 large_state = 10 * state_bytes;
-    swarm plan = finite_disks(4 * large_state);
-    plan.image_weight = large_state;
-    // A save takes so many steps that the log grows by more than an eighth of the state meanwhile.
-    network_cluster nodes(plan, 16U << 10,
-                          [](node_options& options) { options.snapshot_chunk_bytes = 4096; });
-    const node_id leader = nodes.leader();
-    for (int count = 0; count < 1500; ++count) {
-        for (const node_id id : nodes.all) nodes.seat(id).disk().commit_journal();
-        nodes.write(leader, 7000);
-        nodes.run(milliseconds(4));
+// Sends 400 commands to nodes with a state of 2 MB. A save takes so many steps that the log grows
+// by about an eighth of the state meanwhile. The log removes one file every 4 ms, so it would fall
+// behind with smaller segments.
+struct busy_cluster : network_cluster {
+    static swarm plan_of(u64 disk_bytes) {
+        swarm made = finite_disks(disk_bytes);
+        made.image_weight = 10 * state_bytes;
+        return made;
     }
+    busy_cluster(u64 disk_bytes, u32 command_bytes)
+        : network_cluster(plan_of(disk_bytes), 128U << 10,
+                          [](node_options& options) { options.snapshot_chunk_bytes = 4096; }) {
+        const node_id first_leader = leader();
+        for (int count = 0; count < 400; ++count) {
+            for (const node_id id : all) seat(id).disk().commit_journal();
+            write(first_leader, command_bytes);
+            run(milliseconds(4));
+        }
+    }
+};
+
+TEST_CASE("the space that a save is about to release does not start the next save") {
+    busy_cluster nodes(9'000'000, 40'000);
     for (const node_id id : nodes.all) {
-        CHECK(nodes.status(id).applied > index_t{1000});
-        CHECK(nodes.status(id).snapshots_saved < 20);
+        CHECK(nodes.status(id).applied > index_t{395});
+        CHECK(nodes.status(id).snapshots_saved < 12);
+    }
+}
+
+TEST_CASE("no member rejects entries while it removes its previous snapshot") {
+    busy_cluster nodes(8'000'000, 30'000);
+    for (const node_id id : nodes.all) {
+        CHECK(nodes.status(id).applied > index_t{395});
+        CHECK(nodes.status(id).snapshots_saved > 5);
     }
 }
 

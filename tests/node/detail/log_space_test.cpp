@@ -294,6 +294,20 @@ TEST_CASE("a new shortage relies on the last measurement of the store until the 
     }
 }
 
+TEST_CASE("a superseded snapshot keeps a node out of the margin, but does not let it leave") {
+    constexpr u64 stored = 16U << 20;
+    modelled_log log;
+    const auto is_outgrown = [&](u64 superseded) {
+        const auto fits = [&](u64 bytes) { return bytes <= stored / 2; };
+        log.space.compare_reserve({.own = {stored, stored / 32}, .superseded = superseded}, fits);
+        log.space.on_store_measured(stored / 2, fits);
+        return log.space.is_outgrown();
+    };
+    CHECK_FALSE(is_outgrown(stored));
+    CHECK(is_outgrown(0));
+    CHECK(is_outgrown(stored));
+}
+
 TEST_CASE("a full node saves once the deletes pause, or after half the time of a save") {
     constexpr u64 stored = 16U << 20;
     modelled_log log;

@@ -45,9 +45,10 @@ public:
             return false;
         }
         if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
+        const bool has_new_snapshot = std::exchange(newest_, newest) != newest;
+        if (has_new_snapshot) appended_at_save_ = parts_.appended_bytes;
         parts_.space.compare_reserve(has_state ? forecast_save() : forecast_install(written),
                                      shared_.snapshot_fits());
-        const bool has_new_snapshot = std::exchange(newest_, newest) != newest;
         if (has_new_snapshot) parts_.space.renew_allowance();
         if (measurement_ == measurement::none && needs_measurement(has_new_snapshot))
             measurement_ = measurement::wanted;
@@ -101,6 +102,11 @@ public:
 
 private:
     enum class measurement : u8 { none, wanted, running };
+    // The space of the snapshots before the newest one.
+    struct older_snapshots {
+        u64 bytes = 0;
+        std::optional<u64> expendable;  // The space of those that a shortage may remove, if any.
+    };
     using storage = typename Parts::storage_type;
 
     static constexpr bool is_hosted = need::storage_ready_despite_budget<storage>;
@@ -157,32 +163,34 @@ private:
         }
         const bool may_shrink = log.uncommitted_bytes != 0 || !shared_.saves.has_nothing_new();
         const u64 log_bytes = shared_.is_store_elsewhere ? 0 : parts_.log_bytes;
-        const u64 releasable =
-            older_snapshot_bytes(covered) + log_bytes - std::min(log_bytes, growth);
+        const older_snapshots older = measure_older(covered);
+        const u64 releasable = older.bytes + log_bytes - std::min(log_bytes, growth);
         if (!parts_.space.is_short())
-            removal_ends_at_ = parts_.now + (has_expendable(covered) ? removal_time : duration{});
+            removal_ends_at_ = parts_.now + (older.expendable ? removal_time : duration{});
         const bool is_giving_up_older = parts_.now < removal_ends_at_;
         hold({stored, shared_.is_store_elsewhere ? 0 : growth, saved, releasable,
               shared_.shared_bytes});
         snapshot_ledger& disk = shared_.ledger();
         snapshot_ledger* const host = is_hosted ? &disk : nullptr;
-        return {held_,      disk.total(), disk.largest(), padding,
-                may_shrink, host,         is_just_saved,  is_giving_up_older};
+        // A slow or failed removal must not let the log take more than half of the margin.
+        const bool trusts_removal =
+            is_just_saved && parts_.appended_bytes - appended_at_save_ < stored / 64;
+        const u64 superseded = trusts_removal ? std::min(older.expendable.value_or(0), stored) : 0;
+        return {held_, disk.total(),  disk.largest(),     padding,   may_shrink,
+                host,  is_just_saved, is_giving_up_older, superseded};
     }
-    bool has_expendable(index_t covered) const noexcept {
-        return std::ranges::any_of(shared_.saves.kept().entries(), [&](const auto& each) {
-            return each.manifest.meta.id.at.index < covered && shared_.is_expendable(each);
-        });
-    }
-    u64 older_snapshot_bytes(index_t covered) const noexcept {
-        u64 bytes = 0;
+    older_snapshots measure_older(index_t covered) const noexcept {
+        older_snapshots older;
         for (const kept_snapshots::entry& each : shared_.saves.kept().entries()) {
             if (each.manifest.meta.id.at.index >= covered) continue;
             const u64 stored = shared_.stored_bytes(each.manifest);
             const u64 whole = stored != 0 ? stored : each.manifest.meta.bytes;
-            bytes += whole - std::min(whole, shared_.shared_bytes);
+            const u64 unshared = whole - std::min(whole, shared_.shared_bytes);
+            older.bytes += unshared;
+            if (shared_.is_expendable(each))
+                older.expendable = older.expendable.value_or(0) + unshared;
         }
-        return bytes;
+        return older;
     }
 
     // A leader's uncommitted entries count twice. If a later leader overwrites them, the log needs
@@ -204,6 +212,7 @@ private:
     u64 check_at_bytes_ = 0;
     index_t newest_;
     instant removal_ends_at_{};   // When the current shortage should have freed older snapshots.
+    u64 appended_at_save_ = 0;    // The bytes that had been appended before the newest snapshot.
     u64 written_with_state_ = 0;  // The log position at which the node last had a state.
 };
 

@@ -75,6 +75,7 @@ struct snapshot_forecast {
     snapshot_ledger* host = nullptr;  ///< The ledger of the host, or null for a single node.
     bool is_just_saved = false;       ///< The removals after the last save may still be running.
     bool is_giving_up_older = false;  ///< A new shortage may still remove an older snapshot.
+    u64 superseded = 0;               ///< The bytes that the removals after the last save free.
 
     /// Returns the free space beyond the reserve that the log needs during the rest of a save. The
     /// headroom falls from 5/8 to 1/8 of `all.growth` as the save proceeds.
@@ -154,16 +155,23 @@ public:
         awaits_release_ = is_short_ &&
                           (next.is_just_saved || (next.is_giving_up_older && fits(reserve))) &&
                           (awaits_release_ || fits(after_release));
-        const bool lacks_margin = is_short_ && next.largest != 0 &&
-                                  (is_at_margin() || grown > next.own.stored / 64) &&
-                                  !fits(unwritten(needed + next.all.stored / 16));
+        // Commands do not wait for the removal of the previous snapshot. The bytes that it has
+        // freed so far count twice, so only space that is really free lets a node leave the margin.
+        const auto will_fit = [&](u64 bytes) {
+            return fits(unwritten(bytes - std::min(bytes, next.superseded)));
+        };
+        const u64 with_margin = needed + next.all.stored / 16;
+        const bool lacks_margin =
+            is_short_ && next.largest != 0 &&
+            (is_at_margin() ? !fits(unwritten(with_margin))
+                            : grown > next.own.stored / 64 && !will_fit(with_margin));
         // During a save, the measurement may not include all that has been written.
         is_at_margin_ = lacks_margin || (is_short_ && is_at_margin() && next.all.written != 0);
         const bool has_grown = is_short_ && next.may_shrink && grown > next.own.stored / 8 &&
                                next.all.growth + next.padding > next.all.stored / 8;
         is_low_ = has_grown || is_at_margin_;
-        is_reached_ = has_grown && !fits(unwritten(reserve));
-        is_save_late_ = is_low_ && !fits(unwritten(reserve + next.headroom_for_save()));
+        is_reached_ = has_grown && !will_fit(reserve);
+        is_save_late_ = is_low_ && !will_fit(reserve + next.headroom_for_save());
         const u64 free_min = std::min(options_.snapshot_free_min, u64{1} << 60);
         is_disk_small_ = is_disk_small() && !fits(reserve + free_min);
         if (!is_short_) shares_disk_.reset();
