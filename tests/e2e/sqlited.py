@@ -522,14 +522,11 @@ def test_too_many_clients():
         cluster.leader()
         with socket.create_connection(("127.0.0.1", node.client)) as first:
             crowd = [socket.create_connection(("127.0.0.1", node.client)) for _ in range(150)]
-
-            def is_rejected():
+            status, _, said = node.http("GET", "/status")
+            while status == 200 and len(crowd) < 160:
                 # The server may notice only now that an earlier client has left, which frees a descriptor.
                 crowd.append(socket.create_connection(("127.0.0.1", node.client)))
-                reply = node.http("GET", "/status")
-                return reply[0] != 200 and reply
-
-            status, _, said = wait_until(is_rejected, "the rejection of a client")
+                status, _, said = node.http("GET", "/status")
             assert (status, json.loads(said)) == (503, {"error": "max number of clients reached"}), (status, said)
             first.sendall(b"GET /readyz HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
             assert first.recv(1000).startswith(b"HTTP/1.1 200 ")

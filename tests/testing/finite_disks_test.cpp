@@ -94,7 +94,7 @@ TEST_CASE("the space that a save is about to release does not start the next sav
     }
 }
 
-TEST_CASE("no member rejects entries while it removes its previous snapshot") {
+TEST_CASE("commands succeed while the members remove their previous snapshots") {
     busy_cluster nodes(8'000'000, 30'000);
     for (const node_id id : nodes.all) {
         CHECK(nodes.status(id).applied > index_t{395});

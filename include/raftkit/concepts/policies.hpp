@@ -91,7 +91,7 @@ constexpr const char* name_of(bulk_use use) noexcept {
 struct bulk_request {
     bulk_use use{};
     u32 bytes = 0;
-    bool log_busy = false;  ///< The log grew in the last 50 ms. Always false for a late save.
+    bool log_busy = false;  ///< The log grew in the last 50 ms. False for a node's late save.
 };
 template <class T>
 concept throttle_policy =

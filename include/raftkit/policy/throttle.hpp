@@ -134,7 +134,8 @@ private:
 //
 // Sends have priority, because a follower that gets its snapshot more slowly than the log grows
 // never catches up. They only read the disk, so they may use `send_factor` times the current rate,
-// and they do not wait behind a save. `busy_bytes_per_second` limits the sum of all work.
+// and they do not wait behind a save. `busy_bytes_per_second` limits the sum of all work
+// whose request has `log_busy`.
 struct adaptive {
     u64 busy_bytes_per_second = 512u << 20;  // at most
     u64 least_bytes_per_second = 16u << 20;  // whatever the log takes: a save must end, too

@@ -29,7 +29,7 @@ public:
     /// Compares the free space with the reserve, if either may have changed. `applies` is false if
     /// a snapshot cannot shrink the log now. Returns true if a new comparison calls for a snapshot.
     bool update(bool applies) noexcept {
-        const u64 written = parts_.appended_bytes + parts_.appended_entries * commit_padding_max;
+        const u64 written = log_position();
         const bool has_state = parts_.phase != node_phase::needs_install;
         if (has_state) written_with_state_ = written;
         const index_t newest = shared_.saves.newest();
@@ -46,7 +46,7 @@ public:
         }
         if (parts_.now < check_at_ && written < check_at_bytes_ && newest == newest_) return false;
         const bool has_new_snapshot = std::exchange(newest_, newest) != newest;
-        if (has_new_snapshot) appended_at_save_ = parts_.appended_bytes;
+        if (has_new_snapshot) written_at_save_ = written;
         parts_.space.compare_reserve(has_state ? forecast_save() : forecast_install(written),
                                      shared_.snapshot_fits());
         if (has_new_snapshot) parts_.space.renew_allowance();
@@ -124,6 +124,10 @@ private:
         due = parts_.now + minutes(1);
         return true;
     }
+    // Returns an upper bound of the bytes that the log has written since the start.
+    u64 log_position() const noexcept {
+        return parts_.appended_bytes + parts_.appended_entries * commit_padding_max;
+    }
     void hold(const disk_share& next) {
         if (next != held_) shared_.ledger().replace(held_, next);
     }
@@ -174,7 +178,7 @@ private:
         snapshot_ledger* const host = is_hosted ? &disk : nullptr;
         // A slow or failed removal must not let the log take more than half of the margin.
         const bool trusts_removal =
-            is_just_saved && parts_.appended_bytes - appended_at_save_ < stored / 64;
+            is_just_saved && log_position() - written_at_save_ < stored / 64;
         const u64 superseded = trusts_removal ? std::min(older.expendable.value_or(0), stored) : 0;
         return {held_, disk.total(),  disk.largest(),     padding,   may_shrink,
                 host,  is_just_saved, is_giving_up_older, superseded};
@@ -212,7 +216,7 @@ private:
     u64 check_at_bytes_ = 0;
     index_t newest_;
     instant removal_ends_at_{};   // When the current shortage should have freed older snapshots.
-    u64 appended_at_save_ = 0;    // The bytes that had been appended before the newest snapshot.
+    u64 written_at_save_ = 0;     // The log position at which the newest snapshot was published.
     u64 written_with_state_ = 0;  // The log position at which the node last had a state.
 };
 

@@ -155,8 +155,8 @@ public:
         awaits_release_ = is_short_ &&
                           (next.is_just_saved || (next.is_giving_up_older && fits(reserve))) &&
                           (awaits_release_ || fits(after_release));
-        // Commands do not wait for the removal of the previous snapshot. The bytes that it has
-        // freed so far count twice, so only space that is really free lets a node leave the margin.
+        // The first commands after a save may rely on the removal of the previous snapshot. The
+        // bytes freed so far count twice, so only real free space lets a node leave the margin.
         const auto will_fit = [&](u64 bytes) {
             return fits(unwritten(bytes - std::min(bytes, next.superseded)));
         };
