@@ -243,3 +243,7 @@ TEST_CASE("a leader with a slow disk transfers leadership although the only fit 
 TEST_CASE("a leader sends no pending snapshot offer to a peer that has just been downgraded") {
     CHECK(run_old_seed(draw_swarm(19'006'792)).ok);
 }
+
+TEST_CASE("a failed read may stop a core that holds an unwritten configuration") {
+    CHECK(run_or_tell(draw_swarm(910'003'632)).ok);
+}

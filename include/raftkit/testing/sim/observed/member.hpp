@@ -139,7 +139,10 @@ void observed_member<Node>::check_state() {
         // The core of a node that has stopped may hold entries that never reached the log.
         const bool logs = !witness_->disk->crashed() && !witness_->failed && !node_->closed();
         if (logs) in_->check.check_commit(id_);
-        if (logs && node_->members() != nullptr) in_->check.check_in_force(id_, *node_->members());
+        // A failed read of the log stops the core before the node has closed.
+        const bool has_stopped = own != nullptr && own->status().stopped;
+        if (logs && !has_stopped && node_->members() != nullptr)
+            in_->check.check_in_force(id_, *node_->members());
         // A starting node counts its snapshot as applied before the state machine has restored it,
         // and may stop during the restore.
         const bool runs = phase_ == node_phase::replaying || phase_ == node_phase::serving;
