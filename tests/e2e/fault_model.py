@@ -388,7 +388,8 @@ def log_fills_disk(cell):
     """members whose logs fill their disks take snapshots that no trigger has asked for, and keep serving"""
     if not cell.disks[cell.victim.id].mount:
         raise NotRun("this host allows no mount namespace")
-    bytes_left, padding = 4 << 20, 30000
+    # A node with RocksDB keeps further space for its database, as docs/guides/rocksdb.md describes.
+    bytes_left, padding = (10 if cell.in_rocksdb else 4) << 20, 30000
     cell.stop_load()
     with faults.full_disk(*cell.nodes, bytes_left=bytes_left):
         cell.start_load(padding)
