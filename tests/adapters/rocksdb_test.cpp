@@ -608,6 +608,39 @@ TEST_CASE_FIXTURE(failing_disk,
     CHECK(testing_support::eventually([&] { return needed() == 1000; }));
 }
 
+TEST_CASE_FIXTURE(disk, "a requested compaction starts only after RocksDB's own is reported") {
+    struct held_compactions : rocksdb::EventListener {
+        void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
+            engine = db;
+            is_held.wait(true);
+        }
+        std::atomic<rocksdb::DB*> engine{nullptr};
+        std::atomic<bool> is_held{true};
+    };
+    const auto listener = std::make_shared<held_compactions>();
+    options.listeners.push_back(listener);
+    options.level0_file_num_compaction_trigger = 2;
+    stored_notebook state = open();
+    for (const u64 index : {1U, 2U}) {
+        REQUIRE(write(state, index, {"a", "x"}));
+        REQUIRE(state.flush());
+    }
+    REQUIRE(testing_support::eventually([&] { return listener->engine != nullptr; }));
+    CHECK_FALSE(state.poll_compaction(reclaim).is_running);
+    listener->is_held = false;
+    listener->is_held.notify_all();
+    REQUIRE(testing_support::eventually([&] {
+        u64 running = 0;
+        return listener->engine.load()->GetIntProperty("rocksdb.num-running-compactions",
+                                                       &running) &&
+               running == 0;
+    }));
+    REQUIRE(write(state, 3, {"a", "x"}));
+    CHECK_FALSE(state.poll_compaction(reclaim).is_running);
+    CHECK(
+        testing_support::eventually([&] { return state.poll_compaction(reclaim).completed > 1; }));
+}
+
 TEST_CASE_FIXTURE(disk, "a database that is low on space compacts its overwritten data once") {
     stored_notebook state = open();
     REQUIRE(write(state, 1, {"a", std::string(100'000, 'x')}));

@@ -394,6 +394,30 @@ TEST_CASE("an engine that is low on space gets only deletes, and its snapshot is
     CHECK_FALSE(three.write("c"));
 }
 
+TEST_CASE("an engine that is low on space compacts again only after its snapshot is renewed") {
+    engines<false, true> one(1);
+    one.at(1).files.set_capacity(100 << 20);
+    engine_switches& switches = one.switches(1);
+    switches.unflushed = 1 << 20;
+    switches.compaction.bytes_needed = 100 << 20;
+    REQUIRE_FALSE(one.write("a"));
+    REQUIRE(one.reaches(1, health::no_space));
+    one.run(seconds(2));
+    one.at(1).work.closed = true;
+    SUBCASE("the renewal is slow") {}
+    SUBCASE("an earlier save is slow") {
+        one.at(1).is_due = true;
+        REQUIRE_FALSE(one.write("-"));
+    }
+    ++switches.compaction.completed;
+    one.run(seconds(1));
+    switches.compaction_requests = 0;
+    one.run(seconds(10));
+    CHECK(switches.compaction_requests == 0);
+    one.at(1).work.open();
+    CHECK(one.run_until([&] { return switches.compaction_requests != 0; }));
+}
+
 TEST_CASE("a leader with full followers accepts deletes, and all commands once their disks grow") {
     engines<false, true> three(3);
     const std::array<u64, 2> followers{three.follower(), 6 - three.first - three.follower()};

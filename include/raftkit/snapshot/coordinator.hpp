@@ -135,6 +135,10 @@ public:
         wants_renewal_ = !kept_.empty() || phase_ != save_phase::idle;
     }
     bool wants_renewal() const noexcept { return wants_renewal_; }
+    /// Returns true while a renewal runs, or waits for an earlier save.
+    bool is_renewing() const noexcept {
+        return phase_ != save_phase::idle && (is_renewing_ || wants_renewal_);
+    }
     /// Returns true once after a requested renewal, when the older snapshots can be removed.
     bool take_renewal() noexcept { return std::exchange(has_renewed_, false); }
 

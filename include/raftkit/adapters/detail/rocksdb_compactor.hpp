@@ -32,6 +32,13 @@ public:
         (void)database_.engine().SetOptions(
             {{"disable_auto_compactions", pauses ? "true" : "false"}});
     }
+    /// Returns true if a compaction is running, or has completed since the previous call. The node
+    /// must release the tables that it replaces before another compaction fits.
+    bool has_recent_compaction() {
+        const bool is_compacting = database_.is_compacting();
+        const u64 completed = database_.compactions();
+        return std::exchange(seen_compactions_, completed) != completed || is_compacting;
+    }
     /// Returns true if there are new writes, or if `free_bytes` have grown since a failure. A
     /// compaction that does not fit fills the disk before it fails, so it is not simply repeated.
     bool is_due(u64 free_bytes) const noexcept {
@@ -79,6 +86,7 @@ private:
 
     const rocksdb_database& database_;
     bool pauses_others_ = false;
+    u64 seen_compactions_ = 0;
     std::optional<pthread_t> thread_;
     std::atomic<bool> is_running_{false};  // While it is true, the thread owns the members below.
     index_t compacted_;

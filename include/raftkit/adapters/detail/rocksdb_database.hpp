@@ -257,6 +257,9 @@ public:
         return std::min(all, std::max<u64>(compaction_bytes_max_, listener_->compaction_bytes));
     }
     u64 compactions() const noexcept { return listener_->compactions; }
+    bool is_compacting() const {
+        return property(rocksdb::DB::Properties::kNumRunningCompactions) != 0;
+    }
     /// Returns the first corruption that any call has found since open().
     error corruption() const {
         if (!is_corrupt_) return {};

@@ -118,8 +118,8 @@ public:
         if (failure()) return {};
         if (!options_.disable_auto_compactions)
             compactor_->pause_others(mode != compaction_mode::automatic);
-        if (mode == compaction_mode::reclaim && compactor_->is_due(free_bytes()) &&
-            rocksdb_compactor::take_turn()) {
+        if (!compactor_->has_recent_compaction() && mode == compaction_mode::reclaim &&
+            compactor_->is_due(free_bytes()) && rocksdb_compactor::take_turn()) {
             request_flush();
             compactor_->start(free_bytes());
         }

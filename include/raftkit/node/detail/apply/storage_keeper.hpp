@@ -18,14 +18,15 @@ namespace detail {
 
 class storage_keeper {
 public:
-    /// The requests of the event loop, which can be combined.
-    enum request : u8 { recheck = 1, flush = 2, close = 4 };
+    /// The requests of the event loop, which can be combined. `compact` accompanies `recheck`.
+    enum request : u8 { recheck = 1, flush = 2, close = 4, compact = 8 };
 
     explicit storage_keeper(const storage_hooks& hooks) noexcept : hooks_(hooks) {}
 
     /// Retries a postponed commit if that is due, and returns the error of that attempt.
     error begin_step(u8 requests) noexcept {
         is_due_ = (requests & recheck) != 0;
+        may_compact_ = (requests & compact) != 0;
         wants_flush_ |= (requests & flush) != 0;
         if ((requests & close) != 0 && !std::exchange(is_closing_, true)) release_reserve();
         if (!is_postponed || !(is_due_ || is_closing_)) return {};
@@ -102,7 +103,9 @@ private:
         if (std::exchange(measured_step_, step) == step && !is_due_) return {};
         // A compaction waits until the node has had time to drop the files that snapshots link.
         using enum compaction_mode;
-        const auto mode = !is_low ? automatic : is_due_ && ++low_checks_ > 3 ? reclaim : paused;
+        const auto mode = !is_low                             ? automatic
+                          : may_compact_ && ++low_checks_ > 3 ? reclaim
+                                                              : paused;
         const compaction_status engine = hooks_.poll_compaction(hooks_.machine, mode);
         if (is_reclaiming())
             has_compacted |= std::exchange(compactions_, engine.completed) != engine.completed;
@@ -135,7 +138,7 @@ private:
     u64 wanted_bytes_ = 0, reserved_bytes_ = 0;
     u64 measured_step_ = ~u64{0}, compactions_ = ~u64{0}, low_checks_ = 0;
     bool is_compacting_ = false, is_paused_ = false;
-    bool is_due_ = false, wants_flush_ = false, is_closing_ = false;
+    bool is_due_ = false, may_compact_ = false, wants_flush_ = false, is_closing_ = false;
 };
 
 }  // namespace detail

@@ -30,11 +30,14 @@ public:
             check_at_ = earliest(check_at_, parts_.now + parts_.options.heartbeat_interval * 2);
     }
 
-    /// Asks the state machine to check its storage again, if that is due.
-    void advance() {
+    /// Asks the state machine to check its storage again, if that is due. While the node
+    /// `is_renewing_snapshot`, the old snapshot still holds the files that the last compaction
+    /// replaced, so another compaction would need space for a third copy of the state.
+    void advance(bool is_renewing_snapshot) {
         if (parts_.now < check_at_) return;
         check_at_ = never;
         parts_.queue.ask_storage(storage_keeper::recheck);
+        if (!is_renewing_snapshot) parts_.queue.ask_storage(storage_keeper::compact);
         parts_.queue.expire_reads(parts_.now);
     }
     instant deadline() const noexcept { return check_at_; }
