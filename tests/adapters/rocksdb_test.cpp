@@ -608,15 +608,21 @@ TEST_CASE_FIXTURE(failing_disk,
     CHECK(testing_support::eventually([&] { return needed() == 1000; }));
 }
 
+// Blocks each compaction at its start until release() is called.
+struct held_compactions : rocksdb::EventListener {
+    void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
+        engine = db;
+        is_held.wait(true);
+    }
+    void release() {
+        is_held = false;
+        is_held.notify_all();
+    }
+    std::atomic<rocksdb::DB*> engine{nullptr};
+    std::atomic<bool> is_held{true};
+};
+
 TEST_CASE_FIXTURE(disk, "a requested compaction starts only after RocksDB's own is reported") {
-    struct held_compactions : rocksdb::EventListener {
-        void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
-            engine = db;
-            is_held.wait(true);
-        }
-        std::atomic<rocksdb::DB*> engine{nullptr};
-        std::atomic<bool> is_held{true};
-    };
     const auto listener = std::make_shared<held_compactions>();
     options.listeners.push_back(listener);
     options.level0_file_num_compaction_trigger = 2;
@@ -627,8 +633,7 @@ TEST_CASE_FIXTURE(disk, "a requested compaction starts only after RocksDB's own 
     }
     REQUIRE(testing_support::eventually([&] { return listener->engine != nullptr; }));
     CHECK_FALSE(state.poll_compaction(reclaim).is_running);
-    listener->is_held = false;
-    listener->is_held.notify_all();
+    listener->release();
     REQUIRE(testing_support::eventually([&] {
         u64 running = 0;
         return listener->engine.load()->GetIntProperty("rocksdb.num-running-compactions",
@@ -639,6 +644,24 @@ TEST_CASE_FIXTURE(disk, "a requested compaction starts only after RocksDB's own 
     CHECK_FALSE(state.poll_compaction(reclaim).is_running);
     CHECK(
         testing_support::eventually([&] { return state.poll_compaction(reclaim).completed > 1; }));
+}
+
+TEST_CASE_FIXTURE(disk, "RocksDB's own compactions stay paused during a requested one") {
+    const auto listener = std::make_shared<held_compactions>();
+    options.listeners.push_back(listener);
+    stored_notebook state = open();
+    REQUIRE(write(state, 1, {"a", "x"}));
+    REQUIRE(testing_support::eventually([&] { return state.poll_compaction(reclaim).is_running; }));
+    REQUIRE(testing_support::eventually([&] { return listener->engine != nullptr; }));
+    const auto is_paused = [&] {
+        return listener->engine.load()->GetOptions().disable_auto_compactions;
+    };
+    CHECK(state.poll_compaction(automatic).is_running);
+    CHECK(is_paused());
+    listener->release();
+    REQUIRE(
+        testing_support::eventually([&] { return !state.poll_compaction(automatic).is_running; }));
+    CHECK_FALSE(is_paused());
 }
 
 TEST_CASE_FIXTURE(disk, "a database that is low on space compacts its overwritten data once") {

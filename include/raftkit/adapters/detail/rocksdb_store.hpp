@@ -116,15 +116,16 @@ public:
     }
     compaction_status poll_compaction(compaction_mode mode) {
         if (failure()) return {};
+        // This is read first, so that the count below includes a compaction that has ended.
+        bool is_running = compactor_->is_running();
         if (!options_.disable_auto_compactions)
-            compactor_->pause_others(mode != compaction_mode::automatic);
+            compactor_->pause_others(mode != compaction_mode::automatic || is_running);
         if (!compactor_->has_recent_compaction() && mode == compaction_mode::reclaim &&
             compactor_->is_due(free_bytes()) && rocksdb_compactor::take_turn()) {
             request_flush();
             compactor_->start(free_bytes());
+            is_running = true;
         }
-        // Once the compaction has ended, the count includes it.
-        const bool is_running = compactor_->is_running();
         return {database_.compaction_bytes(), database_.compactions(), is_running};
     }
     /// check_storage() reports a failure.
