@@ -423,6 +423,10 @@ TEST_CASE_FIXTURE(served_script, "a server sends heartbeats, and a directory whe
     node.config.members.back().id = {3};
     node.metadata[3] = "test+plain=third:3";
     SUBCASE("at the next tick") { step(milliseconds(200)); }
+    SUBCASE("before it confirms its leadership") {
+        send(client, protocol::locate{1});
+        step();
+    }
     SUBCASE("when it names an unknown leader") {
         query(client, "1");
         complete({errc::not_leader, 0, "", 3});

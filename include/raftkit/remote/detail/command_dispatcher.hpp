@@ -247,6 +247,8 @@ private:
             const bool has_news =
                 group.leader == self_ || (group.leader && group.leader != call->unreachable);
             if (!has_news && group.is_member && now_ < call->deadline) continue;
+            // The client may know no other server, and this one may stop before the next tick.
+            refresh(call->group);
             call->deadline = now_ + seconds(10);
             accepted_.push_back(std::move(call));
         }
