@@ -632,8 +632,9 @@ TEST_CASE_FIXTURE(disk, "a requested compaction starts only after RocksDB's own 
         REQUIRE(state.flush());
     }
     REQUIRE(testing_support::eventually([&] { return listener->engine != nullptr; }));
-    CHECK_FALSE(state.poll_compaction(reclaim).is_running);
+    const bool has_started = state.poll_compaction(reclaim).is_running;
     listener->release();
+    CHECK_FALSE(has_started);
     REQUIRE(testing_support::eventually([&] {
         u64 running = 0;
         return listener->engine.load()->GetIntProperty("rocksdb.num-running-compactions",
@@ -656,9 +657,9 @@ TEST_CASE_FIXTURE(disk, "RocksDB's own compactions stay paused during a requeste
     const auto is_paused = [&] {
         return listener->engine.load()->GetOptions().disable_auto_compactions;
     };
-    CHECK(state.poll_compaction(automatic).is_running);
-    CHECK(is_paused());
+    const bool stays_paused = state.poll_compaction(automatic).is_running && is_paused();
     listener->release();
+    CHECK(stays_paused);
     REQUIRE(
         testing_support::eventually([&] { return !state.poll_compaction(automatic).is_running; }));
     CHECK_FALSE(is_paused());

@@ -394,28 +394,41 @@ TEST_CASE("an engine that is low on space gets only deletes, and its snapshot is
     CHECK_FALSE(three.write("c"));
 }
 
-TEST_CASE("an engine that is low on space compacts again only after its snapshot is renewed") {
-    engines<false, true> one(1);
-    one.at(1).files.set_capacity(100 << 20);
-    engine_switches& switches = one.switches(1);
-    switches.unflushed = 1 << 20;
-    switches.compaction.bytes_needed = 100 << 20;
-    REQUIRE_FALSE(one.write("a"));
-    REQUIRE(one.reaches(1, health::no_space));
-    one.run(seconds(2));
-    one.at(1).work.closed = true;
-    SUBCASE("the renewal is slow") {}
+TEST_CASE("an engine that is low on space compacts again only after its old snapshot is gone") {
+    engines<false, true> three(3);
+    const u64 behind = three.follower();
+    three.crash(behind);
+    auto& leader = three.at(three.first);
+    leader.files.set_capacity(100 << 20);
+    leader.switches.unflushed = 1 << 20;
+    leader.switches.compaction.bytes_needed = 100 << 20;
+    REQUIRE_FALSE(three.write("a"));
+    REQUIRE(three.reaches(three.first, health::no_space));
+    three.save(three.first);
+    three.run(seconds(2));
+
+    work_gate* slow = &leader.work;
+    bool hangs = false;
+    SUBCASE("the renewal is slow") { slow->closed = true; }
+    SUBCASE("the renewal hangs") { slow->closed = hangs = true; }
     SUBCASE("an earlier save is slow") {
-        one.at(1).is_due = true;
-        REQUIRE_FALSE(one.write("-"));
+        slow->closed = leader.is_due = true;
+        REQUIRE_FALSE(three.write("-"));
     }
-    ++switches.compaction.completed;
-    one.run(seconds(1));
-    switches.compaction_requests = 0;
-    one.run(seconds(10));
-    CHECK(switches.compaction_requests == 0);
-    one.at(1).work.open();
-    CHECK(one.run_until([&] { return switches.compaction_requests != 0; }));
+    SUBCASE("a follower is receiving the old snapshot") {
+        REQUIRE(three.start(behind));
+        slow = &three.at(behind).work;
+        slow->closed = true;
+        three.run(seconds(1));
+    }
+    ++leader.switches.compaction.completed;
+    three.run(seconds(1));
+    leader.switches.compaction_requests = 0;
+    three.run(seconds(10));
+    CHECK(leader.switches.compaction_requests == 0);
+    if (hangs) three.run(seconds(45));
+    if (!hangs) slow->open();
+    CHECK(three.run_until([&] { return leader.switches.compaction_requests != 0; }));
 }
 
 TEST_CASE("a leader with full followers accepts deletes, and all commands once their disks grow") {

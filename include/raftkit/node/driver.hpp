@@ -248,7 +248,7 @@ private:
             more_work_ = true;
         }
         if (parts_.core) {
-            if (has_monitor()) monitor_->advance(saves().is_renewing());
+            if (has_monitor()) monitor_->advance(*snapshots_);
             advance_phase();
             advance_housekeeping();
             requests_.idempotent.advance();

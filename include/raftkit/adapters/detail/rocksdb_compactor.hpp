@@ -32,9 +32,10 @@ public:
         (void)database_.engine().SetOptions(
             {{"disable_auto_compactions", pauses ? "true" : "false"}});
     }
-    /// Returns true if a compaction is running, or has completed since the previous call. The node
-    /// must release the tables that it replaces before another compaction fits.
-    bool has_recent_compaction() {
+    /// Returns true if a compaction is running, or has completed since the previous call. Another
+    /// one may not fit until the node has released that compaction's input from its snapshots.
+    bool take_recent_compaction() {
+        // This is read first, because RocksDB counts a compaction before it stops running.
         const bool is_compacting = database_.is_compacting();
         const u64 completed = database_.compactions();
         return std::exchange(seen_compactions_, completed) != completed || is_compacting;

@@ -120,8 +120,9 @@ public:
         bool is_running = compactor_->is_running();
         if (!options_.disable_auto_compactions)
             compactor_->pause_others(mode != compaction_mode::automatic || is_running);
-        if (!compactor_->has_recent_compaction() && mode == compaction_mode::reclaim &&
-            compactor_->is_due(free_bytes()) && rocksdb_compactor::take_turn()) {
+        const bool must_wait = compactor_->take_recent_compaction();
+        if (mode == compaction_mode::reclaim && !must_wait && compactor_->is_due(free_bytes()) &&
+            rocksdb_compactor::take_turn()) {
             request_flush();
             compactor_->start(free_bytes());
             is_running = true;

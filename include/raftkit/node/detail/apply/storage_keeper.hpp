@@ -18,7 +18,8 @@ namespace detail {
 
 class storage_keeper {
 public:
-    /// The requests of the event loop, which can be combined. `compact` accompanies `recheck`.
+    /// The requests of the event loop, which can be combined. `compact` permits a compaction during
+    /// the same step's `recheck`.
     enum request : u8 { recheck = 1, flush = 2, close = 4, compact = 8 };
 
     explicit storage_keeper(const storage_hooks& hooks) noexcept : hooks_(hooks) {}

@@ -22,7 +22,10 @@ public:
     /// Takes the results of a step of the applier.
     void on_step(const auto& corruption_policy) {
         parts_.space.set_state_shortage(keeper_.shortage, keeper_.is_low);
-        if (std::exchange(keeper_.has_compacted, false)) parts_.space.on_state_compacted();
+        if (std::exchange(keeper_.has_compacted, false)) {
+            parts_.space.on_state_compacted();
+            compacted_at_ = parts_.now;
+        }
         parts_.corruption.on_storage_checked(keeper_.corruption, keeper_.has_lost_state,
                                              corruption_policy);
         if (keeper_.shortage || keeper_.is_reclaiming() || keeper_.corruption ||
@@ -30,22 +33,25 @@ public:
             check_at_ = earliest(check_at_, parts_.now + parts_.options.heartbeat_interval * 2);
     }
 
-    /// Asks the state machine to check its storage again, if that is due. While the node
-    /// `is_renewing_snapshot`, the old snapshot still holds the files that the last compaction
-    /// replaced, so another compaction would need space for a third copy of the state.
-    void advance(bool is_renewing_snapshot) {
+    /// Asks the state machine to check its storage again, if that is due.
+    void advance(const auto& snapshots) {
         if (parts_.now < check_at_) return;
         check_at_ = never;
         parts_.queue.ask_storage(storage_keeper::recheck);
-        if (!is_renewing_snapshot) parts_.queue.ask_storage(storage_keeper::compact);
         parts_.queue.expire_reads(parts_.now);
+        // While an old snapshot links replaced files, a compaction writes a third copy of the
+        // state. That may still be the only way to free space if a save or a reader hangs.
+        if (!snapshots.will_release_files() || parts_.now >= compacted_at_ + release_timeout)
+            parts_.queue.ask_storage(storage_keeper::compact);
     }
     instant deadline() const noexcept { return check_at_; }
 
 private:
+    static constexpr duration release_timeout = minutes(1);
+
     Parts& parts_;
     storage_keeper keeper_;
-    instant check_at_ = never;
+    instant check_at_ = never, compacted_at_ = core::long_ago;
 };
 
 }  // namespace detail
