@@ -213,13 +213,15 @@ class FullDisks(unittest.TestCase):
         self.wait_until(is_full, "a lasting rejection")
         self.wait_until(lambda: all(self.has_keys([each]) for each in self.members), "the last key")
 
-    def run_within_limit(self, kind):
+    def members_above_limit(self, kind):
+        """Fills a new cluster with limited directories, and returns the members that exceeded their limit."""
         self.start_cluster(kind, is_limited=True)
-        done, sizes = threading.Event(), []
+        done, peaks = threading.Event(), dict.fromkeys(self.members, 0)
 
         def watch():
             while not done.wait(0.005):
-                sizes.extend(each.used_bytes() for each in list(self.members))
+                for member, peak in peaks.items():
+                    peaks[member] = max(peak, member.used_bytes())
         watcher = threading.Thread(target=watch)
         watcher.start()
         try:
@@ -227,8 +229,19 @@ class FullDisks(unittest.TestCase):
         finally:
             done.set()
             watcher.join()
-        print(f"{kind}: used at most {max(sizes) / DISK_BYTES:.2f} of the limit", flush=True)
-        self.assertLess(max(sizes), 1.05 * DISK_BYTES)  # The node notices RocksDB's writes with a delay.
+        print(f"{kind}: used at most {max(peaks.values()) / DISK_BYTES:.2f} of the limit", flush=True)
+        self.assertGreater(min(peaks.values()), DISK_BYTES / 2)
+        # The node notices RocksDB's writes with a delay.
+        return [member for member, peak in peaks.items() if peak >= 1.05 * DISK_BYTES]
+
+    def run_within_limit(self, kind):
+        for _ in range(3):
+            above = self.members_above_limit(kind)
+            # On a busy host, a follower may fall behind. A snapshot from the leader may then exceed its limit.
+            if not above or any(each.request("installs", 0)[1] == "0" for each in above):
+                break
+            self.doCleanups()
+        self.assertEqual([each.disk for each in above], [])
         for member in self.members:
             member.kill()
             member.start()

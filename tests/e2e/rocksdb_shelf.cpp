@@ -102,6 +102,7 @@ result<std::string> serve(replicated<stored_shelf>& node, const std::string& ver
     if (verb == "erase_by_timer") return execute(erase_by_timer{number});
     if (verb == "is_full")
         return std::to_string(int{node.status().health == node_health::state::no_space});
+    if (verb == "installs") return std::to_string(node.status().snapshots_installed);
     if (verb == "snapshot") {
         if (const error why = node.snapshot(timeout).why()) return why;
         return std::string();
