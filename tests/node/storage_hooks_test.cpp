@@ -429,6 +429,7 @@ TEST_CASE("an engine that is low on space compacts again only after its old snap
     if (hangs) three.run(seconds(45));
     if (!hangs) slow->open();
     CHECK(three.run_until([&] { return leader.switches.compaction_requests != 0; }));
+    CHECK(three.status(three.first).snapshots_kept == 1);
 }
 
 TEST_CASE("a leader with full followers accepts deletes, and all commands once their disks grow") {

@@ -423,7 +423,7 @@ TEST_CASE_FIXTURE(served_script, "a server sends heartbeats, and a directory whe
     node.config.members.back().id = {3};
     node.metadata[3] = "test+plain=third:3";
     SUBCASE("at the next tick") { step(milliseconds(200)); }
-    SUBCASE("before it confirms its leadership") {
+    SUBCASE("when a client looks for the leader") {
         send(client, protocol::locate{1});
         step();
     }

@@ -209,12 +209,9 @@ public:
     const coordinator& saves() const noexcept { return shared_.saves; }
     bool capture_is_queued() const noexcept { return saver_.capture_is_queued(); }
     bool installing() const noexcept { return shared_.install.runs(); }
-    /// Returns true if a snapshot that a renewal replaces must stay until a save or a reader ends.
+    /// Returns true if the removal of an older snapshot waits for a renewal or for a transfer.
     bool will_release_files() const noexcept {
-        const auto is_in_use = [&](const kept_snapshots::entry& each) {
-            return &each != saves().kept().newest() && shared_.pins.pinned(each.manifest.meta.id);
-        };
-        return saves().is_renewing() || std::ranges::any_of(saves().kept().entries(), is_in_use);
+        return saves().is_renewing() || shared_.is_older_pinned();
     }
     bool saves_or_restores() const noexcept {
         return installing() || shared_.install.stored() || shared_.saves.replacing() ||

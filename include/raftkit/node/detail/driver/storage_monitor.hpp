@@ -39,8 +39,8 @@ public:
         check_at_ = never;
         parts_.queue.ask_storage(storage_keeper::recheck);
         parts_.queue.expire_reads(parts_.now);
-        // While an old snapshot links replaced files, a compaction writes a third copy of the
-        // state. That may still be the only way to free space if a save or a reader hangs.
+        // While an old snapshot links replaced files, a compaction would write a third copy of the
+        // state. The wait for that snapshot is limited, because a save or a transfer may hang.
         if (!snapshots.will_release_files() || parts_.now >= compacted_at_ + release_timeout)
             parts_.queue.ask_storage(storage_keeper::compact);
     }

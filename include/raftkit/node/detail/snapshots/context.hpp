@@ -104,6 +104,11 @@ public:
         const kept_snapshot oldest{meta.id, meta.bytes, 1U << 30, older.published_at, meta.origin};
         return !pins.pinned(meta.id) && !parts_.policies.retention.keeps(oldest, parts_.now);
     }
+    bool is_older_pinned() const noexcept {
+        return std::ranges::any_of(saves.kept().entries(), [&](const kept_snapshots::entry& each) {
+            return &each != saves.kept().newest() && pins.pinned(each.manifest.meta.id);
+        });
+    }
     /// Returns a function that checks whether the log has free space for a number of bytes.
     auto fits() const noexcept {
         return [&]([[maybe_unused]] u64 bytes) {

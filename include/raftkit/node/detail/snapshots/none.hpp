@@ -73,6 +73,7 @@ public:
     instant deadline() const noexcept { return never; }
     const coordinator& saves() const noexcept { return idle_coordinator_; }
     bool capture_is_queued() const noexcept { return false; }
+    bool will_release_files() const noexcept { return false; }
     bool saves_or_restores() const noexcept { return false; }
     bool installing() const noexcept { return false; }
     snapshot_activity activity() const noexcept { return {}; }
