@@ -35,7 +35,7 @@ public:
     /// Returns true if a compaction is running, or has completed since the previous call. Another
     /// one may not fit until the node has released that compaction's input from its snapshots.
     bool take_recent_compaction() {
-        // This is read first, because RocksDB counts a compaction before it stops running.
+        // In this order, a compaction that ends between the two reads is still noticed.
         const bool is_compacting = database_.is_compacting();
         const u64 completed = database_.compactions();
         return std::exchange(seen_compactions_, completed) != completed || is_compacting;

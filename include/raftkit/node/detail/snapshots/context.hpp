@@ -104,6 +104,7 @@ public:
         const kept_snapshot oldest{meta.id, meta.bytes, 1U << 30, older.published_at, meta.origin};
         return !pins.pinned(meta.id) && !parts_.policies.retention.keeps(oldest, parts_.now);
     }
+    /// Returns true if a snapshot other than the newest one is in use, for example by a transfer.
     bool is_older_pinned() const noexcept {
         return std::ranges::any_of(saves.kept().entries(), [&](const kept_snapshots::entry& each) {
             return &each != saves.kept().newest() && pins.pinned(each.manifest.meta.id);
