@@ -66,6 +66,23 @@ result<void> write(stored_notebook& state, u64 index, const append_text& request
     return state.commit_batch(batch);
 }
 
+// A checkpoint that `receiver` can adopt. Requires: `source` is at position(1).
+struct received_snapshot {
+    received_snapshot(stored_notebook& source, const stored_notebook& receiver)
+        : work({}, receiver.state_directory()) {
+        REQUIRE(work.create());
+        REQUIRE(source.begin_checkpoint().value().write(work.path()));
+    }
+
+    detail::work_directory<posix_files> work;
+    snapshot_meta meta = [] {
+        snapshot_meta first;
+        first.id.at = position(1);
+        return first;
+    }();
+    checkpoints::incoming incoming{work, meta};
+};
+
 struct disk {
     disk() {
         REQUIRE(::mkdtemp(root.data()) != nullptr);
@@ -456,16 +473,11 @@ TEST_CASE_FIXTURE(failing_disk, "a command waits for a descriptor, but a query f
 TEST_CASE_FIXTURE(failing_disk, "an adoption waits for a shortage that begins after its check") {
     stored_notebook source = open("source"), state = open();
     REQUIRE(write(source, 1, {"a", "1"}));
-    detail::work_directory<posix_files> work({}, state.state_directory());
-    REQUIRE(work.create());
-    REQUIRE(source.begin_checkpoint().value().write(work.path()));
-    snapshot_meta meta;
-    meta.id.at = position(1);
-    checkpoints::incoming snapshot(work, meta);
+    received_snapshot snapshot(source, state);
     SUBCASE("before the old database is closed") { files->full_directory = "/new/"; }
     SUBCASE("after that") { files->full_directory = "/state/db/"; }
     files->failing_creations = 3;
-    CHECK(state.adopt(snapshot));
+    CHECK(state.adopt(snapshot.incoming));
     CHECK(files->failing_creations < 0);
     CHECK(rows_of(state) == rows{{"a", "1"}});
 }
@@ -682,7 +694,14 @@ TEST_CASE_FIXTURE(disk, "RocksDB starts no compaction while the node has paused 
     options.level0_file_num_compaction_trigger = 2;
     stored_notebook state = open();
     state.poll_compaction(paused);
-    for (u64 index = 1; index <= 20; ++index) {
+    SUBCASE("in the same database") {}
+    SUBCASE("in a database that it adopts") {
+        stored_notebook source = open("source");
+        REQUIRE(write(source, 1, {"a", "1"}));
+        received_snapshot snapshot(source, state);
+        REQUIRE(state.adopt(snapshot.incoming));
+    }
+    for (u64 index = 2; index <= 20; ++index) {
         REQUIRE(write(state, index, {"a", "x"}));
         REQUIRE(state.flush());
     }

@@ -18,13 +18,16 @@ namespace detail {
 /// Use it only on the writing thread, and destroy it before the database is closed.
 class rocksdb_compactor {
 public:
-    explicit rocksdb_compactor(const rocksdb_database& database) noexcept : database_(database) {}
+    /// `pauses_others` is true if the database was opened with RocksDB's own compactions paused.
+    rocksdb_compactor(const rocksdb_database& database, bool pauses_others) noexcept
+        : database_(database), pauses_others_(pauses_others) {}
     ~rocksdb_compactor() {
         if (is_running_) database_.engine().DisableManualCompaction();
         if (thread_) join_thread(*thread_);
     }
 
     bool is_running() const noexcept { return is_running_; }
+    bool pauses_others() const noexcept { return pauses_others_; }
     /// Pauses or resumes the compactions that RocksDB schedules itself.
     void pause_others(bool pauses) {
         if (std::exchange(pauses_others_, pauses) == pauses) return;
@@ -86,7 +89,7 @@ private:
     }
 
     const rocksdb_database& database_;
-    bool pauses_others_ = false;
+    bool pauses_others_;
     u64 seen_compactions_ = 0;
     std::optional<pthread_t> thread_;
     std::atomic<bool> is_running_{false};  // While it is true, the thread owns the members below.

@@ -247,11 +247,13 @@ private:
                                    std::min<u64>(2U << 20, disk.size(*file).value_or(0U) + spare));
     }
 
-    error open_database() {
+    error open_database(bool pauses_compactions = false) {
         database_.close();  // An earlier attempt may have failed after it had opened the database.
-        if (const error why = database_.open(options_)) return why;
+        rocksdb::Options options = options_;
+        options.disable_auto_compactions |= pauses_compactions;
+        if (const error why = database_.open(std::move(options))) return why;
         reserve_for_start(64U << 10);
-        compactor_.emplace(database_);
+        compactor_.emplace(database_, pauses_compactions);
         flushed_ = database_.position();
         if (const error why = digest_ ? digest_->open() : error{}) return why;
         return records_.open();
@@ -291,10 +293,12 @@ private:
         if (const error why = retry_during_shortage([&] { return store_position(snapshot); }))
             return why;
         collect_checkpoint();
+        // If space is low, a compaction of the new database would not fit beside the old one.
+        const bool was_paused = compactor_ && compactor_->pauses_others();
         compactor_.reset();
         database_.close();
         if (const error why = snapshot.move_into_place().why()) return why;
-        return retry_during_shortage([this] { return open_database(); });
+        return retry_during_shortage([&] { return open_database(was_paused); });
     }
 
     // A backup gets a new position in the cluster that restores it. Opening the snapshot also
