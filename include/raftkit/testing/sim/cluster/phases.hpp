@@ -150,6 +150,10 @@ inline void cluster::heal() {
             if (left == 0 || (left >= before && (last == last_before || ++busy_waits > 5))) break;
             run_until(world_.time.now() + wal_disk::recycling_lasts + seconds(1));
         }
+    }
+    // This check follows all waits, because it kills the node. Without PreVote, the survivors would
+    // then keep storing votes, and a log that is being written keeps its extra spares.
+    for (auto& each : seats_) {
         if (world_.ok()) each->check_shelf();
     }
 }
