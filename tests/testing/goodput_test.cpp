@@ -293,6 +293,32 @@ TEST_CASE("a round trip above the limit for a lasting overload does not reduce t
     for_each_scenario("2x", {distant}, all_callers, {{0}}, test);
 }
 
+TEST_CASE("syncs that become slow do not make the batches shrink") {
+    // The stall starts an overload. The slow disks could store ten times the offered load.
+    const bottleneck disk{"disk", {{}, 1000}, 2400, {}, {.disk = {2'700'000, milliseconds(5)}}};
+    const auto slow_down = [](duration sync, duration jitter, double share_min) {
+        return [=](scenario& cluster) {
+            std::vector<const load*> loads;
+            for (const duration timeout : {milliseconds(500), seconds(2), seconds(10), minutes(5)})
+                loads.push_back(&cluster.offer(cluster.at(0.1, timeout), seconds(25)));
+            cluster.run(seconds(5));
+            cluster.disks() = {10'800'000, sync, cluster.now() + milliseconds(800), jitter};
+            cluster.run(seconds(20));
+            double goodput = 0;
+            for (const load* each : loads)
+                goodput += each->between(cluster.now() - seconds(8), cluster.now()).goodput;
+            const double share_of_load = goodput / (0.4 * cluster.capacity);
+            cluster.note("share", share_of_load, 2);
+            CHECK(share_of_load >= share_min);
+        };
+    };
+    for_each_scenario("slow-sync", {disk}, all_callers, node_or_host,
+                      slow_down(milliseconds(100), {}, 0.9));
+    // Jitter hides a part of the overhead from a remote client with exactly_once.
+    for_each_scenario("varying-sync", {disk}, all_callers, node_or_host,
+                      slow_down(milliseconds(50), milliseconds(60), 0.75));
+}
+
 TEST_CASE("the leader's status shows the delay, the rejections and the bottleneck") {
     for (const bottleneck& limit : uniform_bottlenecks) {
         const auto test = [&](scenario& cluster) {

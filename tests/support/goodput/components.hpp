@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include <raftkit/base/prng.hpp>
 #include <raftkit/remote/service.hpp>
 #include <raftkit/storage/memory_storage.hpp>
 #include <raftkit/testing/sim/host_network.hpp>
@@ -24,6 +25,7 @@ struct disk_speed {
     u64 bytes_per_second = 1'000'000'000;
     duration sync = microseconds(300);
     instant stalled_until{};
+    duration jitter{};  // Each sync takes a random part of this time longer.
 };
 
 // Like the write-ahead log, it has one commit in progress, and later batches share the next one.
@@ -36,6 +38,7 @@ public:
 
     result<recovered_log> open(identity who, completion_port port) noexcept {
         port_ = port;
+        random_ = prng(who.self.value);
         who.incarnation = who.self.value << 16;  // The default is random.
         return log_.open(who, port);
     }
@@ -61,7 +64,9 @@ private:
         persisted done = waiting_;
         done.write = seconds(static_cast<i64>(std::exchange(waiting_bytes_, 0))) /
                      static_cast<i64>(speed_->bytes_per_second);
-        done.sync = std::max(speed_->sync, speed_->stalled_until - time_->now());
+        const auto jitter =
+            static_cast<i64>(random_.between(0, static_cast<u64>(speed_->jitter.ns)));
+        done.sync = std::max(speed_->sync + duration{jitter}, speed_->stalled_until - time_->now());
         time_->after(done.write + done.sync, 0, [this, done] {
             durable_ = {done.upto, done.status, done.log_bytes, {}, {}};
             port_.post(persisted(done));
@@ -72,6 +77,7 @@ private:
     testing::scheduler* time_;
     const disk_speed* speed_;
     memory_storage log_;
+    prng random_{0};
     completion_port port_;
     persisted waiting_{}, durable_{};
     u64 waiting_bytes_ = 0;

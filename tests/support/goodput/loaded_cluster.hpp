@@ -107,6 +107,7 @@ public:
         return static_cast<double>(probe.commands) / in_seconds(last - began);
     }
 
+    disk_speed& disks() { return in_.plan.disk; }
     void stall_disks(duration time) { in_.plan.disk.stalled_until = now() + time; }
     // Drops all messages between `id` and the other members.
     void isolate(node_id id) { in_.net.partition({{1}, {2}, {3}}, {id}); }

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include <raftkit/base/detail/load/admission_rule.hpp>
+#include <raftkit/base/detail/load/batch_overhead.hpp>
 #include <raftkit/base/detail/load/work_sample.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
@@ -63,7 +64,7 @@ public:
         return is_large && is_long_for_its_size(unfinished) ? unfinished : work_sample{};
     }
     /// Returns the time that work takes without a queue.
-    duration latency() const noexcept { return latency_; }
+    duration latency() const noexcept { return std::max(latency_, overhead_.allowance()); }
     /// Predicts the delay of `units` more units behind `backlog`.
     delay_prediction predict(u64 backlog, u64 units, instant now) const noexcept {
         if (backlog == 0) return {};
@@ -76,7 +77,7 @@ public:
         // stall within the measurement says even less.
         const duration stall = long_stall_ <= rate.time ? long_stall_ : duration{};
         const duration limit = (rate.time - stall + (now - progress_at_)) * 16 + stall * 2;
-        return {std::min(rate.time_for(backlog + units), limit), own, (latency_ + own) * 2};
+        return {std::min(rate.time_for(backlog + units), limit), own, (latency() + own) * 2};
     }
 
 private:
@@ -152,6 +153,8 @@ private:
     // for a slower network or disk, unless a small round on a calm pipeline has measured it.
     void end_round(instant now) noexcept {
         update_capacity();
+        // One batch can take several updates, so its size is derived from the rate.
+        overhead_.add({(last_round_ + round_).units_in(longest_wait_.time), longest_wait_.time});
         last_round_ = round_;
         if (round_.time < long_stall_) long_stall_ = {};
         const bool is_calm = now >= saturated_until_ + memory * 10;
@@ -168,6 +171,7 @@ private:
     u64 batch_ = 0;       // The backlog at the last progress, which one group commit may contain.
     bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
+    batch_overhead overhead_;
     duration latency_ = milliseconds(10);
     duration long_stall_;  // An unexplained wait, which is kept until a shorter round has ended.
     instant added_at_{}, round_added_at_{};  // When the newest unit, and the round's, was added.

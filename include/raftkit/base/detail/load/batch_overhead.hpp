@@ -1,0 +1,56 @@
+#pragma once
+// Estimates the part of a batch's duration that does not depend on its size, such as a slow fsync.
+//
+// A pipeline with a large overhead looks saturated at any load. If its queue were limited to less
+// than two batches, the batches would shrink without getting faster, and the goodput would fall to
+// a fraction of the capacity. The class therefore compares the typical batch with an earlier one of
+// another size, and extends the line through both to a size of zero.
+
+#include <algorithm>
+
+#include <raftkit/base/detail/load/work_sample.hpp>
+
+RAFTKIT_NAMESPACE_BEGIN
+namespace detail {
+
+class batch_overhead {
+public:
+    void add(work_sample batch) noexcept {
+        recent_ = batch + work_sample{recent_.units - recent_.units / weight,
+                                      recent_.time - recent_.time / weight};
+        const bool has_shrunk = recent_.units < earlier_.units;
+        const work_sample small = has_shrunk ? recent_ : earlier_;
+        const work_sample large = has_shrunk ? earlier_ : recent_;
+        if (large.units * 5 > small.units * 6) {
+            const duration measured = allowance_for(overhead_of(small, large) / weight);
+            allowance_ = std::clamp((allowance_ + measured) / 2, duration{}, allowance_max);
+            earlier_ = recent_;
+        }
+        // A wrong estimate would last while the batches keep their size. The decay changes it.
+        allowance_ = allowance_ - allowance_ / 64;
+    }
+    /// Returns the latency for which the limit of a queue should allow.
+    duration allowance() const noexcept { return allowance_; }
+
+private:
+    static constexpr u32 weight = 4;  // A smoothed sample is the sum of about this many batches.
+    static constexpr duration allowance_max = milliseconds(200);
+
+    static duration overhead_of(work_sample small, work_sample large) noexcept {
+        const work_sample extra{large.units - small.units,
+                                std::max(large.time - small.time, duration{})};
+        return small.time - extra.time_for(small.units);
+    }
+    // The usual limit covers a small overhead, which may also be noise. The factor lets the batches
+    // grow again. A negative result lowers the estimate faster.
+    static duration allowance_for(duration overhead) noexcept {
+        const duration wanted = (overhead - milliseconds(25)) * 5 / 2;
+        return std::clamp(wanted, duration{} - allowance_max, allowance_max * 2);
+    }
+
+    work_sample recent_, earlier_;
+    duration allowance_;
+};
+
+}  // namespace detail
+RAFTKIT_NAMESPACE_END
