@@ -592,10 +592,20 @@ def test_backup_and_load():
         assert cluster.same_everywhere("SELECT count(*) FROM more") == [[2]]
 
 
+def share_one_cpu(nodes):
+    """Gives the nodes equal CPU time on a busy host. Threads that start later inherit the affinity."""
+    cpu = min(os.sched_getaffinity(0))
+    for node in nodes:
+        for thread in os.listdir(f"/proc/{node.process.pid}/task"):
+            with contextlib.suppress(ProcessLookupError):  # The thread has ended.
+                os.sched_setaffinity(int(thread), {cpu})
+
+
 def test_slow_statement():
     """a statement that takes long costs nobody the leadership, and one without an end is refused"""
     with SqlCluster(2, ["--request-ms", 5000], TIMED) as cluster:
         leader = cluster.leader()
+        share_one_cpu(cluster.nodes)  # A follower that finishes two timeouts earlier would rightly take over.
         term = leader.raft()["term"]
         endless = "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n) SELECT max(k) FROM n"
         assert leader.http("POST", "/db/execute", json.dumps([endless]))[0] in (400, 504)
