@@ -43,6 +43,12 @@ TEST_CASE_FIXTURE(disk, "batches that shrink without getting faster get an allow
     }
 }
 
+TEST_CASE("single slow commands get no allowance if their count is rounded either way") {
+    detail::batch_overhead overhead;
+    for (u64 each = 0; each < 100; ++each) overhead.add({each % 2, milliseconds(100)});
+    CHECK(overhead.allowance() == duration{});
+}
+
 TEST_CASE_FIXTURE(disk, "the allowance for slow batches is bounded") {
     for (int each = 0; each < 30; ++each) commit(seconds(5), {});
     commit_shrinking_batches(seconds(5), {});

@@ -304,12 +304,15 @@ TEST_CASE("syncs that become slow do not make the batches shrink") {
             cluster.run(seconds(5));
             cluster.disks() = {10'800'000, sync, cluster.now() + milliseconds(800), jitter};
             cluster.run(seconds(20));
-            double goodput = 0;
-            for (const load* each : loads)
-                goodput += each->between(cluster.now() - seconds(8), cluster.now()).goodput;
-            const double share_of_load = goodput / (0.4 * cluster.capacity);
-            cluster.note("share", share_of_load, 2);
-            CHECK(share_of_load >= share_min);
+            double total = 0;
+            for (const load* each : loads) {
+                const figures seen = each->between(cluster.now() - seconds(8), cluster.now());
+                const double share = seen.goodput / each->plan.per_second;
+                cluster.note("share", share, 2);
+                CHECK(share >= share_min * 0.6);
+                total += share;
+            }
+            CHECK(total >= 4 * share_min);
         };
     };
     for_each_scenario("slow-sync", {disk}, all_callers, node_or_host,

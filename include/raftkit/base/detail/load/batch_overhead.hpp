@@ -4,7 +4,7 @@
 // A pipeline with a large overhead looks saturated at any load. If its queue were limited to less
 // than two batches, the batches would shrink without getting faster, and the goodput would fall to
 // a fraction of the capacity. The class therefore compares the typical batch with an earlier one of
-// another size, and extends the line through both to a size of zero.
+// another size, and extrapolates linearly to a size of zero.
 
 #include <algorithm>
 
@@ -21,12 +21,13 @@ public:
         const bool has_shrunk = recent_.units < earlier_.units;
         const work_sample small = has_shrunk ? recent_ : earlier_;
         const work_sample large = has_shrunk ? earlier_ : recent_;
-        if (large.units * 5 > small.units * 6) {
+        // A difference of one unit per batch may be due to rounding.
+        if (large.units * 5 > small.units * 6 && large.units - small.units > weight) {
             const duration measured = allowance_for(overhead_of(small, large) / weight);
             allowance_ = std::clamp((allowance_ + measured) / 2, duration{}, allowance_max);
             earlier_ = recent_;
         }
-        // A wrong estimate would last while the batches keep their size. The decay changes it.
+        // The allowance decays, so that a wrong estimate does not persist at a constant batch size.
         allowance_ = allowance_ - allowance_ / 64;
     }
     /// Returns the latency for which the limit of a queue should allow.
@@ -41,8 +42,8 @@ private:
                                 std::max(large.time - small.time, duration{})};
         return small.time - extra.time_for(small.units);
     }
-    // The usual limit covers a small overhead, which may also be noise. The factor lets the batches
-    // grow again. A negative result lowers the estimate faster.
+    // admission_rule::short_delay already covers an overhead of 25 ms. A factor above 1 lets the
+    // batches grow again. A negative result lowers the estimate faster.
     static duration allowance_for(duration overhead) noexcept {
         const duration wanted = (overhead - milliseconds(25)) * 5 / 2;
         return std::clamp(wanted, duration{} - allowance_max, allowance_max * 2);

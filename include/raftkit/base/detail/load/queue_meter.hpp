@@ -63,7 +63,7 @@ public:
         const bool is_large = unfinished.units > small_backlog_;
         return is_large && is_long_for_its_size(unfinished) ? unfinished : work_sample{};
     }
-    /// Returns the time that work takes without a queue.
+    /// Returns the time that work takes without a queue, or the allowance for slow batches.
     duration latency() const noexcept { return std::max(latency_, overhead_.allowance()); }
     /// Predicts the delay of `units` more units behind `backlog`.
     delay_prediction predict(u64 backlog, u64 units, instant now) const noexcept {
