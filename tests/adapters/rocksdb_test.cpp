@@ -710,6 +710,19 @@ TEST_CASE_FIXTURE(disk, "RocksDB starts no compaction while the node has paused 
         [&] { return state.poll_compaction(automatic).completed != 0; }));
 }
 
+TEST_CASE_FIXTURE(disk, "the first poll can resume the compactions of an adopted database") {
+    options.level0_file_num_compaction_trigger = 2;
+    stored_notebook source = open("source"), state = open();
+    REQUIRE(write(source, 1, {"a", "1"}));
+    state.poll_compaction(paused);
+    received_snapshot snapshot(source, state);
+    REQUIRE(state.adopt(snapshot.incoming));
+    REQUIRE(write(state, 2, {"a", "x"}));
+    REQUIRE(state.flush());
+    CHECK(testing_support::eventually(
+        [&] { return state.poll_compaction(automatic).completed != 0; }));
+}
+
 TEST_CASE_FIXTURE(disk, "a table that this RocksDB cannot read is not corrupt") {
     const auto verify = open("reader").file_verifier();
     bool raises_version = false;
