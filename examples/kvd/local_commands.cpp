@@ -320,8 +320,8 @@ void do_level(session& self, words args, const raftkit::node_status& agreed) {
     if (!parse_integer(args[2], wanted) || wanted < 1 || wanted > newest)
         return self.answer().error("ERR RAFT LEVEL: this version supports feature levels 1 to " +
                                    std::to_string(newest));
-    const bool complete = agreed.keyed && agreed.commands >= keyspace::commands;
-    if (wanted == now && (now == 1 || complete)) return self.answer().status("OK");
+    if (wanted == now && (now == 1 || self.group().has_all_features()))
+        return self.answer().status("OK");
     if (wanted >= now) return self.begin_raise();
     self.answer().error("ERR RAFT LEVEL: the cluster is at feature level " + std::to_string(now) +
                         ", and the level cannot be lowered. To downgrade, start a new cluster from "

@@ -64,6 +64,9 @@ void session::begin_raise() {
     asked->deadline = server_->deadline();
     asked->finish = [](raftkit::operation& self, raftkit::error why, raftkit::byte_span) noexcept {
         const std::unique_ptr<change_request> done(static_cast<change_request*>(&self));
+        // Another raise may have been committed since the command arrived.
+        if (why.code == raftkit::errc::invalid_change && done->of->group->has_all_features())
+            why = {};
         answer_by(*done->of, why, "+OK\r\n");
     };
     group_->raise_level(*asked);

@@ -53,6 +53,11 @@ public:
     }
     /// Returns true if the group has agreed on the command version of this software.
     bool has_agreed() const;
+    /// Returns true if the group has enabled ONCE and all commands of this software.
+    bool has_all_features() const {
+        const raftkit::node_status now = status();
+        return now.keyed && now.commands >= keyspace::commands;
+    }
 
     /// Returns the id of each member, with "voter" or "learner".
     std::vector<std::pair<raftkit::node_id, std::string>> members() const;

@@ -222,3 +222,16 @@ TEST_CASE("session release is enabled at once only in a cluster that has never r
     c.commands_after(seconds(2));
     CHECK(c.agreed_traits == c.own.traits);
 }
+
+TEST_CASE("the status includes a raise that was committed just before another one is rejected") {
+    leader_of_three c(2);
+    for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(1));
+    REQUIRE(c.commands_after(seconds(1)) == 0);
+    REQUIRE(c.keeper.raise_now());
+    c.acknowledge_all();
+
+    CHECK(c.keeper.raise_now().why().code == errc::invalid_change);
+    node_status shown;
+    c.keeper.describe(shown);
+    CHECK(shown.commands == 1);
+}

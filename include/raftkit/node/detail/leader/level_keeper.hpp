@@ -91,6 +91,7 @@ public:
         const configuration& now = state_.core->members();
         if (now.joint || now.index > state_.core->commit())
             return error{errc::change_in_progress, 0, "core.change_members"};
+        update_agreed();  // The caller may compare the result with the status.
         const bool lacks_traits = (own_traits() & ~now.traits) != 0;
         if (now.level >= own_.level_max && now.commands >= own_.commands_max && !lacks_traits)
             return log_id{};
