@@ -97,6 +97,28 @@ TEST_CASE("a leader with a full disk transfers leadership to a node with free sp
     CHECK(c.status(full).elections == elections);
 }
 
+TEST_CASE("a full leader transfers leadership to a former leader as soon as that has space again") {
+    cluster c(3);
+    c.start_all();
+    c.elect();
+    REQUIRE(c.set(1, 1).code == errc::ok);
+    // Each disk in turn is full for a while, so that all members are on probation.
+    for (int step_downs = 0; step_downs < 4; ++step_downs) {
+        const u64 full = c.leader();
+        c.at(full).disk.full = true;
+        const instant from = c.now;
+        while (c.leader() == full && c.now < from + seconds(10)) {
+            REQUIRE(c.set(2, 2).code == errc::busy);
+            c.run(milliseconds(100));
+        }
+        REQUIRE(c.leader() != full);
+        wait_for_other_leader(c, full);
+        CHECK(c.set(2, 2).code == errc::ok);
+        c.at(full).disk.full = false;
+        c.run(seconds(2));
+    }
+}
+
 TEST_CASE(
     "when all disks are full, leadership does not rotate and use up the space reserved for votes") {
     cluster c(3);

@@ -238,9 +238,9 @@ private:
     // reserves for terms and votes. A node that found its log full claims no fitness until the
     // rejected command would fit, but that says nothing about a larger replace_state().
     bool may_be_full_too(problem found, const successor& next) const noexcept {
+        const bool has_space = next.is_dependable || next.is_on_probation;
         return found == problem::no_space &&
-               (!next.is_dependable ||
-                state_.space.missing_bytes() > state_.options.command_bytes_max);
+               (!has_space || state_.space.missing_bytes() > state_.options.command_bytes_max);
     }
 
     // ---- the successor ----
