@@ -690,6 +690,29 @@ TEST_CASE_FIXTURE(disk, "a database that is low on space compacts its overwritte
     CHECK(rows_of(state) == rows{{"a", std::string(100'000, 'x') + 'y'}});
 }
 
+TEST_CASE_FIXTURE(disk, "a compaction is expected to free space after a delete or a restart") {
+    auto state = raftkit::detail::rocksdb_store::open(root + "/state", options).value();
+    state->transaction().put("a", "x");
+    REQUIRE(!state->commit(transactional::batch(position(1))));
+    CHECK_FALSE(state->poll_compaction(paused).will_free_space);
+    SUBCASE("a delete") {
+        state->transaction().erase("a");
+        REQUIRE(!state->commit(transactional::batch(position(2))));
+    }
+    SUBCASE("a restart") {
+        REQUIRE(!state->database().flush());
+        state.reset();
+        state = raftkit::detail::rocksdb_store::open(root + "/state", options).value();
+    }
+    CHECK(state->poll_compaction(paused).will_free_space);
+    REQUIRE(testing_support::eventually(
+        [&] { return !state->poll_compaction(reclaim).will_free_space; }));
+
+    state->transaction().put("b", "x");
+    REQUIRE(!state->commit(transactional::batch(position(3))));
+    CHECK_FALSE(state->poll_compaction(paused).will_free_space);
+}
+
 TEST_CASE_FIXTURE(disk, "RocksDB starts no compaction while the node has paused them") {
     options.level0_file_num_compaction_trigger = 2;
     stored_notebook state = open();

@@ -74,7 +74,8 @@ if(TARGET raftkit_rocksdb AND faults)
 
     add_executable(rocksdb_shelf rocksdb_shelf.cpp)
     target_link_libraries(rocksdb_shelf PRIVATE raftkit::compiled_groups raftkit_rocksdb)
-    foreach(case IN ITEMS node host node_within_limit host_within_limit member_that_was_down_catches_up)
+    foreach(case IN ITEMS node host node_within_limit host_within_limit member_that_was_down_catches_up
+            member_with_a_late_compaction_catches_up)
         add_test(NAME e2e/rocksdb_full_disks/${case} COMMAND python3 -B
             "${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_full_disks.py" "$<TARGET_FILE:rocksdb_shelf>" FullDisks.test_${case})
         set_tests_properties(e2e/rocksdb_full_disks/${case} PROPERTIES LABELS "e2e;extended" SKIP_RETURN_CODE 77

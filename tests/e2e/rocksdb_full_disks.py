@@ -266,5 +266,19 @@ class FullDisks(unittest.TestCase):
         self.members.append(down)
         self.assertTrue(self.has_keys([down]))
 
+    def test_member_with_a_late_compaction_catches_up(self):
+        self.start_cluster("node")
+        self.overfill()
+        late = self.members[-1]
+        # This compaction predates the deletes, so the one that frees their space has to wait.
+        late.request("compaction_threads", 0)
+        self.wait_until(lambda: self.execute("put_late", 0), "a late command")
+        self.wait_until(lambda: late.request("compaction_threads", 0)[1] != "0", "a waiting compaction")
+        self.shrink("erase")
+        self.fill()
+        late.request("compaction_threads", 1)
+        self.overfill()
+        self.shrink("erase")
+
 
 unittest.main(argv=[sys.argv[0], *sys.argv[2:]])

@@ -103,6 +103,11 @@ result<std::string> serve(replicated<stored_shelf>& node, const std::string& ver
     if (verb == "is_full")
         return std::to_string(int{node.status().health == node_health::state::no_space});
     if (verb == "installs") return std::to_string(node.status().snapshots_installed);
+    // Without a thread, compactions wait as they would on a busy host. An install adds one again.
+    if (verb == "compaction_threads") {
+        rocksdb::Env::Default()->SetBackgroundThreads(static_cast<int>(number));
+        return std::to_string(rocksdb::Env::Default()->GetThreadPoolQueueLen());
+    }
     if (verb == "snapshot") {
         if (const error why = node.snapshot(timeout).why()) return why;
         return std::string();

@@ -455,6 +455,31 @@ TEST_CASE("a leader with full followers accepts deletes, and all commands once t
     for (const u64 id : followers) CHECK(three.comes_to_hold(id, "a-c"));
 }
 
+TEST_CASE("a low follower stores few entries until it has compacted its deleted keys") {
+    engines<false, true> three(3);
+    const u64 low = three.follower();
+    detail::compaction_status& compaction = three.switches(low).compaction;
+    three.at(low).files.set_capacity(30 << 20);
+    three.switches(low).unflushed = 1 << 20;
+    compaction.bytes_needed = 30 << 20;
+    SUBCASE("with deleted keys") { compaction.will_free_space = true; }
+    SUBCASE("without deleted keys") {}
+    REQUIRE_FALSE(three.write("a"));
+    REQUIRE(three.reaches(low, health::no_space));
+
+    for (int count = 0; count < 40; ++count) {
+        REQUIRE_FALSE(three.write(std::string(100'000, 'b')));
+        three.run(milliseconds(50));
+    }
+    three.run(seconds(5));
+    const std::size_t all = three.contents(three.first).size();
+    if (compaction.will_free_space) CHECK(three.contents(low).size() < all * 2 / 3);
+    if (!compaction.will_free_space) CHECK(three.contents(low).size() == all);
+
+    compaction.will_free_space = false;
+    CHECK(three.run_until([&] { return three.contents(low).size() == all; }));
+}
+
 TEST_CASE("a node resumes with a smaller reserve if the peak of a burst never fits") {
     engines one(1);
     testing::sim_disk& disk = one.at(1).files;

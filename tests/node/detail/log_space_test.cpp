@@ -146,6 +146,23 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     CHECK_FALSE(admits(true, 1));
 }
 
+TEST_CASE("only the new entries of a full leader do not use up the allowance of a low follower") {
+    constexpr u64 large = 3U << 20;
+    modelled_log log;
+    log.space.set_state_shortage({}, true);
+    log.space.set_leader({.is_full = true});
+    CHECK(log.space.take_state_growth(large, false));
+    // The last message may exceed the allowance.
+    SUBCASE("a backlog") { CHECK(log.space.take_state_growth(large, true)); }
+    SUBCASE("a leader that has space again") {
+        log.space.set_leader({});
+        CHECK(log.space.take_state_growth(large, false));
+    }
+    CHECK_FALSE(log.space.take_state_growth(1, false));
+    log.space.renew_state_growth();
+    CHECK(log.space.take_state_growth(1, true));
+}
+
 TEST_CASE("a leader that is not full itself saves when it holds back a delete for full followers") {
     constexpr u64 stored = 16U << 20;
     modelled_log log;

@@ -20,7 +20,9 @@ class rocksdb_compactor {
 public:
     /// `pauses_others` is true if the database was opened with RocksDB's own compactions paused.
     rocksdb_compactor(const rocksdb_database& database, bool pauses_others) noexcept
-        : database_(database), pauses_others_(pauses_others) {}
+        : database_(database),
+          pauses_others_(pauses_others),
+          deleted_at_(database.position().index) {}
     ~rocksdb_compactor() {
         if (is_running_) database_.engine().DisableManualCompaction();
         if (thread_) join_thread(*thread_);
@@ -28,6 +30,9 @@ public:
 
     bool is_running() const noexcept { return is_running_; }
     bool pauses_others() const noexcept { return pauses_others_; }
+    void on_delete(index_t at) noexcept { deleted_at_ = at; }
+    /// Returns true if keys may have been deleted since the last successful compaction began.
+    bool has_deletes() const noexcept { return deleted_at_.value > reclaimed_upto_; }
     /// Pauses or resumes the compactions that RocksDB schedules itself.
     void pause_others(bool pauses) {
         if (std::exchange(pauses_others_, pauses) == pauses) return;
@@ -84,12 +89,15 @@ private:
         options.exclusive_manual_compaction = false;
         self.has_failed_ = self.database_.wait_for_flush(self.compacted_) ||
                            !self.database_.engine().CompactRange(options, nullptr, nullptr).ok();
+        if (!self.has_failed_) self.reclaimed_upto_ = self.compacted_.value;
         self.finish();
         return nullptr;
     }
 
     const rocksdb_database& database_;
     bool pauses_others_;
+    index_t deleted_at_;  // Any entry before the database was opened may have deleted keys.
+    std::atomic<u64> reclaimed_upto_{0};
     u64 seen_compactions_ = 0;
     std::optional<pthread_t> thread_;
     std::atomic<bool> is_running_{false};  // While it is true, the thread owns the members below.

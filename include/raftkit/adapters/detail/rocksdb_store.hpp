@@ -87,6 +87,7 @@ public:
         for (const auto& [name, value] : transaction_.take_writes()) {
             const auto& key = transaction_.stored_key(name);
             transaction_.succeeded(value ? writes.Put(key, *value) : writes.Delete(key));
+            if (!value && compactor_) compactor_->on_delete(batch.at().index);
             if (digest_ && !failure()) transaction_.failure_ = digest_->update(key, value);
         }
         if (digest_ && !failure()) transaction_.failure_ = digest_->store(writes, batch.at().index);
@@ -121,13 +122,15 @@ public:
         if (!options_.disable_auto_compactions)
             compactor_->pause_others(mode != compaction_mode::automatic || is_running);
         const bool must_wait = compactor_->take_recent_compaction();
-        if (mode == compaction_mode::reclaim && !must_wait && compactor_->is_due(free_bytes()) &&
+        const bool is_due = mode != compaction_mode::automatic && compactor_->is_due(free_bytes());
+        if (mode == compaction_mode::reclaim && !must_wait && is_due &&
             rocksdb_compactor::take_turn()) {
             request_flush();
             compactor_->start(free_bytes());
             is_running = true;
         }
-        return {database_.compaction_bytes(), database_.compactions(), is_running};
+        return {database_.compaction_bytes(), database_.compactions(), is_running,
+                (is_running || is_due) && compactor_->has_deletes()};
     }
     /// check_storage() reports a failure.
     void request_flush() {

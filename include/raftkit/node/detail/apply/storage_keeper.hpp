@@ -64,6 +64,7 @@ public:
     void on_restored() noexcept {
         corruption = {};
         has_lost_state = false;
+        may_grow = true;
         flush_target = postponed_at = {};
         reserved_bytes_ = 0;  // The state machine may have used the reserve.
         measured_step_ = compactions_ = ~u64{0};
@@ -75,6 +76,7 @@ public:
     error shortage, corruption;
     bool is_low = false;         ///< Further data would leave no space for a compaction.
     bool has_compacted = false;  ///< The engine has replaced files while is_reclaiming().
+    bool may_grow = false;       ///< A check has found no compaction that new data must wait for.
     bool is_postponed = false;
     bool has_lost_state = false;  ///< Corruption has failed a batch, so no entry can be applied.
     index_t flush_target;         ///< The index that a requested flush has yet to reach, or 0.
@@ -114,6 +116,7 @@ private:
         const u64 usable = hooks_.free_bytes(hooks_.machine) + reserved_bytes_;
         is_low = usable < wanted_bytes_ + unflushed + engine.bytes_needed + 4 * save_bytes;
         is_paused_ = mode != automatic;
+        may_grow |= !is_low || !engine.will_free_space;
         if (!is_low || has_compacted || is_compacting_) low_checks_ = 0;
         if (!is_compacting_ && usable < wanted_bytes_ + save_bytes) return {errc::no_space};
         return {};

@@ -22,6 +22,7 @@ public:
     /// Takes the results of a step of the applier.
     void on_step(const auto& corruption_policy) {
         parts_.space.set_state_shortage(keeper_.shortage, keeper_.is_low);
+        if (std::exchange(keeper_.may_grow, false)) parts_.space.renew_state_growth();
         if (std::exchange(keeper_.has_compacted, false)) {
             parts_.space.on_state_compacted();
             compacted_at_ = parts_.now;

@@ -21,6 +21,8 @@ struct compaction_status {
     u64 bytes_needed = 0;     ///< The most that one compaction writes.
     u64 completed = 0;        ///< Changes whenever a compaction has replaced files.
     bool is_running = false;  ///< A requested compaction has not ended yet.
+    /// A compaction that is running or due will free the space of deleted keys.
+    bool will_free_space = false;
 };
 
 /// Each function is null if the state machine lacks the member of that name.

@@ -167,7 +167,9 @@ private:
         const run_view& all = request.entries;
         if (!fits_in_reserve(entry_class::membership, all.bytes)) return false;
         const auto fits = [this](u64 bytes) { return snapshot_fits(bytes); };
-        if (state_.space.follower_may_use_margin(batch_bytes_ + all.bytes, fits)) return true;
+        if (state_.space.follower_may_use_margin(batch_bytes_ + all.bytes, fits) &&
+            state_.space.take_state_growth(all.bytes, all.first <= request.commit))
+            return true;
         if (request.commit != stalled_commit_ || request.commit >= request.last) {
             stalled_commit_ = request.commit;
             stalled_since_ = state_.now;

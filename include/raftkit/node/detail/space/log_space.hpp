@@ -9,6 +9,7 @@
 //   The state has outgrown the disk.      Admit only the commands that free space.
 //   The state machine is low on space.    Admit only the commands that free space.
 //   It has then compacted its files.      Save again, and remove the older snapshots.
+//   Its compaction of deletes is late.    As a follower, store at most 2 MiB until it has ended.
 //   The state machine lacks space.        Reject commands, save, and compact as for a full log.
 //   It still does after five seconds.     Remove the older snapshots that link its files.
 //   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
@@ -236,6 +237,16 @@ public:
         if (!is_reached_ && fits(next_snapshot_bytes_ + 2 * bytes)) return true;
         return leader_.is_full && charge_allowance(bytes);
     }
+    /// Returns false if a follower must first let its state machine compact deleted keys. A leader
+    /// that has compacted sooner would otherwise fill the space that this compaction needs. The
+    /// uncommitted entries of a full leader are not counted, because it admits only deletes.
+    bool take_state_growth(u64 bytes, bool is_committed) noexcept {
+        if (!is_state_low_) return true;
+        if (state_growth_ >= state_growth_max) return false;
+        if (is_committed || !leader_.is_full) state_growth_ += bytes;
+        return true;
+    }
+    void renew_state_growth() noexcept { state_growth_ = 0; }
     /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
     /// reserve. It must leave space for the next snapshot, unless `no_save_helps` now or did for an
     /// earlier command since the last save. The grant or an allowance is then its only limit.
@@ -386,6 +397,8 @@ public:
 private:
     static constexpr duration removal_delay = seconds(5);
     static constexpr u64 allowance_min = 64U << 10;
+    // A state machine is low 4 MiB early. New data takes its size twice during a compaction.
+    static constexpr u64 state_growth_max = 2U << 20;
 
     // The latest comparison of any group applies to its whole host. Otherwise each idle group could
     // accept one more batch.
@@ -408,6 +421,7 @@ private:
     bool is_disk_small() const noexcept { return is_disk_small_ || reserve_needs_save(); }
 
     u64 largest_rejected_ = 0;  // Compaction continues until an append of this size fits.
+    u64 state_growth_ = 0;
     instant remove_at_ = never;
     bool has_new_rejection_ = false, has_state_shortage_ = false, is_state_exhausted_ = false;
     bool is_state_low_ = false, has_state_compacted_ = false;
