@@ -228,6 +228,7 @@ TEST_CASE("the status includes a raise that was committed just before another on
     for (const u64 peer : {2U, 3U}) c.announce(peer, capabilities_with(1));
     REQUIRE(c.commands_after(seconds(1)) == 0);
     REQUIRE(c.keeper.raise_now());
+    c.acknowledge_all();  // The joint configuration.
     c.acknowledge_all();
 
     CHECK(c.keeper.raise_now().why().code == errc::invalid_change);

@@ -471,13 +471,13 @@ TEST_CASE("a low follower stores few entries until it has compacted its deleted 
         REQUIRE_FALSE(three.write(std::string(100'000, 'b')));
         three.run(milliseconds(50));
     }
-    three.run(seconds(5));
     const std::size_t all = three.contents(three.first).size();
     if (compaction.will_free_space) CHECK(three.contents(low).size() < all * 2 / 3);
     if (!compaction.will_free_space) CHECK(three.contents(low).size() == all);
 
     compaction.will_free_space = false;
     CHECK(three.run_until([&] { return three.contents(low).size() == all; }));
+    CHECK(three.status(low).snapshots_installed == 0);
 }
 
 TEST_CASE("a node resumes with a smaller reserve if the peak of a burst never fits") {
