@@ -121,6 +121,35 @@ TEST_CASE("the cofounder of a trusted founder stores no entry under another hist
     CHECK(one.status(3).history == one.status(1).history);
 }
 
+TEST_CASE("a trusted founder asks again if it met the leader before that had a history id") {
+    site one(100);
+    one.at(3).options.first_start = start_rule::trusted;
+    REQUIRE(one.start(1));
+    REQUIRE(one.start(3));
+    one.run(seconds(1));
+    REQUIRE(one.status(1).history == 0);
+    one.cut_off(3);
+    one.at(2).options.priority = 0;
+    for (const u64 id : {1U, 2U}) {
+        one.at(id).options.first_start = start_rule::trusted;
+        REQUIRE(one.start(id));
+    }
+    REQUIRE(one.elect() == 1);
+    REQUIRE(one.status(3).history != one.status(1).history);
+    one.at(1).heard.carry_message = [&](const envelope& mail) {
+        if (!detail::claim_in(mail.body)) one.node(1).transport().inproc_transport::send(mail);
+    };
+    one.crash(2);
+    one.cut_off(3, false);
+    one.run(seconds(2));
+    CHECK(!one.status(3).last);
+
+    REQUIRE(one.start(2));
+    one.at(1).heard.carry_message = {};
+    CHECK(one.run_until([&] { return one.status(3).last == one.status(1).last; }));
+    CHECK(one.status(3).history == one.status(1).history);
+}
+
 TEST_CASE("a delayed claim from before the first commit does not change a follower's history id") {
     site one(100);
     one.found(1);

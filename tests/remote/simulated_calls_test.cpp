@@ -210,9 +210,12 @@ TEST_CASE("a client continues soon after the election, however the leader was lo
 
 TEST_CASE("the new leader's replies do not hide a command that is stuck at an isolated leader") {
     // A leader that steps down rejects its queries, but cannot know the outcome of its commands.
+    bool uses_ids = true;
+    SUBCASE("with request ids") {}
+    SUBCASE("without request ids") { uses_ids = false; }
     for (i64 delay_ms = 0; delay_ms < 2500; delay_ms += 400) {
         CAPTURE(delay_ms);
-        simulated_service site;
+        simulated_service site(uses_ids);
         site.tick_length = milliseconds(5);
         auto& user = site.add_user();
         site.write(user);
@@ -223,7 +226,7 @@ TEST_CASE("the new leader's replies do not hide a command that is stuck at an is
             REQUIRE(site.await(site.begin(user, true)).why.code == errc::ok);
             site.run(milliseconds(100));
         }
-        CHECK(stuck.reply == 2);
+        CHECK((stuck.reply == 2 || (!uses_ids && stuck.why.code == errc::outcome_unknown)));
     }
 }
 

@@ -59,6 +59,15 @@ TEST_CASE("admission counts the bytes of the current batch, and a shortage reque
     CHECK(node.admission.has_space_for(100));
 }
 
+TEST_CASE("a leader's batch counts twice, because its followers may need more space for it") {
+    admission_fixture node;
+    node.become_leader();
+    node.storage.free_bytes = 100;
+    node.admission.add_to_batch(40);
+    CHECK(node.admission.has_space_for(20));
+    CHECK_FALSE(node.admission.has_space_for(21));
+}
+
 TEST_CASE("a full follower removes the entries of an AppendEntries but keeps the heartbeat") {
     admission_fixture node;
     block_pool pool;
