@@ -97,7 +97,7 @@ TEST_CASE("a leader with a full disk transfers leadership to a node with free sp
     CHECK(c.status(full).elections == elections);
 }
 
-TEST_CASE("a full leader transfers leadership to a former leader as soon as that has space again") {
+TEST_CASE("a full leader transfers leadership to a voter on probation that has space again") {
     cluster c(3);
     c.start_all();
     c.elect();

@@ -146,7 +146,7 @@ TEST_CASE("a state that has outgrown its disk admits only commands with an allow
     CHECK_FALSE(admits(true, 1));
 }
 
-TEST_CASE("only the new entries of a full leader do not use up the allowance of a low follower") {
+TEST_CASE("a low follower counts all entries except the uncommitted ones of a full leader") {
     constexpr u64 large = 3U << 20;
     modelled_log log;
     log.space.set_state_shortage({}, true);

@@ -235,8 +235,9 @@ private:
     }
 
     // Transfers between full logs must be rare, because they use up the space that each log
-    // reserves for terms and votes. A node that found its log full claims no fitness until the
-    // rejected command would fit, but that says nothing about a larger replace_state().
+    // reserves for terms and votes. A node that found its log full announces neither fitness
+    // nor probation until its rejected command would fit. That says nothing about a larger
+    // replace_state().
     bool may_be_full_too(problem found, const successor& next) const noexcept {
         const bool has_space = next.is_dependable || next.is_on_probation;
         return found == problem::no_space &&

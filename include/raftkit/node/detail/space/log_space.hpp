@@ -9,7 +9,7 @@
 //   The state has outgrown the disk.      Admit only the commands that free space.
 //   The state machine is low on space.    Admit only the commands that free space.
 //   It has then compacted its files.      Save again, and remove the older snapshots.
-//   Its compaction of deletes is late.    As a follower, store at most 2 MiB until it has ended.
+//   Its compaction of deletes is late.    As a follower, reject entries after about 2 MiB.
 //   The state machine lacks space.        Reject commands, save, and compact as for a full log.
 //   It still does after five seconds.     Remove the older snapshots that link its files.
 //   A host's log exceeds its budget.      Save, and compact all that was applied at that time.
@@ -237,15 +237,17 @@ public:
         if (!is_reached_ && fits(next_snapshot_bytes_ + 2 * bytes)) return true;
         return leader_.is_full && charge_allowance(bytes);
     }
-    /// Returns false if a follower must first let its state machine compact deleted keys. A leader
-    /// that has compacted sooner would otherwise fill the space that this compaction needs. The
-    /// uncommitted entries of a full leader are not counted, because it admits only deletes.
+    /// Charges `bytes` to the allowance of a follower that has yet to compact deleted keys, or
+    /// returns false if it is used up. A leader that has compacted sooner would otherwise fill the
+    /// space that this compaction needs. The uncommitted entries of a full leader are not counted,
+    /// because they are meant to free space.
     bool take_state_growth(u64 bytes, bool is_committed) noexcept {
         if (!is_state_low_) return true;
         if (state_growth_ >= state_growth_max) return false;
         if (is_committed || !leader_.is_full) state_growth_ += bytes;
         return true;
     }
+    /// Renews that allowance, because no compaction of deleted keys is pending.
     void renew_state_growth() noexcept { state_growth_ = 0; }
     /// Returns true if a command of `bytes` frees space or has an operator's grant, and may use the
     /// reserve. It must leave space for the next snapshot, unless `no_save_helps` now or did for an
