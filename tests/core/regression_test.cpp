@@ -401,3 +401,23 @@ TEST_CASE("a follower forgets the old directory of an id that is added again wit
     follower.hear(4, hello, 11u << 16);
     CHECK(follower.node.peers().find({4}) == 11u << 16);
 }
+
+TEST_CASE("a leader gives way to a voter only after that has all committed entries") {
+    lone leader(joined(3));
+    win_with_one_vote(leader);
+    leader.hear_stored(3, 1);
+    REQUIRE(leader.node.commit() == index_t{1});
+    leader.node.date(instant{minutes(1).ns});  // Node 3 has fallen silent.
+    append_reply rejection;
+    rejection.term = leader.node.term();
+    rejection.rejected = {1};
+    leader.hear(2, rejection);
+    leader.node.give_way();
+    leader.turn();
+    CHECK_FALSE(leader.last_sent<timeout_now>());
+
+    leader.hear_stored(2, 1);
+    leader.node.give_way();
+    leader.turn();
+    CHECK(leader.last_sent<timeout_now>());
+}
