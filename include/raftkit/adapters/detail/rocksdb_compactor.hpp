@@ -30,6 +30,7 @@ public:
 
     bool is_running() const noexcept { return is_running_; }
     bool pauses_others() const noexcept { return pauses_others_; }
+    /// Records that the batch which ends at the log index `at` deletes a key.
     void on_delete(index_t at) noexcept { deleted_at_ = at; }
     /// Returns true if keys may have been deleted since the last successful compaction began.
     bool has_deletes() const noexcept { return deleted_at_.value > reclaimed_upto_; }
