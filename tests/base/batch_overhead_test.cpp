@@ -37,6 +37,14 @@ TEST_CASE_FIXTURE(disk, "batches that shrink without getting faster get an allow
         for (int each = 0; each < 200; ++each) commit(milliseconds(80), {});
         CHECK(allowance_ms() <= 10);
     }
+    SUBCASE("a short round shows that it is too large") {
+        overhead.limit_to(milliseconds(45));
+        CHECK(allowance_ms() == 50);
+        overhead.limit_to(seconds(1));
+        CHECK(allowance_ms() == 50);
+        overhead.limit_to(milliseconds(10));
+        CHECK(allowance_ms() == 0);
+    }
     SUBCASE("it ends when their duration follows their size again") {
         commit_shrinking_batches({}, microseconds(280));
         CHECK(allowance_ms() == 0);

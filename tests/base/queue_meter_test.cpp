@@ -61,6 +61,24 @@ TEST_CASE_FIXTURE(pipeline, "rejections do not keep an estimate while nothing co
     CHECK(predicted_ms() == 0);
 }
 
+TEST_CASE_FIXTURE(pipeline, "the latency allows for batches that shrink without getting faster") {
+    add(1000);
+    for (int each = 0; each < 20; ++each) pass(milliseconds(80), backlog, backlog * 8 / 10);
+    REQUIRE(meter.latency() > milliseconds(100));
+    SUBCASE("a short round ends that") {
+        pass(milliseconds(20), backlog, backlog);
+        CHECK(meter.latency() <= milliseconds(20));
+    }
+    SUBCASE("the leader's latency replaces the allowance, within its limit") {
+        meter.adopt_latency(milliseconds(90));
+        CHECK(meter.latency() == milliseconds(90));
+        meter.adopt_latency(seconds(100));
+        CHECK(meter.latency() == milliseconds(200));
+        meter.adopt_latency(seconds(-100));
+        CHECK((meter.latency() > duration{} && meter.latency() <= milliseconds(80)));
+    }
+}
+
 TEST_CASE_FIXTURE(pipeline, "a stall shows no capacity") {
     add(1);
     pass(milliseconds(1), 1, 2);

@@ -97,9 +97,8 @@ void run_server(std::string_view input) {
         leader.poll();
         server.advance({1});
     }
-    FUZZ_PROPERTY(
-        (consists_of<wire::welcome, wire::directory, wire::heartbeat, wire::located, wire::reply>(
-            link.unsent)));
+    FUZZ_PROPERTY((consists_of<wire::welcome, wire::directory, wire::heartbeat, wire::located,
+                               wire::reply, wire::latency_report>(link.unsent)));
 }
 
 void run_client(std::string_view input) {
@@ -134,7 +133,7 @@ void run_client(std::string_view input) {
 void run_remote(byte_span input) {
     const fuzz::exact_copy copy(input);
     consists_of<wire::hello, wire::welcome, wire::directory, wire::heartbeat, wire::locate,
-                wire::located, wire::request, wire::reply>(copy.text());
+                wire::located, wire::request, wire::reply, wire::latency_report>(copy.text());
     run_server(copy.text());
     run_client(copy.text());
 }

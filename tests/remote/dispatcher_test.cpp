@@ -364,8 +364,10 @@ TEST_CASE_FIXTURE(served_script, "only a ready leader with a backlog skips the r
     CHECK(oldest_call().what == kind::read);
 }
 
-TEST_CASE_FIXTURE(served_script, "a report of rejections reaches its node, and gets no answer") {
+TEST_CASE_FIXTURE(served_script,
+                  "a report of rejections reaches its node, which tells its latency") {
     add_second_group();
+    second_node.inbox->set_commit_latency(milliseconds(70));
     link& client = connect();
     send(client, protocol::locate{1, {protocol::rejection_report + 7}});
     send(client, protocol::locate{1, {protocol::rejection_report + 1}});
@@ -375,7 +377,11 @@ TEST_CASE_FIXTURE(served_script, "a report of rejections reaches its node, and g
     CHECK(node.inbox->take_rejections() == 8);
     CHECK(second_node.inbox->take_rejections() == protocol::reported_rejections_max);
     CHECK((node.pending.empty() && second_node.pending.empty()));
-    CHECK((client.unsent.empty() && !client.is_closed()));
+    const auto answers = take<protocol::latency_report>(client);
+    REQUIRE(answers.size() == 3);
+    CHECK((answers[0].group == 1 && answers[0].latency == duration{}));
+    CHECK((answers[2].group == 2 && answers[2].latency == milliseconds(70)));
+    CHECK(!client.is_closed());
 }
 
 TEST_CASE_FIXTURE(served_script, "a server holds a locate until it has news for the client") {

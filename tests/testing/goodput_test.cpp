@@ -317,9 +317,24 @@ TEST_CASE("syncs that become slow do not make the batches shrink") {
     };
     for_each_scenario("slow-sync", {disk}, all_callers, node_or_host,
                       slow_down(milliseconds(100), {}, 0.9));
-    // Jitter hides a part of the overhead from a remote client with exactly_once.
     for_each_scenario("varying-sync", {disk}, all_callers, node_or_host,
-                      slow_down(milliseconds(50), milliseconds(60), 0.75));
+                      slow_down(milliseconds(50), milliseconds(60), 0.9));
+}
+
+TEST_CASE("clients whose shares of a slow disk vary do not mistake each other for slow syncs") {
+    const auto test = [](scenario& cluster) {
+        const load& steady = cluster.offer(cluster.at(0.5), seconds(20));
+        prng random(1);
+        for (int step = 0; step < 100; ++step) {
+            load_plan burst = cluster.at(3);
+            burst.caller = static_cast<u8>(random.below(scenario::client_count));
+            cluster.offer(burst, milliseconds(200));
+            cluster.run(milliseconds(200));
+        }
+        const figures seen = cluster.summarize(steady, cluster.now() - seconds(15), cluster.now());
+        CHECK(in_milliseconds(seen.median) <= 180);
+    };
+    for_each_scenario("shifting", {slow_disk}, {once_in_clients}, node_and_host, test);
 }
 
 TEST_CASE("the leader's status shows the delay, the rejections and the bottleneck") {

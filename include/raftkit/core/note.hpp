@@ -72,6 +72,8 @@ struct about {
     bool digest_agrees = false;
     /// A single node can receive the lineage of its cluster. The built-in transport sets this.
     bool accepts_lineage = false;
+    /// A leader's estimate of how long a commit takes without a queue, or 0 if that is short.
+    u8 commit_latency_ms = 0;
     friend bool operator==(const about&, const about&) = default;
 };
 
@@ -180,7 +182,8 @@ struct message_schema<core::about> : with_kind<note_kind::about> {
              encoded{m.accepts_request_ranges, as_record{18}},
              encoded{m.on_probation, as_record{19}}, encoded{m.disk, as_record{20}},
              encoded{m.compares_digests, as_record{21}}, encoded{m.digest_agrees, as_record{22}},
-             encoded{m.accepts_lineage, as_record{23}});
+             encoded{m.accepts_lineage, as_record{23}},
+             encoded{m.commit_latency_ms, as_record{24}});
     }
 };
 

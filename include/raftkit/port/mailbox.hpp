@@ -80,6 +80,16 @@ public:
         return rejections_.load(std::memory_order_relaxed) != 0 ? rejections_.exchange(0) : 0;
     }
 
+    /// Publishes how long a commit takes without a queue, which followers and clients allow for.
+    void set_commit_latency(duration latency) noexcept {
+        if (latency != commit_latency())
+            commit_latency_ns_.store(latency.ns, std::memory_order_relaxed);
+    }
+    /// Returns the last value of set_commit_latency(). Thread-safe.
+    duration commit_latency() const noexcept {
+        return {commit_latency_ns_.load(std::memory_order_relaxed)};
+    }
+
     // Raft context. Swaps what arrived into the empty `into`; false if nothing did.
     bool drain(detail::lean_vector<event>& into) noexcept {
         RAFTKIT_ASSERT(into.empty());
@@ -185,6 +195,7 @@ private:
     std::atomic<bool> abandoned_{false};
     std::atomic<operation*> submitted_{nullptr};
     std::atomic<u64> rejections_{0};
+    std::atomic<i64> commit_latency_ns_{0};
     detail::apply_steps steps_;
     detail::known_thread reader_;
     detail::call_host* apply_host_ = nullptr;

@@ -138,6 +138,7 @@ private:
         if (request.what != operation::kind::listen)
             current_->forwarded_[&request] = {std::exchange(request.finish, &on_finish), node.by};
         node.target->inbox().add_rejections(node.requests.take_rejections());
+        node.requests.set_commit_latency(node.target->inbox().commit_latency());
         node.target->submit(request);
     }
     static void on_finish(operation& request, error why, byte_span reply) noexcept {

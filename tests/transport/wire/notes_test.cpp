@@ -82,7 +82,8 @@ const core::note all_kinds[] = {sample_capabilities,
                                             .disk = 3,
                                             .compares_digests = true,
                                             .digest_agrees = true,
-                                            .accepts_lineage = true}};
+                                            .accepts_lineage = true,
+                                            .commit_latency_ms = 200}};
 
 }  // namespace
 
@@ -125,7 +126,7 @@ TEST_CASE("the encoding of extension messages is stable, and version 1 rejects t
           "0d00010001000000 0e00080006000000 0000000000000000 0f00080007000000 0000000000000000 "
           "10000800ffffffff ffffffff00000000 1100080000000000 0100000000000000 "
           "1200010001000000 1300010001000000 1400010003000000 "
-          "1500010001000000 1600010001000000 1700010001000000");
+          "1500010001000000 1600010001000000 1700010001000000 18000100c8000000");
     for (const core::note& each : all_kinds) {
         CHECK(*decode_note_frame(frame_of(each)) == each);
         CHECK(peek_frame(frame_of(each).data(), 1000).why().code == errc::incompatible);

@@ -330,6 +330,10 @@ private:
         } else if (located leader; server.is_ready && received.read(leader)) {
             if (const auto found = routes_.find(leader.group); found != routes_.end())
                 on_located(found->second, server, leader);
+        } else if (latency_report report; server.is_ready && received.read(report)) {
+            const auto found = routes_.find(report.group);
+            if (found != routes_.end() && found->second.search.target() == server.id)
+                found->second.admission.on_leaders_latency(report.latency);
         } else {
             return servers_.on_frame(server, received);
         }

@@ -62,7 +62,7 @@ public:
             if (next && next->start == nullptr) break;
             is_delayed = next && clients_.must_delay_commands(*sender) && is_command(*next);
             if (is_delayed) break;
-            if (!next || !accept(*next, sender)) return link.close(malformed);
+            if (!next || !accept(*next, sender, link)) return link.close(malformed);
             rest.remove_prefix(next->head.frame_bytes());
         }
         link.consume(link.input().size() - rest.size());
@@ -134,7 +134,7 @@ private:
         return received.read(asked) && !asked.is_query && asked.number != release_number;
     }
     // Returns false if the frame is invalid.
-    bool accept(const frame& received, const std::shared_ptr<served_client>& sender) {
+    bool accept(const frame& received, const std::shared_ptr<served_client>& sender, auto& link) {
         request asked;
         locate search;
         const bool locates = received.read(search);
@@ -149,9 +149,7 @@ private:
         }
         if (const u64 count = search.unreachable.value - rejection_report;
             count <= reported_rejections_max) {
-            if (const auto found = groups_.find(search.group); found != groups_.end())
-                found->second->link.with(
-                    [&](node_ref& node) { node.inbox->add_rejections(count); });
+            answer_report(search.group, count, link.output());
             return true;
         }
         if (spare_.empty()) spare_.push_back(std::make_unique<served_call>());
@@ -180,6 +178,16 @@ private:
             (locates ? held_ : accepted_).push_back(std::move(call));
         }
         return true;
+    }
+    void answer_report(u64 group, u64 count, std::string& output) const {
+        const auto found = groups_.find(group);
+        if (found == groups_.end()) return;
+        latency_report answer{group};
+        found->second->link.with([&](node_ref& node) {
+            node.inbox->add_rejections(count);
+            answer.latency = node.inbox->commit_latency();
+        });
+        append(output, answer);
     }
     // The client waits only for a receipt. A follower accepts a release too, and forwards it.
     void begin_release(served_call& call) {

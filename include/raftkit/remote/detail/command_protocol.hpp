@@ -81,6 +81,13 @@ struct reply {
     bytes_view body{};  // After a success, the encoded reply. Otherwise error::where.
     void fields(auto list) { list(group, tag, value, code, body); }
 };
+/// The answer to a `rejection_report`, which no client before 0.6 sends.
+struct latency_report {
+    static constexpr u8 kind = 8;
+    u64 group = 0;
+    duration latency{};  // The time that a commit takes without a queue.
+    void fields(auto list) { list(group, latency.ns); }
+};
 
 /// A client sends this directly after `hello` if it accepts the extensions of 0.5: a `welcome` with
 /// `busy`, the subject of an error, and `still_running`. A server of 0.4 finds no such group.

@@ -41,7 +41,9 @@ public:
     }
     /// Discards the measurements, because the leader has changed or lacks disk space. The rate at
     /// which a full disk accepts commands says nothing about the capacity once it has space.
-    void forget_capacity() noexcept { meter_ = queue_meter(1); }
+    void forget_capacity() noexcept { meter_ = make_meter(); }
+    /// Adopts the latency with which the leader has answered a report.
+    void on_leaders_latency(duration latency) noexcept { meter_.adopt_latency(latency); }
 
     /// Returns the number of rejections to report to the leader now, which may be 0. Without these
     /// reports, the leader would not know that it is overloaded.
@@ -54,6 +56,11 @@ public:
     }
 
 private:
+    static queue_meter make_meter() noexcept {
+        queue_meter meter(1);
+        meter.adopt_latency({});
+        return meter;
+    }
     bool rejects(delay_prediction delay, instant now, instant deadline) noexcept {
         if (rule_.is_premature(delay, now, deadline)) return false;
         // An estimate that may only have measured a stall must not reject a much longer timeout.
@@ -67,7 +74,7 @@ private:
         return true;
     }
 
-    queue_meter meter_{1};
+    queue_meter meter_ = make_meter();
     admission_rule rule_;
     u64 open_ = 0, executed_ = 0, unreported_ = 0;
     instant report_at_{};

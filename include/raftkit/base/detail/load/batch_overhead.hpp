@@ -15,6 +15,8 @@ namespace detail {
 
 class batch_overhead {
 public:
+    static constexpr duration allowance_max = milliseconds(200);
+
     void add(work_sample batch) noexcept {
         recent_ = batch + work_sample{recent_.units - recent_.units / weight,
                                       recent_.time - recent_.time / weight};
@@ -30,12 +32,15 @@ public:
         // The allowance decays, so that a wrong estimate does not persist at a constant batch size.
         allowance_ = allowance_ - allowance_ / 64;
     }
+    /// Corrects the estimate with the duration of a whole round, which includes the overhead.
+    void limit_to(duration round) noexcept {
+        allowance_ = std::clamp(allowance_for(round), duration{}, allowance_);
+    }
     /// Returns the latency for which the limit of a queue should allow.
     duration allowance() const noexcept { return allowance_; }
 
 private:
     static constexpr u32 weight = 4;  // A smoothed sample is the sum of about this many batches.
-    static constexpr duration allowance_max = milliseconds(200);
 
     static duration overhead_of(work_sample small, work_sample large) noexcept {
         const work_sample extra{large.units - small.units,

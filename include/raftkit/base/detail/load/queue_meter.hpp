@@ -13,6 +13,7 @@
 // stall, and this one looks too fast. A round alone therefore cannot show a much higher capacity.
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <raftkit/base/detail/load/admission_rule.hpp>
@@ -41,6 +42,11 @@ public:
         if (completed != 0) end_round(now);
         begin_round(backlog, now, false);
     }
+    /// Replaces the allowance for slow batches with the leader's latency(). A follower or a client
+    /// cannot measure that allowance, because a smaller share of a batch looks like a smaller batch.
+    void adopt_latency(duration of_leader) noexcept {
+        leaders_latency_ = std::clamp(of_leader, duration{}, batch_overhead::allowance_max);
+    }
     /// Keeps the estimate while rejections hold the queue below the threshold of saturation. It
     /// still expires if nothing completes, because the rejections might prevent new measurements.
     void on_rejected(instant now) noexcept {
@@ -64,7 +70,9 @@ public:
         return is_large && is_long_for_its_size(unfinished) ? unfinished : work_sample{};
     }
     /// Returns the time that work takes without a queue, or the allowance for slow batches.
-    duration latency() const noexcept { return std::max(latency_, overhead_.allowance()); }
+    duration latency() const noexcept {
+        return std::max(latency_, leaders_latency_.value_or(overhead_.allowance()));
+    }
     /// Predicts the delay of `units` more units behind `backlog`.
     delay_prediction predict(u64 backlog, u64 units, instant now) const noexcept {
         if (backlog == 0) return {};
@@ -155,6 +163,7 @@ private:
         update_capacity();
         // One batch can take several updates, so its size is derived from the rate.
         overhead_.add({(last_round_ + round_).units_in(longest_wait_.time), longest_wait_.time});
+        overhead_.limit_to(round_.time);
         last_round_ = round_;
         if (round_.time < long_stall_) long_stall_ = {};
         const bool is_calm = now >= saturated_until_ + memory * 10;
@@ -172,6 +181,7 @@ private:
     bool began_idle_ = false, was_stall_ = false;
     work_sample round_, longest_wait_, last_round_, capacity_;
     batch_overhead overhead_;
+    std::optional<duration> leaders_latency_;
     duration latency_ = milliseconds(10);
     duration long_stall_;  // An unexplained wait, which is kept until a shorter round has ended.
     instant added_at_{}, round_added_at_{};  // When the newest unit, and the round's, was added.

@@ -53,8 +53,10 @@ public:
         if (const u64 by_clients = state_.inbox.take_rejections()) count_rejections(by_clients, 0);
         const u64 completed = leads_ ? committed_bytes_ : decided_requests_;
         committed_bytes_ = decided_requests_ = 0;
-        if (meter_.has_news(completed, backlog()))
-            meter_.update(completed, backlog(), state_.read_clock());
+        if (!meter_.has_news(completed, backlog())) return;
+        if (!leads_) meter_.adopt_latency(leaders_latency());
+        meter_.update(completed, backlog(), state_.read_clock());
+        state_.inbox.set_commit_latency(meter_.latency());
     }
 
     /// Returns whether a new command of `bytes` may begin. Call reject() if it is then rejected.
@@ -124,6 +126,10 @@ private:
 
     u64 backlog() const noexcept {
         return leads_ ? state_.core->uncommitted_bytes() : open_requests_;
+    }
+    duration leaders_latency() const noexcept {
+        const core::about* const leader = state_.core->announcement_of(state_.core->leader());
+        return milliseconds(leader != nullptr ? leader->commit_latency_ms : 0);
     }
     [[gnu::noinline]] void count_rejections(u64 count, u64 bytes) noexcept {
         rule_.on_rejected(predict(bytes), state_.now);
