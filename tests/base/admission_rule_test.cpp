@@ -64,15 +64,4 @@ TEST_CASE_FIXTURE(rule_fixture, "a prediction is premature only while the queue 
     CHECK_FALSE(rule.is_premature(delay_of(800), now, now + seconds(1)));
 }
 
-TEST_CASE("a leader announces only long latencies, and only large changes") {
-    using raftkit::detail::latency_to_announce;
-    CHECK(latency_to_announce(milliseconds(25), 0) == 0);
-    CHECK(latency_to_announce(milliseconds(90), 0) == 90);
-    CHECK(latency_to_announce(milliseconds(115), 90) == 90);
-    CHECK(latency_to_announce(milliseconds(60), 90) == 90);
-    CHECK(latency_to_announce(milliseconds(59), 90) == 59);
-    CHECK(latency_to_announce(milliseconds(20), 90) == 0);
-    CHECK(latency_to_announce(seconds(5), 90) == 255);
-}
-
 }  // namespace admission_rule_test

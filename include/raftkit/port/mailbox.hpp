@@ -80,7 +80,7 @@ public:
         return rejections_.load(std::memory_order_relaxed) != 0 ? rejections_.exchange(0) : 0;
     }
 
-    /// Publishes how long a commit takes without a queue, which followers and clients allow for.
+    /// Publishes the commit latency for which this node's queue limit allows.
     void set_commit_latency(duration latency) noexcept {
         if (latency != commit_latency())
             commit_latency_ns_.store(latency.ns, std::memory_order_relaxed);

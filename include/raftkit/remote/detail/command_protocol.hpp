@@ -85,7 +85,7 @@ struct reply {
 struct latency_report {
     static constexpr u8 kind = 8;
     u64 group = 0;
-    duration latency{};  // The time that a commit takes without a queue.
+    duration latency{};  // The commit latency for which the leader's queue limit allows.
     void fields(auto list) { list(group, latency.ns); }
 };
 

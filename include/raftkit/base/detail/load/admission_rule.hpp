@@ -82,13 +82,5 @@ constexpr delay_prediction for_session(delay_prediction delay) noexcept {
             delay.pipeline - delay.own * 2 - admission_rule::short_delay * 3 / 10};
 }
 
-/// Returns the commit latency in milliseconds that a leader announces to its followers. It ignores
-/// short latencies and small changes, so that announcements stay rare.
-constexpr u8 latency_to_announce(duration latency, u8 announced) noexcept {
-    const i64 measured = std::min<i64>(latency.ns / 1'000'000, 255);
-    if (measured <= announced + 25 && measured >= announced * 2 / 3) return announced;
-    return static_cast<u8>(measured > 25 ? measured : 0);
-}
-
 }  // namespace detail
 RAFTKIT_NAMESPACE_END

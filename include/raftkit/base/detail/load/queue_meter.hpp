@@ -43,7 +43,7 @@ public:
         begin_round(backlog, now, false);
     }
     /// Replaces the allowance for slow batches with the leader's latency(). A follower or a client
-    /// cannot measure that allowance, because a smaller share of a batch looks like a smaller batch.
+    /// cannot measure it, because a smaller share of a batch looks like a smaller batch.
     void adopt_latency(duration of_leader) noexcept {
         leaders_latency_ = std::clamp(of_leader, duration{}, batch_overhead::allowance_max);
     }

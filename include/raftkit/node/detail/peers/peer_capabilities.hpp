@@ -6,7 +6,7 @@
 // transport does not support extension messages, every peer counts as using version 1. Event loop
 // only.
 
-#include <raftkit/base/detail/load/admission_rule.hpp>
+#include <raftkit/base/detail/load/announced_latency.hpp>
 #include <raftkit/base/prng.hpp>
 #include <raftkit/concepts/transport.hpp>
 #include <raftkit/node/detail/driver/node_state.hpp>
@@ -65,7 +65,7 @@ public:
         next.has_backlog = state_.troubles.has_backlog;
         next.wants_vote = state_.options.care.stands_by && state_.phase == node_phase::serving;
         const duration latency = state_.leads() ? state_.inbox.commit_latency() : duration{};
-        next.commit_latency_ms = latency_to_announce(latency, own_.commit_latency_ms);
+        next.commit_latency_ms = latency_.update(latency, state_.now);
         duties.announce(next);
         next.stalled = verdict.is_stalled;
         if (std::exchange(own_, next) != next) transport_.announce_program(own_);
@@ -160,6 +160,7 @@ private:
     node_state& state_;
     Transport& transport_;
     core::about own_;
+    announced_latency latency_;
     core::peer_programs others_;
 };
 
