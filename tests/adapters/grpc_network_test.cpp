@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <future>
@@ -27,9 +28,10 @@ struct grpc_application {
         : raft(with_credentials(std::move(chosen))) {
         grpc::EnableDefaultHealthCheckService(true);
         grpc::ServerBuilder builder;
-        builder.AddListeningPort(address, credentials).RegisterService(&raft);
-        server = builder.BuildAndStart();
+        port.emplace(builder, credentials);
+        server = builder.RegisterService(&raft).BuildAndStart();
         REQUIRE(server != nullptr);
+        REQUIRE(port->start(address));
     }
     static grpc_network::options with_credentials(grpc_network::options chosen) {
         if (!chosen.credentials) chosen.credentials = grpc::InsecureChannelCredentials();
@@ -39,6 +41,7 @@ struct grpc_application {
 
     grpc_network::service raft;
     std::unique_ptr<grpc::Server> server;
+    std::optional<grpc_network::listener> port;
 };
 
 grpc::Status check_health(const std::string& address) {
@@ -127,6 +130,7 @@ TEST_CASE_FIXTURE(grpc_pair, "a peer over gRPC is reported as exited, and is rea
     REQUIRE(all.until([&] { return caller.programs.contains(2); }));
     SUBCASE("its server keeps running") { all.nodes[1].reset(); }
     SUBCASE("its server stops first, with a deadline") {
+        second->port->stop();
         second->server->Shutdown(std::chrono::system_clock::now());
         all.nodes[1].reset();
         second.reset();
@@ -219,6 +223,7 @@ TEST_CASE_FIXTURE(grpc_pair, "a node over gRPC stops while a frozen peer blocks 
     near.close();
     stopped.get();
     all.nodes.clear();
+    second->port->stop();
     second->server->Shutdown(std::chrono::system_clock::now());
 }
 
@@ -227,4 +232,37 @@ TEST_CASE("a gRPC network without credentials fails to open") {
     const grpc_network::service raft({});
     check_error(open_host(places.options(1).with(raft.network())).why(), errc::io,
                 "grpc_network::options has no credentials");
+}
+
+TEST_CASE("a listener accepts connections again after the process has run out of descriptors") {
+    const std::string address = testing_support::reserve_address();
+    const grpc_application application(address);
+    const socket_address target = parse_address(address).value();
+    const tcp_socket client(::socket(AF_INET, SOCK_STREAM, 0));
+    const auto is_greeted_within = [&](int limit_ms) {
+        pollfd watched{client.fd(), POLLIN, 0};
+        return ::poll(&watched, 1, limit_ms) == 1;  // An HTTP/2 server sends its settings first.
+    };
+    rlimit usual{};
+    REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
+    const rlimit none{3, usual.rlim_max};
+    REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+    const bool has_connected = ::connect(client.fd(), target.get(), target.size) == 0;
+    const bool was_greeted = is_greeted_within(200);
+    REQUIRE(::setrlimit(RLIMIT_NOFILE, &usual) == 0);
+    CHECK((has_connected && !was_greeted));
+    REQUIRE(is_greeted_within(60'000));
+    CHECK(check_health(address).ok());
+}
+
+TEST_CASE("a listener does not share its port, and frees it when it stops") {
+    const std::string address = testing_support::reserve_address();
+    grpc_application first(address), second(testing_support::reserve_address());
+    second.port->stop();
+    const result<void> shared = second.port->start(address);
+    REQUIRE(!shared);
+    CHECK(shared.why().os == EADDRINUSE);
+    first.port->stop();
+    REQUIRE(second.port->start(address));
+    CHECK(check_health(address).ok());
 }

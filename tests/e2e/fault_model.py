@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -320,6 +321,9 @@ def reconnection_lacks_descriptors(cell):
         with faults.isolation(cell.victim):  # The proxy closes the connections when the isolation ends.
             cell.check_leader_is_replaced()
         cell.compact_logs_without(cell.victim)
+    # The member's own connections would hide a port that no longer accepts any.
+    with socket.create_connection(("127.0.0.1", cell.victim.peer), timeout=DEADLINE) as connection:
+        assert connection.recv(1), "the gRPC server has not sent its settings"
 
 
 # ---- the network ----

@@ -410,11 +410,10 @@ void run_custom_node() {
     channels.arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignores $http_proxy.
     grpc_network::service raft(channels);
     grpc::ServerBuilder builder;
-    builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
-    builder.AddListeningPort(split(arguments.at("peers")).at(number("id") - 1),
-                             grpc::InsecureServerCredentials());
+    grpc_network::listener port(builder, grpc::InsecureServerCredentials());
     const auto server = builder.RegisterService(&raft).BuildAndStart();
     RAFTKIT_ASSERT(server != nullptr);
+    or_exit(port.start(split(arguments.at("peers")).at(number("id") - 1)));
 
     using testing_support::sqlite_log;
     if (arguments.contains("page_bytes"))

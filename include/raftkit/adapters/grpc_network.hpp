@@ -26,6 +26,7 @@
 #include <grpcpp/support/method_handler.h>
 
 #include <raftkit/adapters/detail/grpc_connection.hpp>
+#include <raftkit/adapters/grpc_listener.hpp>
 #include <raftkit/transport/byte_stream.hpp>
 
 RAFTKIT_NAMESPACE_BEGIN
