@@ -266,3 +266,12 @@ TEST_CASE("a listener does not share its port, and frees it when it stops") {
     REQUIRE(second.port->start(address));
     CHECK(check_health(address).ok());
 }
+
+TEST_CASE("a listener rejects a host name instead of listening on every interface") {
+    const std::string address = testing_support::reserve_address();
+    grpc_application application(address);
+    application.port->stop();
+    const result<void> named = application.port->start("db1" + address.substr(address.find(':')));
+    REQUIRE(!named);
+    CHECK(named.why().code == errc::not_found);
+}

@@ -22,7 +22,8 @@ RAFTKIT_NAMESPACE_BEGIN
 
 namespace grpc_network {
 
-/// A port whose connections go to a gRPC server, for all of its services. It has one thread.
+/// A port whose connections go to a gRPC server, for all of its services. It starts one thread,
+/// and is not thread-safe.
 class listener {
 public:
     /// Call this before `builder.BuildAndStart()`. The server secures the port with `credentials`.
@@ -34,13 +35,17 @@ public:
     listener& operator=(listener&&) = delete;
     ~listener() { stop(); }
 
-    /// Listens on `address`, such as ":50051". A host name stands for all local addresses.
+    /// Listens on `address`, such as "10.0.0.1:50051", or ":50051" for all local addresses. Fails
+    /// if the port is taken, and for a host name other than `localhost`.
     /// Requires: the server has started, and this listener is not running.
     result<void> start(std::string_view address) noexcept {
         RAFTKIT_ASSERT(!thread_.running());
+        // listen_at() would open the application's services on every interface for a name.
+        if (const result<socket_address> parsed = parse_address(address); !parsed)
+            return parsed.why();
         result<tcp_socket> port = detail::listen_at(address);
         if (!port) return port.why();
-        // The connections inherit these options, which gRPC sets only on its own ports.
+        // The connections inherit these options. gRPC sets none on a connection that it is given.
         if (const result<void> set = set_nodelay(*port); !set) return set;
         if (const result<void> set = set_silence_limit(*port, silence_seconds_max); !set)
             return set;

@@ -6,6 +6,8 @@
 //   builder.RegisterService(&raft);
 //   auto node = open<counter>(options.with(raft.network()));
 //
+// The server should get its port from a grpc_network::listener.
+//
 // Each connection of the transport is one call of a bidirectional streaming method. The names from
 // grpc::internal are those that the output of protoc uses to declare and call such a method.
 

@@ -72,7 +72,7 @@ struct about {
     bool digest_agrees = false;
     /// A single node can receive the lineage of its cluster. The built-in transport sets this.
     bool accepts_lineage = false;
-    /// The commit latency for which a leader's queue limit allows, or 0 if that is short.
+    /// The commit latency that a leader's queue limit allows for, or 0 if that is short.
     u8 commit_latency_ms = 0;
     friend bool operator==(const about&, const about&) = default;
 };

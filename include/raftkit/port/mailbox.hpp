@@ -80,7 +80,7 @@ public:
         return rejections_.load(std::memory_order_relaxed) != 0 ? rejections_.exchange(0) : 0;
     }
 
-    /// Publishes the commit latency for which this node's queue limit allows.
+    /// Publishes the commit latency that this node's queue limit allows for.
     void set_commit_latency(duration latency) noexcept {
         if (latency != commit_latency())
             commit_latency_ns_.store(latency.ns, std::memory_order_relaxed);

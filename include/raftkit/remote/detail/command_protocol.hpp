@@ -85,7 +85,7 @@ struct reply {
 struct latency_report {
     static constexpr u8 kind = 8;
     u64 group = 0;
-    duration latency{};  // The commit latency for which the leader's queue limit allows.
+    duration latency{};  // The commit latency that the leader's queue limit allows for.
     void fields(auto list) { list(group, latency.ns); }
 };
 

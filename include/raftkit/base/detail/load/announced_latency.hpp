@@ -23,6 +23,7 @@ public:
     }
 
 private:
+    // The limit of a follower's queue already holds about two commits of this duration.
     static constexpr i64 short_ms = 40;
 
     instant next_change_at_{};
