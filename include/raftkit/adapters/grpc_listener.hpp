@@ -5,15 +5,13 @@
 // descriptors. Two members in that state could not connect to each other. gRPC also sets
 // SO_REUSEPORT, which lets a second process take the same port without an error.
 
-#include <poll.h>
-
-#include <array>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include <grpcpp/grpcpp.h>
 
+#include <raftkit/io/poller.hpp>
 #include <raftkit/io/socket.hpp>
 #include <raftkit/io/thread.hpp>
 #include <raftkit/io/waker.hpp>
@@ -68,14 +66,29 @@ public:
 
 private:
     static constexpr u32 silence_seconds_max = 20;  // The default timeout of gRPC's servers.
-    static constexpr int retry_ms = 20;
+    static constexpr duration retry_delay = milliseconds(20);
+
+    struct ready_flag : watcher {
+        explicit ready_flag(int watched) noexcept {
+            fd = watched;
+            ready = [](watcher& self, u32) noexcept {
+                static_cast<ready_flag&>(self).is_set = true;
+            };
+        }
+        bool is_set = false;
+    };
 
     void run() noexcept {
+        ready_flag stopped(stop_.fd()), connected(socket_.fd());
+        poll_poller
+            events;  // It needs no descriptor, and neither add() nor change() can fail here.
+        (void)events.add(stopped, poll_in);
+        (void)events.add(connected, poll_in);
         for (bool has_failed = false;;) {
             // A connection that cannot be accepted keeps the port readable.
-            std::array<pollfd, 2> watched{{{stop_.fd(), POLLIN, 0}, {socket_.fd(), POLLIN, 0}}};
-            ::poll(watched.data(), has_failed ? 1 : 2, has_failed ? retry_ms : -1);
-            if (watched[0].revents != 0) return;
+            (void)events.change(connected, has_failed ? 0 : poll_in);
+            (void)events.wait({}, has_failed ? instant{} + retry_delay : never);
+            if (stopped.is_set) return;
             ::grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters accepted;
             accepted.listener_fd = socket_.fd();
             accepted.fd = detail::accept_nonblocking(socket_.fd());
