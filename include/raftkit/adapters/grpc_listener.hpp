@@ -80,8 +80,8 @@ private:
 
     void run() noexcept {
         ready_flag stopped(stop_.fd()), connected(socket_.fd());
-        poll_poller
-            events;  // It needs no descriptor, and neither add() nor change() can fail here.
+        // This poller needs no descriptor, and neither add() nor change() can fail here.
+        poll_poller events;
         (void)events.add(stopped, poll_in);
         (void)events.add(connected, poll_in);
         for (bool has_failed = false;;) {
