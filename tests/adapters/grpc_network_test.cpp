@@ -3,9 +3,11 @@
 #include <doctest/doctest.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <netinet/tcp.h>
 #include <sys/resource.h>
 
 #include <atomic>
+#include <ctime>
 #include <future>
 
 #include <raftkit/adapters/grpc_network.hpp>
@@ -56,6 +58,17 @@ grpc::Status check_health(const std::string& address) {
     stub.UnaryCall(&context, "/grpc.health.v1.Health/Check", {}, &request, &reply,
                    [&](grpc::Status status) { done.set_value(std::move(status)); });
     return done.get_future().get();
+}
+
+// Returns the descriptor with which this process has accepted `client`, or -1.
+int other_end_of(const tcp_socket& client) {
+    const std::string own = text_of(must(local_address(client)));
+    for (int fd = 0; fd < 4096; ++fd) {
+        socket_address peer{.size = sizeof(sockaddr_storage)};
+        auto* const into = reinterpret_cast<sockaddr*>(&peer.storage);
+        if (::getpeername(fd, into, &peer.size) == 0 && text_of(peer) == own) return fd;
+    }
+    return -1;
 }
 
 // Two transports, of which the first dials the second.
@@ -248,11 +261,29 @@ TEST_CASE("a listener accepts connections again after the process has run out of
     const rlimit none{3, usual.rlim_max};
     REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
     const bool has_connected = ::connect(client.fd(), target.get(), target.size) == 0;
-    const bool was_greeted = is_greeted_within(200);
+    const std::clock_t cpu_before = std::clock();
+    const bool was_greeted = is_greeted_within(400);
+    const std::clock_t cpu_used = std::clock() - cpu_before;
     REQUIRE(::setrlimit(RLIMIT_NOFILE, &usual) == 0);
     CHECK((has_connected && !was_greeted));
+    CHECK(cpu_used < CLOCKS_PER_SEC / 10);  // The listener pauses between its attempts.
     REQUIRE(is_greeted_within(60'000));
     CHECK(check_health(address).ok());
+}
+
+TEST_CASE("the connections of a listener send without delay, and detect a silent peer") {
+    const std::string address = testing_support::reserve_address();
+    const grpc_application application(address);
+    const tcp_socket client = must(connect_tcp(parse_address(address).value()));
+    int accepted = -1;
+    REQUIRE(eventually([&] { return (accepted = other_end_of(client)) >= 0; }));
+    const auto is_set = [&](int level, int name) {
+        int value = 0;
+        socklen_t size = sizeof value;
+        return ::getsockopt(accepted, level, name, &value, &size) == 0 && value != 0;
+    };
+    CHECK(is_set(IPPROTO_TCP, TCP_NODELAY));
+    CHECK(is_set(SOL_SOCKET, SO_KEEPALIVE));
 }
 
 TEST_CASE("a listener does not share its port, and frees it when it stops") {

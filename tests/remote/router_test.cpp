@@ -358,6 +358,25 @@ TEST_CASE_FIXTURE(scripted_servers, "a client reports its own rejections at most
     for (std::size_t each = 1; each <= backlog; ++each) CHECK(calls[each].reply == "done");
 }
 
+TEST_CASE_FIXTURE(scripted_servers, "only the leader's latency lengthens the queue of a client") {
+    leader = 2;
+    warm_up();
+    std::size_t answered = 0;
+    // The leader completes one command every 20 ms, which is half of the load.
+    const auto queue_after_report_of = [&](u64 node) {
+        append(link_to(node).received, protocol::latency_report{1, milliseconds(200)});
+        for (int round = 0; round < 200; ++round) {
+            begin(false, seconds(1));
+            begin(false, seconds(1));
+            run(milliseconds(20));
+            reply(requests.at(answered++));
+        }
+        return requests.size() - answered;
+    };
+    CHECK(queue_after_report_of(1) < 12);
+    CHECK(queue_after_report_of(leader) > 18);
+}
+
 TEST_CASE_FIXTURE(scripted_servers, "a client does not mistake a full disk for a low capacity") {
     warm_up();
     for (int each = 0; each < 200; ++each) begin(false, seconds(300));
