@@ -67,7 +67,9 @@ def test_refusal_ends():
         assert "resume" in raftctl([founder], "status", status=FAILED)["error"]
         assert founder.stop() == 0
         founder.words = lambda words=founder.words(): words + ["--resume-superseded", "yes"]
+        first_starts = founder.log_text().count(" is new")
         wait_until_ready(founder.start())
+        assert founder.log_text().count(" is new") == first_starts > 0, founder.log_text()
 
 
 def test_mixed_endpoints():

@@ -87,6 +87,10 @@ public:
         return std::move(found.listing);
     }
     const core::recovered& state() const noexcept { return *recovered_; }
+    /// Returns the term that an earlier start has stored, or 0 if state() is not available.
+    term_t stored_term() const noexcept {
+        return recovered_ && !after_import_ ? recovered_->hard.term : term_t{};
+    }
     core::recovered take_state() noexcept { return std::move(*std::exchange(recovered_, {})); }
 
     /// Returns the two writes that must be durable before a node that starts for the first time
