@@ -91,6 +91,15 @@ TEST_CASE("a wiped founder that restarts with a wrong address joins no unrelated
     CHECK(host_runs::run_or_explain(draw_hosts_plan(19'101'021)).ok);
 }
 
+TEST_CASE("a sole founder that a leftover has stopped serves again after one resume") {
+    const auto& resumes = raftkit::detail::mark_of<marks::hosts_founder_resumed>.hits;
+    for (const u64 seed : {860'000'920U, 1'100'002'885U}) {
+        const u64 resumes_before = resumes.load();
+        CHECK(host_runs::run_or_explain(draw_hosts_plan(seed)).ok);
+        CHECK(resumes.load() > resumes_before);
+    }
+}
+
 TEST_CASE("a wiped host that has founded a group alone still opens groups for its peers") {
     CHECK(host_runs::run_or_explain(draw_hosts_plan(72'001'184)).ok);
 }

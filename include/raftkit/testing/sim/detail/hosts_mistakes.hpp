@@ -169,7 +169,9 @@ inline void host_cluster::survive_unrelated_host() {
     world_.time.after(seconds(1), 0, [this] { world_.foreign_hosts = 0; });
     end_faults();
     forget_transfers();
+    for (const auto& each : groups_) each->set_leftover(is_leftover ? id : node_id{});
     converge();
+    for (const auto& each : groups_) each->set_leftover({});
 }
 
 }  // namespace testing

@@ -53,6 +53,7 @@ namespace marks {
 #define RAFTKIT_HOST_DECLARE(name) RAFTKIT_DECLARE_MARK(name);
 RAFTKIT_HOST_MARKS(RAFTKIT_HOST_DECLARE)
 #undef RAFTKIT_HOST_DECLARE
+RAFTKIT_DECLARE_MARK(hosts_founder_resumed);  // It is too rare for `host_marks`.
 }  // namespace marks
 
 namespace testing {

@@ -114,8 +114,11 @@ public:
     }
     /// Acts on the problems that the replicas report. Returns true if there was one.
     bool attend_to_reports() {
-        return remove_awaited_founders() || replace_rejected_members() || remove_offline_voter();
+        return remove_awaited_founders() || replace_rejected_members() || remove_offline_voter() ||
+               resume_disputed_founder();
     }
+    /// Tells the operator which host has run on a leftover directory. 0 means none.
+    void set_leftover(node_id host) noexcept { leftover_ = host; }
     /// Stops the clients and the operator for the rest of the run.
     void stop_clients() noexcept { quiet_ = true; }
     /// Returns why the group has not converged, or an empty string.
@@ -139,10 +142,12 @@ private:
         return made;
     }
     void remove_former_members();
+    bool resume_disputed_founder();
     void on_probe_completed(asked_write& probe, error why, byte_span reply);
 
     const group_plan* plan_;
     u64 cluster_ = 0;
+    node_id leftover_;
     std::map<const asked_write*, instant> probes_;  // When each pending probe was sent.
     instant served_at_;
     u64 writes_seen_ = 0;
@@ -180,6 +185,22 @@ inline std::string hosted_group::why_not_served() {
     return "node " + words(leader->id()) + " leads, and writes " +
            (probe_error_ ? std::string("fail with ") + name_of(probe_error_.code)
                          : "are slow or hang");
+}
+
+// A young sole founder cannot tell a leftover from a survivor of its own wiped cluster (rule M8),
+// unless it has added that host. The operator resumes it once, as its message advises.
+inline bool hosted_group::resume_disputed_founder() {
+    if (!leftover_ || founders().size() != 1) return false;
+    sim_replica& founder = seat({founders().front()});
+    if (!founder.up()) return false;
+    const node_status now = founder.node().status();
+    if (now.rival != leftover_ || now.rival_cluster != 0 ||
+        founder.node().members()->find(leftover_) != nullptr)
+        return false;
+    RAFTKIT_MARK(hosts_founder_resumed);
+    leftover_ = {};
+    founder.resume_superseded();
+    return true;
 }
 
 inline void hosted_group::move_replica(node_id from, u64 choice, duration timeout) {

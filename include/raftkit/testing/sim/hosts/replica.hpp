@@ -55,6 +55,11 @@ public:
         closed_for_ = closed_for;
         host_->running().groups.close(*handle_, timeout);
     }
+    /// Closes the replica, which must be open, and opens it once with `resume_superseded`.
+    void resume_superseded() {
+        resumes_ = true;
+        close({}, {});
+    }
     /// Cancels the wait after close().
     void reopen() {
         closed_for_ = {};
@@ -139,6 +144,7 @@ private:
     bool wanted_ = false;   // The application keeps the replica open.
     bool retried_ = false;  // The replica was opened again after corruption had stopped it.
     bool retried_after_faults_ = false;
+    bool resumes_ = false;
     bool must_remove_ = false, removal_running_ = false, has_tombstone_ = false;
     duration closed_for_;
     std::optional<renewal> renewal_;
@@ -156,6 +162,7 @@ inline result<node_options> sim_replica::prepare(const seat_plan& drawn) {
     options.who.self = id_;
     options.seed = prng(in_->plan.seed ^ id_.value << 56 ^ life_ << 32).next() | 1;
     options.first_start = directory_.rule;
+    options.resume_superseded = std::exchange(resumes_, false);
     apply_numbers(drawn.numbers, options);
     const hosting::scheduler& groups = host_->running().groups;
     if (directory_.has_list) {
