@@ -571,7 +571,7 @@ private:
 
     node_status describe() const noexcept {
         node_status status = parts_.core ? node_status(parts_.core->status()) : node_status();
-        // A node that has yet to make a resume durable must not look like one on a new directory.
+        // Without its stored term, a resumed directory would be logged as new.
         if (!parts_.core) status.term = bootstrap_.stored_term();
         status_.describe_node(status);
         status.limitations = detail::declared_limitations<decltype(Parts::transport)>(

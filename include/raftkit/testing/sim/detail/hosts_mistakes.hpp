@@ -76,6 +76,7 @@ inline void host_cluster::run_visitor(node_id visitor) {
     for (std::size_t index = 0; index < groups_.size(); ++index) {
         world& group = groups_[index]->state();
         const member* const listed = group.check.members_now().find(visitor);
+        if (listed != nullptr) groups_[index]->set_leftover({});
         const u64 foreign = unrelated_->groups_[index]->seat(visitor).incarnation();
         if (listed != nullptr && foreign != 0 && same_directory(listed->incarnation, foreign))
             group.fail(visitor, "I-23 became a member with the data of an unrelated cluster");
@@ -147,7 +148,10 @@ inline void host_cluster::survive_unrelated_host() {
     unrelated_->world_.foreign_hosts = ~u64{0};
     unrelated_->world_.barred_hosts = is_leftover ? 0 : ~world_.plan.older_hosts;
     world_.links.take_host(unrelated_->links(), id, is_leftover);
-    for (const auto& each : groups_) each->add_if_absent(id);
+    for (const auto& each : groups_) {
+        each->set_leftover(is_leftover ? id : node_id{});
+        each->add_if_absent(id);
+    }
     forget_transfers();
     run_visitor(id);
     if (world_.plan.contact_during_faults) {
@@ -169,7 +173,6 @@ inline void host_cluster::survive_unrelated_host() {
     world_.time.after(seconds(1), 0, [this] { world_.foreign_hosts = 0; });
     end_faults();
     forget_transfers();
-    for (const auto& each : groups_) each->set_leftover(is_leftover ? id : node_id{});
     converge();
     for (const auto& each : groups_) each->set_leftover({});
 }

@@ -53,7 +53,7 @@ namespace marks {
 #define RAFTKIT_HOST_DECLARE(name) RAFTKIT_DECLARE_MARK(name);
 RAFTKIT_HOST_MARKS(RAFTKIT_HOST_DECLARE)
 #undef RAFTKIT_HOST_DECLARE
-RAFTKIT_DECLARE_MARK(hosts_founder_resumed);  // It is too rare for `host_marks`.
+RAFTKIT_DECLARE_MARK(hosts_founder_resumed);  // This mark is too rare for `host_marks`.
 }  // namespace marks
 
 namespace testing {

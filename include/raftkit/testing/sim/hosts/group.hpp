@@ -117,7 +117,7 @@ public:
         return remove_awaited_founders() || replace_rejected_members() || remove_offline_voter() ||
                resume_disputed_founder();
     }
-    /// Tells the operator which host has run on a leftover directory. 0 means none.
+    /// Names the host that runs on a leftover directory and was never added, or 0.
     void set_leftover(node_id host) noexcept { leftover_ = host; }
     /// Stops the clients and the operator for the rest of the run.
     void stop_clients() noexcept { quiet_ = true; }
@@ -188,15 +188,17 @@ inline std::string hosted_group::why_not_served() {
 }
 
 // A young sole founder cannot tell a leftover from a survivor of its own wiped cluster (rule M8),
-// unless it has added that host. The operator resumes it once, as its message advises.
+// unless it has added that host, or another one that has answered. The operator resumes it once,
+// as its message advises.
 inline bool hosted_group::resume_disputed_founder() {
     if (!leftover_ || founders().size() != 1) return false;
     sim_replica& founder = seat({founders().front()});
     if (!founder.up()) return false;
     const node_status now = founder.node().status();
-    if (now.rival != leftover_ || now.rival_cluster != 0 ||
-        founder.node().members()->find(leftover_) != nullptr)
-        return false;
+    if (now.rival != leftover_ || now.rival_cluster != 0) return false;
+    for (const member& each : founder.node().members()->members) {
+        if (each.id != founder.id() && each.incarnation != 0) return false;
+    }
     RAFTKIT_MARK(hosts_founder_resumed);
     leftover_ = {};
     founder.resume_superseded();
