@@ -187,9 +187,9 @@ inline std::string hosted_group::why_not_served() {
                          : "are slow or hang");
 }
 
-// A young sole founder cannot tell a leftover from a survivor of its own wiped cluster (rule M8),
-// unless it has added that host, or another one that has answered. The operator resumes it once,
-// as its message advises.
+// Restarts a group's only founder once with `resume_superseded`, if the claim of a leftover
+// directory has stopped it (rule M8). Such a claim would be correct if the founder had been wiped.
+// A founder that has added the leftover, or another member that has answered, must keep serving.
 inline bool hosted_group::resume_disputed_founder() {
     if (!leftover_ || founders().size() != 1) return false;
     sim_replica& founder = seat({founders().front()});
