@@ -163,6 +163,10 @@ TEST_CASE("a low follower counts all entries except the uncommitted ones of a fu
     CHECK(log.space.take_state_growth(1, true));
 }
 
+#pragma GCC diagnostic push
+#ifndef __clang__  // With -O2, g++ 12 warns about the absent value of an empty std::optional.
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
 TEST_CASE("a leader that is not full itself saves when it holds back a delete for full followers") {
     constexpr u64 stored = 16U << 20;
     modelled_log log;
@@ -193,6 +197,7 @@ TEST_CASE("a leader that is not full itself saves when it holds back a delete fo
     CHECK_FALSE(must_save());
     CHECK(log.space.take_allowance(frees_space, 1, true, fits));
 }
+#pragma GCC diagnostic pop
 
 TEST_CASE("the comparison of one group applies at once to the other groups of its host") {
     constexpr u64 large = 16U << 20, small = 1U << 20, margin = (large + small) / 16;

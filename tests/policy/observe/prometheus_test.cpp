@@ -54,10 +54,12 @@ TEST_CASE("what a leader knows of its peers has a series for each of them") {
 TEST_CASE("a member is silent if it does not answer, even if it has a connection") {
     core::status now;
     now.peer_count = 4;
-    now.peers[0] = {.id = {1}, .role = member_role::voter, .reachable = true, .active = true};
-    now.peers[1] = {.id = {2}, .role = member_role::voter, .reachable = true};
-    now.peers[2] = {.id = {3}, .role = member_role::learner};
-    now.peers[3] = {.id = {4}, .role = member_role::none};
+    for (u32 at = 0; at < now.peer_count; ++at) now.peers[at].id = {at + 1};
+    now.peers[0].role = now.peers[1].role = member_role::voter;
+    now.peers[2].role = member_role::learner;
+    now.peers[3].role = member_role::none;
+    now.peers[0].reachable = now.peers[1].reachable = true;
+    now.peers[0].active = true;
     CHECK(has_line(text_of({}, now), "raftkit_silent_members{group=\"1\",node=\"0\"} 2"));
 }
 
