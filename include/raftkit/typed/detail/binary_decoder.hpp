@@ -55,6 +55,10 @@ private:
         return false;
     }
 
+#pragma GCC diagnostic push
+#ifndef __clang__  // With -O2, g++ 12 warns about the absent value of an empty std::optional.
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
     template <class T>
     bool take(T& value) {
         if constexpr (raw_byte<T>) {
@@ -98,6 +102,7 @@ private:
             return false;
         }
     }
+#pragma GCC diagnostic pop
 
     std::size_t left() const noexcept { return from_.size() - at_; }
     byte_span bytes_of(extent part) const noexcept {

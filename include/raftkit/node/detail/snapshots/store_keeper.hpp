@@ -35,7 +35,12 @@ public:
         store_calls_.add(std::move(request));
         start_store_call();
     }
+#pragma GCC diagnostic push
+#ifndef __clang__  // With -O2, g++ 12 warns about the absent value of an empty std::optional.
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
     void call(store_call what, snapshot_id id = {}) { call({what, id, {}}); }
+#pragma GCC diagnostic pop
     void remove(snapshot_id id) {
         shared_.saves.leaves(id);
         call(store_call::remove, id);
