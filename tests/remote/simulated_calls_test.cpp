@@ -86,13 +86,18 @@ TEST_CASE("remote calls are linearizable and report true outcomes under random f
         const auto pause = [&](u64 most) {
             return milliseconds(i64(site.random.between(1, most)));
         };
+        // Compilers evaluate arguments in different orders, so each draw has its own statement.
+        const auto begin_any = [&](auto& user, u64 timeout_max) {
+            const bool is_query = site.random.below(2) == 0;
+            site.begin(user, is_query, pause(timeout_max));
+        };
         for (const instant end = site.now + seconds(10); site.now < end;) {
             for (int burst = 0; burst < 5; ++burst) {
                 patient_writes.push_back(&site.begin(patient, false, seconds(20)));
                 if (site.random.below(8) == 0)
                     site.send(patient, wipe{});  // The server rejects it.
-                site.begin(patient, site.random.below(2) == 0, pause(100));
-                site.begin(hasty, site.random.below(2) == 0, pause(3000));
+                begin_any(patient, 100);
+                begin_any(hasty, 3000);
                 site.run(pause(15));
             }
             const u64 awaited = patient_writes.back()->value;
