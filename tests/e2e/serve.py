@@ -546,6 +546,8 @@ def test_failures():
 
 def test_io_error_at_start():
     """an I/O error during the start gives the exit status 1, and a restart succeeds once the error has cleared"""
+    if not FAULTS:
+        raise NotRun("a build with sanitizers cannot preload the library that injects faults")
     service = Service(1)
     member, = service.members
     service.start()
