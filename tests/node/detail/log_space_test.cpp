@@ -164,7 +164,7 @@ TEST_CASE("a low follower counts all entries except the uncommitted ones of a fu
 }
 
 #pragma GCC diagnostic push
-#ifndef __clang__  // With -O2, g++ 12 warns about the absent value of an empty std::optional.
+#ifndef __clang__  // With -O2, g++ 12 wrongly reports a read from an empty std::optional.
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #endif
 TEST_CASE("a leader that is not full itself saves when it holds back a delete for full followers") {

@@ -56,7 +56,7 @@ private:
     }
 
 #pragma GCC diagnostic push
-#ifndef __clang__  // With -O2, g++ 12 warns about the absent value of an empty std::optional.
+#ifndef __clang__  // With -O2, g++ 12 wrongly reports a read from an empty std::optional.
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #endif
     template <class T>

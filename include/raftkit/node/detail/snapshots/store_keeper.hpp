@@ -36,7 +36,7 @@ public:
         start_store_call();
     }
 #pragma GCC diagnostic push
-#ifndef __clang__  // With -O2, g++ 12 warns about the absent value of an empty std::optional.
+#ifndef __clang__  // With -O2, g++ 12 wrongly reports a read from an empty std::optional.
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #endif
     void call(store_call what, snapshot_id id = {}) { call({what, id, {}}); }
